@@ -1,31 +1,27 @@
 // Finds the other ports on which a machine may pull from a mirrored host. A table for HOST also matches
 // HOST:PORT, and the tools then fail on the invalid name MIRROR/HOST:PORT. No prefix can exclude all ports,
-// so each one needs a table of its own.
+// so each one needs a table of its own. Setup writes none unasked: in any drop-in, it would override a later
+// block of HOST (a shorter prefix), or of HOST:PORT in registries.conf (an earlier file).
+//
+// The only mirror name that stays valid before ":PORT" is a bare host, and then the pull would go to
+// whatever listens on that port of this machine.
 
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { homeDirectory } from "../../home.ts";
 import type { SetupRequest } from "../container-runtime.ts";
 
-/**
- * The ports of the usual set-ups of GitLab, distribution, Nexus and Artifactory. 443 is left out: it is the
- * same registry as HOST, so its table would be a way around a later block of HOST.
- */
-const usualPorts = [4567, 5000, 5001, 5005, 5050, 8080, 8081, 8082, 8083, 8443];
-const hostsWithOnePort = ["docker.io", "ghcr.io", "quay.io", "registry.k8s.io"];
 /** Larger files, and further entries of a directory, are not searched. */
 const fileBytesMax = 32 * 1024 * 1024;
 const entriesMax = 1_000;
 const hostAndPort = /(?<![\w.-])[\w.-]{1,253}:\d{1,5}(?![\w.-])/g;
 
-export function withUsualPorts(registry: string): string[] {
-  if (/:\d+$/.test(registry) || hostsWithOnePort.includes(registry)) return [];
-  return usualPorts.map((port) => `${registry}:${port}`);
-}
-
-/** Returns each HOST:PORT in the tools' logins, certificates, images and units, and in `configFiles`. */
+/**
+ * Returns each HOST:PORT in the request, in the tools' logins, certificates, images and units, and in
+ * `configFiles`. Comments and the agent's own address do not count.
+ */
 export async function findUsedPorts(
-  { environment, root }: SetupRequest,
+  { environment, mirror, registries, root }: SetupRequest,
   configFiles: readonly string[],
 ): Promise<string[]> {
   const home = homeDirectory(environment);
@@ -52,12 +48,14 @@ export async function findUsedPorts(
   const search = (text: string): void => {
     for (const [name] of text.matchAll(hostAndPort)) found.add(name);
   };
+  search(registries.join(" "));
   for (const path of new Set(paths)) {
     search(await readText(path));
     for (const name of (await readdir(path).catch((): string[] => [])).slice(0, entriesMax)) {
       search(`${name} ${await readText(join(path, name))}`);
     }
   }
+  found.delete(mirror);
   return [...found];
 }
 
@@ -65,5 +63,6 @@ export async function findUsedPorts(
 async function readText(path: string): Promise<string> {
   const info = await stat(path).catch(() => null);
   if (info === null || !info.isFile() || info.size > fileBytesMax) return "";
-  return await readFile(path, "latin1").catch(() => "");
+  const text = await readFile(path, "latin1").catch(() => "");
+  return text.replace(/^[ \t]*#.*/gm, "");
 }

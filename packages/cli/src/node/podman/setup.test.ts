@@ -21,12 +21,17 @@ async function createHost(context: TestContext) {
   const write = (name: string, text: string) => writeFile(join(folder, name), text);
   await write("registries.conf", "");
   await write("policy.json", "{}");
-  const request = { mirror: "127.0.0.1:4001", registries: [registry], config: null, user: true };
+  const request = { mirror: "127.0.0.1:4001", config: null, user: true };
   return {
     folder,
     write,
     dropIn: join(folder, "registries.conf.d", "50-sampan.conf"),
-    check: () => podman.checkMirror({ ...request, environment, root: environment.HOME }),
+    prefixes: async () =>
+      (await readTables([join(folder, "registries.conf.d", "50-sampan.conf")])).map(
+        ({ prefix }) => prefix,
+      ),
+    check: (registries = [registry]) =>
+      podman.checkMirror({ ...request, registries, environment, root: environment.HOME }),
     setup: async (...more: string[]) => {
       const terminal = createTestTerminal({ environment });
       const words = ["agent", "setup", "podman", "--user", "--registry", registry, ...more];
@@ -92,30 +97,29 @@ test("--config names the main file, which must exist", async (context) => {
   match((await setup(...config)).text, /my\.conf blocks \*\.example/);
 });
 
-test("other ports of a mirrored host bypass the agent and keep their own rules", async (context) => {
-  const { check, dropIn, folder, setup, write } = await createHost(context);
-  const mirrorsOf = async (...ports: number[]) => {
-    const tables = await readTables([dropIn]);
-    return ports.map(
-      (port) => tables.find(({ prefix }) => prefix === `r.example:${port}`)?.mirrors.length,
-    );
-  };
-  await write("registries.conf", '[[registry]]\nlocation = "r.example:8443"\nblocked = true');
+test("a host is mirrored only once each of its used ports has a table", async (context) => {
+  const { check, folder, prefixes, setup, write } = await createHost(context);
   await mkdir(join(folder, "certs.d", "r.example:7001"), { recursive: true });
-  await setup("--registry", "r.example");
-  deepEqual(await mirrorsOf(5000, 5001, 7001, 8443, 443), [1, 0, 0, undefined, undefined]);
-  equal(await check(), null);
+  const { text } = await setup("--registry", "r.example");
+  match(text, /Skipped r\.example: .* from r\.example:7001 fail/);
+  deepEqual(await prefixes(), [registry]);
 
+  const advice = /\[\[registry\]\]\n.*:7001"/.exec(text)?.[0];
+  await write("registries.conf", `# location = "r.example:7002"\n${advice}`);
+  await setup("--registry", "r.example");
+  // Any further table would override a later block of its port.
+  deepEqual(await prefixes(), [registry, "r.example"]);
+  equal(await check(), null);
+});
+
+test("a port that comes into use later is reported, and its host stays mirrored", async (context) => {
+  const { check, prefixes, setup, write } = await createHost(context);
+  await setup("--registry", "r.example");
+  match((await check(["r.example:7004"])) ?? "", /fail; run setup with --registry r\.example:7004/);
   await write("auth.json", '{"auths":{"r.example:7002":{},"other.example:7003":{}}}');
   match((await check()) ?? "", /makes pulls from r\.example:7002 fail/);
-  await setup();
+  match((await setup()).text, /Kept r\.example: .* from r\.example:7002 fail/);
+  await setup("--registry", "r.example:7002");
+  deepEqual(await prefixes(), [registry, "r.example", "r.example:7002"]);
   equal(await check(), null);
-  await write("auth.json", "{}");
-  await setup("--registry", "r.example:7001");
-  deepEqual(await mirrorsOf(5001, 7001, 7002, 7003), [0, 1, 0, undefined]);
-
-  await write("registries.conf", '[[registry]]\nlocation = "r.example:5001"\nblocked = true');
-  match((await check()) ?? "", /overrides the table for r\.example:5001/);
-  await setup();
-  deepEqual(await mirrorsOf(5001), [undefined]);
 });

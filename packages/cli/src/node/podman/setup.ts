@@ -8,7 +8,7 @@ import { CommandFailure } from "../../failure.ts";
 import { homeDirectory } from "../../home.ts";
 import { type FilePlan, readWritten } from "../config-files/managed-file.ts";
 import type { ContainerRuntime, SetupRequest } from "../container-runtime.ts";
-import { findUsedPorts, withUsualPorts } from "./other-ports.ts";
+import { findUsedPorts } from "./other-ports.ts";
 import {
   covers,
   dropInsOf,
@@ -31,31 +31,34 @@ export const podman: ContainerRuntime = {
     const earlier = written.filter(({ mirrors }) => mirrors.length > 0).map(({ prefix }) => prefix);
     const configs = await affectedConfigs(request);
     const others = await Promise.all(configs.map(readOtherTables));
-    const free: string[] = [];
-    const skipped: string[] = [];
+    const allowed: string[] = [];
+    const problems: string[] = [];
     for (const registry of new Set([...earlier, ...request.registries])) {
       const reason = await reasonToSkip(request, others, registry);
-      if (reason === null) free.push(registry);
-      else skipped.push(`Skipped ${registry}: ${reason}`);
+      if (reason === null) allowed.push(registry);
+      else problems.push(`Skipped ${registry}: ${reason}`);
     }
-    const candidates = new Set([
-      ...written.map(({ prefix }) => prefix),
-      ...request.registries,
-      ...free.flatMap(withUsualPorts),
-      ...(await findUsedPorts(request, withoutOwn(configs.flat()))),
-    ]);
-    const direct = [...candidates]
-      .filter((name) => !free.includes(name) && free.some((host) => covers(host, name)))
-      .filter((name) => others.every((tables) => findTable(tables, name) === undefined))
-      .sort();
+    const withoutTable = (await findUsedPorts(request, withoutOwn(configs.flat()))).filter(
+      (name) => !allowed.includes(name) && others.every((tables) => !findTable(tables, name)),
+    );
+    const free: string[] = [];
+    for (const registry of allowed) {
+      const broken = withoutTable.filter((name) => covers(registry, name));
+      // A host that is already mirrored may be reachable only through the agent.
+      const isKept = broken.length === 0 || earlier.includes(registry);
+      if (isKept) free.push(registry);
+      if (broken.length > 0) {
+        problems.push(`${isKept ? "Kept" : "Skipped"} ${registry}: ${describePorts(broken)}`);
+      }
+    }
     // An earlier drop-in is rewritten even if nothing remains, because it may hide a block.
     const isUnused = free.length === 0 && earlier.length === 0;
     const files: FilePlan[] = isUnused
       ? []
-      : [{ path, compose: () => registriesConf(free, request.mirror, direct) }];
+      : [{ path, compose: () => registriesConf(free, request.mirror) }];
     const notes = isUnused
-      ? skipped
-      : [...usageNotes(request, free), ...skipped.flatMap((note) => ["", note])];
+      ? problems
+      : [...usageNotes(request, free), ...problems.flatMap((note) => ["", note])];
     if (request.partialPulls !== true) return { files, notes };
     const storage = await planPartialPulls(storageRequest(request));
     if (!isInScope(request, storage.path)) {
@@ -81,7 +84,10 @@ export const podman: ContainerRuntime = {
     for (const name of await findUsedPorts(request, withoutOwn(files))) {
       const table = findTable(tables, name);
       if (table !== undefined && table.prefix !== name && basename(table.file) === fileName) {
-        return `the table for ${table.prefix} in ${table.file} makes pulls from ${name} fail`;
+        return (
+          `the table for ${table.prefix} in ${table.file} makes pulls from ${name} fail; ` +
+          `run setup with --registry ${name}`
+        );
       }
     }
     const usesAgent = (registry: string): boolean =>
@@ -110,11 +116,7 @@ insecure = true
 `;
 }
 
-export function registriesConf(
-  registries: readonly string[],
-  mirror: string,
-  direct: readonly string[],
-): string {
+export function registriesConf(registries: readonly string[], mirror: string): string {
   const tables = registries.map((registry) => {
     return `[[registry]]\nlocation = "${registry}"\n\n${mirrorTable(registry, mirror)}`;
   });
@@ -123,8 +125,6 @@ export function registriesConf(
       "this node.",
     '# To remove it, run "sampan agent setup podman --undo".\n',
     ...tables,
-    ...(direct.length > 0 ? ["# Other ports of these hosts do not use the agent."] : []),
-    ...direct.map((registry) => `[[registry]]\nlocation = "${registry}"\n`),
   ].join("\n");
   // An invalid drop-in would make every pull fail.
   parseTables(fileName, text);
@@ -245,13 +245,26 @@ function describeTable(table: RegistryTable, registry: string, mirror: string): 
       "convert it to version 2 first (man containers-registries.conf)."
     );
   }
-  const indent = (text: string): string => text.trimEnd().replace(/^(?=.)/gm, "  ");
   const lines = mirrorTable(registry, mirror);
   if (prefix === registry) {
     return `${file} already has a table for ${registry}; add this below it:\n\n${indent(lines)}`;
   }
   const own = `[[registry]]\nlocation = "${registry}"\ninsecure = ${table.insecure}\n\n${lines}`;
   return `${file} has a table for ${prefix}; add this at the end of the file:\n\n${indent(own)}`;
+}
+
+function describePorts(names: readonly string[]): string {
+  const flags = names.map((name) => `--registry ${name}`).join(" ");
+  const tables = names.map((name) => `[[registry]]\nlocation = "${name}"\n`).join("\n");
+  return (
+    `a mirror for this host makes pulls from ${names.join(", ")} fail.\n` +
+    `Run setup again and add ${flags}.\n` +
+    `Or, to pull from there without the agent, first add this to registries.conf:\n\n${indent(tables)}`
+  );
+}
+
+function indent(text: string): string {
+  return text.trimEnd().replace(/^(?=.)/gm, "  ");
 }
 
 function usageNotes(request: SetupRequest, registries: readonly string[]): string[] {
@@ -261,7 +274,7 @@ function usageNotes(request: SetupRequest, registries: readonly string[]): strin
   return [
     `With this, podman, buildah and skopeo use the agent for ${registries.join(", ")}.`,
     "For CRI-O, run: systemctl reload crio. Add more registries with --registry.",
-    "To pull from a port of these hosts that the file does not list, add that HOST:PORT.",
+    "To pull from another port of these hosts, add that HOST:PORT.",
     "These tools do not send a registry's login to a mirror, so private images still come from the",
     "upstream registry unless you also log in to the agent:",
     `  podman login --tls-verify=false ${mirrorOf(first, request.mirror)}`,
