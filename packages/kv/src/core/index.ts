@@ -248,7 +248,7 @@ export {
   SafeTimestamps,
   transactionTooOldMessage,
 } from "./safe-timestamps.ts";
-export type { TimeReport } from "./time-report.ts";
+export type { TimeReport, TimeVote } from "./time-report.ts";
 export {
   composeTimestamp,
   earliest,

@@ -190,12 +190,13 @@ test("PD validates mutes, limits their number and drops those that have expired"
 test("a store's wrong clock is a finding until it is corrected", () =>
   withCluster(async ({ expect, pass, pd, state }) => {
     const { nowMs } = await state();
-    for (const id of [1, 2]) await pd.exchangeTime(id, () => nowMs);
-    await pd.exchangeTime(3, () => nowMs - 3 * dayMs);
+    const voteAt = (wallMs: number) => () => ({ wallMs, earliestMs: wallMs });
+    for (const id of [1, 2]) await pd.exchangeTime(id, voteAt(nowMs));
+    await pd.exchangeTime(3, voteAt(nowMs - 3 * dayMs));
     await pass(0);
     const [finding] = await expect("warning kv-clock-skew store-3");
     match(finding?.message ?? "", /3 days behind/);
-    await pd.exchangeTime(3, () => nowMs);
+    await pd.exchangeTime(3, voteAt(nowMs));
     await pass(0);
     await expect();
   }));

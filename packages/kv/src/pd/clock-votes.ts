@@ -1,8 +1,9 @@
 // Finds the time that the stores' wall clocks agree on. Each host has one vote, and an agreement needs
 // a majority of at least two. PD has no vote, because it often shares a store's host.
+// It also collects the doubts about leaps, for the stores that are too new to have seen them.
 
-import type { Clock } from "@sampan/env";
-import { hostOf, type StoreId, type TimeReport } from "../core/index.ts";
+import { type Clock, leapHoldMs, skewMsMax } from "@sampan/env";
+import { hostOf, type StoreId, type TimeReport, type TimeVote } from "../core/index.ts";
 import type { ClusterTime } from "../timestamps/cluster-time.ts";
 import { leapMsMax } from "../timestamps/wall-clock.ts";
 import type { StoreMessage, Stores } from "./stores.ts";
@@ -15,7 +16,7 @@ export class ClockVotes {
   readonly #stores: Stores;
   readonly #time: ClusterTime;
   readonly #startedMs: number;
-  readonly #votes = new Map<bigint, { readonly wallMs: number; readonly monotonicMs: number }>();
+  readonly #votes = new Map<bigint, TimeVote & { readonly monotonicMs: number }>();
 
   constructor(clock: Clock, stores: Stores, time: ClusterTime) {
     this.#clock = clock;
@@ -30,12 +31,13 @@ export class ClockVotes {
   }
 
   /** Counts the vote if the store is registered, and returns the cluster's time. */
-  exchange(storeId: StoreId, wallMs: number): TimeReport {
+  exchange(storeId: StoreId, vote: TimeVote): TimeReport {
     if (this.#stores.byId(BigInt(storeId)) !== null) {
-      this.#votes.set(BigInt(storeId), { wallMs, monotonicMs: this.#clock.monotonic() });
+      this.#votes.set(BigInt(storeId), { ...vote, monotonicMs: this.#clock.monotonic() });
       this.#count();
     }
-    return { nowMs: this.#time.nowMs(), isAgreed: this.#time.agreedMs() !== null };
+    const nowMs = this.#time.nowMs();
+    return { nowMs, isAgreed: this.#time.agreedMs() !== null, earliestMs: this.#earliestMs(nowMs) };
   }
 
   /** Returns how far a store's clock is ahead of the cluster's time, or null if that is unknown. */
@@ -54,9 +56,24 @@ export class ClockVotes {
     const medianMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
     const agreeing = times.filter((ms) => Math.abs(ms - medianMs) <= leapMsMax).length;
     // The first hosts to reach a new leader may be a minority, so the others get time to vote.
-    const isEarly = this.#clock.monotonic() - this.#startedMs < voteAgeMsMax;
-    const hosts = isEarly ? this.#hosts() : times.length;
+    const hosts = this.#isEarly() ? this.#hosts() : times.length;
     if (agreeing > 1 && 2 * agreeing > hosts) this.#time.agree(medianMs);
+  }
+
+  #earliestMs(nowMs: number): number {
+    // The only witness of a leap may not have reached this leader yet.
+    if (this.#isEarly() && this.#voters().some(({ id }) => !this.#votes.has(id))) return 0;
+    let earliestMs = this.#time.earliestMs();
+    for (const vote of this.#votes.values()) {
+      // A doubt still counts after its store has stopped or been replaced.
+      const ageMs = Math.floor(this.#clock.monotonic() - vote.monotonicMs);
+      if (ageMs < leapHoldMs) earliestMs = Math.min(earliestMs, vote.earliestMs + ageMs);
+    }
+    return nowMs - earliestMs > skewMsMax ? earliestMs : nowMs;
+  }
+
+  #isEarly(): boolean {
+    return this.#clock.monotonic() - this.#startedMs < voteAgeMsMax;
   }
 
   #hosts(): number {

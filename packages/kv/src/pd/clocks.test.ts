@@ -7,6 +7,7 @@ import { PD } from "../proto/pdpb.ts";
 import { createPlacementDriver } from "./pd.ts";
 
 const yearMs = 365 * 86_400_000;
+const voteAt = (wallMs: number) => () => ({ wallMs, earliestMs: wallMs });
 
 for (const errorMs of [yearMs, -yearMs]) {
   test(`a host that starts ${errorMs} ms off moves no timestamp and ends no service safe point`, () => {
@@ -36,7 +37,7 @@ for (const errorMs of [yearMs, -yearMs]) {
         (await pd.page({ method: "GET", path: "/pd/api/v1/gc/safepoint" })).body;
       for (const id of [1, 2, 3, 4]) {
         const { env } = id <= 2 ? wrong : world;
-        const { isAgreed } = await pd.exchangeTime(id, () => env.clock.now());
+        const { isAgreed } = await pd.exchangeTime(id, voteAt(env.clock.now()));
         assert.equal(isAgreed, id === 4);
         assert.ok(Math.abs(physicalMs(await pd.timestamp()) - clock.now()) < 5_000);
         assert.match(await services(), /backup/);
@@ -60,8 +61,9 @@ test("two wrong hosts of five do not set the time by voting first", () => {
       await pd.register({ id, address: `host${id}:1`, statusAddress: "", labels: {} });
     }
     for (const id of ids) {
-      const report = await pd.exchangeTime(id, () => env.clock.now() + (id <= 2 ? yearMs : 0));
-      assert.deepEqual(report, { isAgreed: id === 5, nowMs: env.clock.now() });
+      const report = await pd.exchangeTime(id, voteAt(env.clock.now() + (id <= 2 ? yearMs : 0)));
+      const nowMs = env.clock.now();
+      assert.deepEqual(report, { isAgreed: id === 5, nowMs, earliestMs: id === 5 ? nowMs : 0 });
     }
   };
   return world.drive(run());

@@ -16,13 +16,14 @@ interface Clocks {
 }
 
 export async function openClocks(env: Env, engine: Engine, stores: Stores): Promise<Clocks> {
-  const time = await ClusterTime.open(env.clock, engine, clockHistoryKey);
-  const votes = new ClockVotes(env.clock, stores, time);
   const bound = (await readNumber(engine, timeBoundKey)) ?? 0n;
+  const previousMs = bound > 0n ? physicalMs(bound) : null;
+  const time = await ClusterTime.open(env.clock, engine, clockHistoryKey, previousMs);
+  const votes = new ClockVotes(env.clock, stores, time);
   const persist = (next: bigint) => writeNumber(engine, timeBoundKey, next);
   const oracle = await openTimestampOracle(env, persist, bound, {
     agreedMs: () => time.agreedMs(),
-    previousMs: bound > 0n && votes.canAgree() ? physicalMs(bound) : null,
+    previousMs: votes.canAgree() ? previousMs : null,
   });
   return { time, votes, oracle };
 }

@@ -13,6 +13,7 @@ import {
   type StoreId,
   supportedFeatures,
   type TimeReport,
+  type TimeVote,
   type Timestamp,
 } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
@@ -90,7 +91,7 @@ export interface LocalPlacementDriver {
   /** Created when the engine was first used. */
   readonly clusterId: bigint;
   timestamp(): Promise<Timestamp>;
-  exchangeTime(storeId: StoreId, wallMs: () => number): Promise<TimeReport>;
+  exchangeTime(storeId: StoreId, vote: () => TimeVote): Promise<TimeReport>;
   allocateIds(count: number): Promise<readonly number[]>;
   safePoint(): Promise<Timestamp>;
   unfinishedRestore(): Promise<string | null>;
@@ -206,7 +207,7 @@ export async function createPlacementDriver(
       await oracle.catchUp();
       return oracle.next();
     },
-    exchangeTime: async (storeId, wallMs) => votes.exchange(storeId, wallMs()),
+    exchangeTime: async (storeId, vote) => votes.exchange(storeId, vote()),
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
     unfinishedRestore: async () => backupBeingRestored(safePoints.barriers(time.passedMs())),

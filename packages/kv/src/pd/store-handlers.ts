@@ -87,9 +87,10 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       if (stats !== null) stores.reportSlowScore(stats.storeId, Number(stats.slowScore));
       return { enabledFeatures: features.enabled };
     }),
-    ExchangeTime: headers.checked(({ storeId, wallMs }) => {
-      const { isAgreed, nowMs } = deps.votes.exchange(Number(storeId), Number(wallMs));
-      return { isAgreed, nowMs: BigInt(nowMs) };
+    ExchangeTime: headers.checked(({ earliestMs, storeId, wallMs }) => {
+      const vote = { wallMs: Number(wallMs), earliestMs: Number(earliestMs) };
+      const report = deps.votes.exchange(Number(storeId), vote);
+      return { ...report, nowMs: BigInt(report.nowMs), earliestMs: BigInt(report.earliestMs) };
     }),
     // Not counted as a heartbeat: the regions of a store that fails every start must move
     // elsewhere.

@@ -8,6 +8,7 @@ import type {
   RegionId,
   StoreId,
   TimeReport,
+  TimeVote,
   Timestamp,
 } from "../core/index.ts";
 
@@ -15,8 +16,8 @@ export interface PlacementDriver {
   readonly clusterId: bigint;
   /** Returns a timestamp that is later than every one issued before, to any caller. */
   timestamp(): Promise<Timestamp>;
-  /** Reports the store's wall clock, which is read for each attempt, and returns the cluster's time. */
-  exchangeTime?(storeId: StoreId, wallMs: () => number): Promise<TimeReport>;
+  /** Reports the store's time, which is read for each attempt, and returns the cluster's time. */
+  exchangeTime?(storeId: StoreId, vote: () => TimeVote): Promise<TimeReport>;
   /** Returns `count` IDs that are unique in the cluster. */
   allocateIds(count: number): Promise<readonly number[]>;
   /**

@@ -264,9 +264,14 @@ function pdCalls<Leader extends PdLeaderConnection>(
       );
       return composeTimestamp(Number(timestamp?.physical ?? 0n), Number(timestamp?.logical ?? 0n));
     },
-    exchangeTime: (id, wallMs) =>
+    exchangeTime: (id, readVote) =>
       reach((leader, signal) => {
-        const vote = { storeId: BigInt(id), wallMs: BigInt(Math.floor(wallMs())) };
+        const { earliestMs, wallMs } = readVote();
+        const vote = {
+          storeId: BigInt(id),
+          wallMs: BigInt(Math.floor(wallMs)),
+          earliestMs: BigInt(earliestMs),
+        };
         return askTime(leader, signal, vote);
       }),
     async safePoint(): Promise<Timestamp> {

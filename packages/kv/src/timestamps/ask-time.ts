@@ -14,14 +14,14 @@ interface Leader {
 export async function askTime(
   { header, pd }: Leader,
   signal: AbortSignal,
-  vote?: { readonly storeId: bigint; readonly wallMs: bigint },
+  vote?: { readonly storeId: bigint; readonly wallMs: bigint; readonly earliestMs: bigint },
 ): Promise<TimeReport> {
   try {
-    const { isAgreed, nowMs } = await pd.ExchangeTime({ header, ...vote }, { signal });
-    return { isAgreed, nowMs: Number(nowMs) };
+    const { earliestMs, isAgreed, nowMs } = await pd.ExchangeTime({ header, ...vote }, { signal });
+    return { isAgreed, nowMs: Number(nowMs), earliestMs: Number(earliestMs) };
   } catch (error) {
     if (Object(error).code !== statusCodes.unimplemented) throw error;
     const { timestamp } = await pd.GetMinTS({ header }, { signal });
-    return { isAgreed: false, nowMs: Number(timestamp?.physical ?? 0n) };
+    return { isAgreed: false, nowMs: Number(timestamp?.physical ?? 0n), earliestMs: 0 };
   }
 }

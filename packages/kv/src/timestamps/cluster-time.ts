@@ -34,11 +34,18 @@ interface Reading {
   readonly monotonicMs: number;
 }
 
+interface SavedHistory extends ClockHistory {
+  /** The running time that the history covers. */
+  readonly watchedMs?: unknown;
+}
+
 export class ClusterTime {
   readonly #clock: Clock;
   readonly #engine: Engine;
   readonly #key: Buffer;
   readonly #own: TrustedTime;
+  /** The monotonic time at which the history would have begun if the node had never stopped. */
+  #watchedSinceMs: number;
   #ownReading: Reading | null = null;
   #agreed: Reading | null = null;
 
@@ -46,16 +53,35 @@ export class ClusterTime {
     this.#clock = clock;
     this.#engine = engine;
     this.#key = key;
+    this.#watchedSinceMs = clock.monotonic();
     // A separate judge, because other parts of the process resume histories of their own.
     this.#own = trustedTime({ now: () => clock.now(), monotonic: () => clock.monotonic() });
   }
 
-  /** The clock's history is kept under `key` in the raft column family. */
-  static async open(clock: Clock, engine: Engine, key: Buffer): Promise<ClusterTime> {
+  /**
+   * The clock's history is kept under `key` in the raft column family. If there is none, the node counts
+   * as having been off since `previousMs`, its last timestamp.
+   */
+  static async open(
+    clock: Clock,
+    engine: Engine,
+    key: Buffer,
+    previousMs: number | null = null,
+  ): Promise<ClusterTime> {
     const time = new ClusterTime(clock, engine, key);
     const history = parseHistory(await engine.get("raft", key, null));
-    if (history !== null) time.#own.resume(history);
+    if (history !== null) {
+      time.#own.resume(history);
+      if (typeof history.watchedMs === "number") time.#watchedSinceMs -= history.watchedMs;
+    } else if (previousMs !== null && previousMs < clock.now()) {
+      time.#own.resume({ seenMs: previousMs, leaps: [], corrections: [] });
+    }
     return time;
+  }
+
+  /** Returns true if a leap from before this node's history can still be in doubt. */
+  mayHaveMissedLeap(): boolean {
+    return this.#watchedMs() < leapHoldMs;
   }
 
   /**
@@ -116,14 +142,19 @@ export class ClusterTime {
   }
 
   async #save(): Promise<void> {
+    const saved: SavedHistory = { ...this.#history(), watchedMs: this.#watchedMs() };
     const batch = createWriteBatch();
-    batch.put("raft", this.#key, Buffer.from(JSON.stringify(this.#history())));
+    batch.put("raft", this.#key, Buffer.from(JSON.stringify(saved)));
     try {
       await this.#engine.write(batch, { sync: false });
     } catch (error) {
       // With an older history, the next run only seems to have been off for longer.
       if (!(error instanceof IoError)) throw error;
     }
+  }
+
+  #watchedMs(): number {
+    return Math.floor(this.#clock.monotonic() - this.#watchedSinceMs);
   }
 
   #history(): ClockHistory {
@@ -154,7 +185,7 @@ function isLeftOut({ byMs, isAtStart }: Leap): boolean {
 }
 
 /** A damaged record counts as absent, so that it cannot stop the node. */
-function parseHistory(record: Buffer | null): ClockHistory | null {
+function parseHistory(record: Buffer | null): SavedHistory | null {
   try {
     const history: unknown = JSON.parse(`${record}`);
     return isClockHistory(history) ? history : null;
