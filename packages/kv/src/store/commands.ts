@@ -2,8 +2,10 @@
 // same whether it arrives as a unary call or in a BatchCommands frame. The names are those of the
 // frame's oneof fields.
 
+import { type Timestamp, timestampMax } from "../core/index.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { RegionError } from "../proto/errorpb.ts";
+import { Op } from "../proto/kvrpcpb.ts";
 import type { CommandRequest, CommandResponse, Tikv } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
 
@@ -103,6 +105,63 @@ export type TransactionalCommand = Extract<
   CommandRequest,
   { type: keyof typeof transactionalCommands }
 >;
+
+export interface CommandTimes<Request> {
+  /** The command counts as a read at these timestamps: no later commit may get one of them, or less. */
+  reads(request: Request): readonly Timestamp[];
+  /** The command is rejected if one of these is far ahead of PD's time, and then reads nothing. */
+  notFuture?(request: Request): readonly Timestamp[];
+}
+
+const noRead = { reads: () => [] };
+const atVersion = { reads: ({ version }: { readonly version: Timestamp }) => [version] };
+/** A rollback record is stored at start_ts, so no computed commit timestamp may equal that. */
+const mayRollBack = {
+  reads: ({ startVersion }: { readonly startVersion: Timestamp }) => [startVersion],
+};
+
+/**
+ * What raises max_ts before a command runs. It covers every call of `update_max_ts` in TiKV's storage.
+ * The coprocessor, backups and follower reads raise it through `ReadTimes.begin`.
+ */
+export const commandTimes: {
+  readonly [Name in TransactionalCommand["type"]]: CommandTimes<RequestOf<Name>>;
+} = {
+  get: atVersion,
+  batchGet: atVersion,
+  scan: atVersion,
+  bufferBatchGet: atVersion,
+  scanLock: { reads: ({ maxVersion }) => [maxVersion] },
+  prewrite: {
+    reads: ({ mutations, startVersion }) => (mutations.some(checksAbsence) ? [startVersion] : []),
+  },
+  flush: { reads: ({ startTs }) => [startTs] },
+  pessimisticLock: { reads: ({ forUpdateTs }) => [forUpdateTs] },
+  checkTxnStatus: {
+    reads: ({ lockTs, callerStartTs, currentTs }) => [lockTs, callerStartTs, currentTs],
+    notFuture: (request) => [request.callerStartTs, currentTsOf(request)],
+  },
+  checkSecondaryLocks: mayRollBack,
+  cleanup: { ...mayRollBack, notFuture: ({ currentTs }) => [currentTs] },
+  batchRollback: mayRollBack,
+  resolveLock: {
+    reads: ({ startVersion, txnInfos }) => [startVersion, ...txnInfos.map(({ txn }) => txn)],
+  },
+  commit: noRead,
+  txnHeartBeat: noRead,
+  pessimisticRollback: noRead,
+  gc: noRead,
+  deleteRange: noRead,
+};
+
+export function checksAbsence({ op }: { readonly op: number }): boolean {
+  return op === Op.insert || op === Op.checkNotExists;
+}
+
+/** To force a lock to expire, the Java client sends the largest i64, and other clients the largest u64. */
+export function currentTsOf({ currentTs }: RequestOf<"checkTxnStatus">): Timestamp {
+  return currentTs === 2n ** 63n - 1n ? timestampMax : currentTs;
+}
 
 export const commandTable: { readonly [Name in CommandName]: Checks } = {
   ...transactionalCommands,

@@ -30,7 +30,6 @@ export const resolveLocks: TxnCommand<"resolveLock"> = async (scheduler, request
   const { context, startVersion, commitVersion, txnInfos } = request;
   const fates = new Map<Timestamp, Timestamp>(txnInfos.map(({ txn, status }) => [txn, status]));
   if (fates.size === 0) fates.set(startVersion, commitVersion);
-  for (const startTs of fates.keys()) scheduler.times.raise(startTs);
   const settle = async (locks: readonly { readonly key: Key; readonly startTs: Timestamp }[]) => {
     const keys = locks.map(({ key }) => key);
     const written = await scheduler.write({ context, keys }, (reader) =>

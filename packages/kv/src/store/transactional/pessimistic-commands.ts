@@ -48,7 +48,6 @@ interface LockCall {
 }
 
 export const pessimisticLock: TxnCommand<"pessimisticLock"> = (scheduler, request, { signal }) => {
-  scheduler.times.raise(request.forUpdateTs);
   return tryLock({ scheduler, request, signal, untilMs: null }, null);
 };
 

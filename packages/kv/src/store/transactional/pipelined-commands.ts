@@ -4,7 +4,7 @@
 import { dataKey, flush, type Modify, type MvccReader, versionKey } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { APIVersion, type KeyError, type KvPair, Op } from "../../proto/kvrpcpb.ts";
-import type { RequestOf } from "../commands.ts";
+import { checksAbsence, type RequestOf } from "../commands.ts";
 import { tooLargeReason } from "../response-limits.ts";
 import { keyError } from "./key-errors.ts";
 import { checkExistence, mutationOf } from "./prewrite-decision.ts";
@@ -25,8 +25,6 @@ export const flushKeys: TxnCommand<"flush"> = async (scheduler, request) => {
   const { context, mutations, startTs } = request;
   const abort = checkFlush(request);
   if (abort !== null) return { errors: [{ abort }] };
-  // An existence check is a read, which no computed commit timestamp may precede.
-  scheduler.times.raise(startTs);
   const keys = mutations.map(({ key }) => key);
   const hasValues = mutations.some(addsValue);
   const written = await scheduler.write({ context, keys, hasValues }, (reader) => {
@@ -57,7 +55,7 @@ function decideFlush(reader: MvccReader, request: RequestOf<"flush">): FlushDeci
     const { key, op } = each;
     const mutation = mutationOf(each);
     if (mutation === null) return rejected([{ abort: `mutation ${op} is not supported` }]);
-    const shouldNotExist = op === Op.insert || op === Op.checkNotExists;
+    const shouldNotExist = checksAbsence(each);
     const options = { primary, startTs, ttlMs, minCommitTs, generation, shouldNotExist };
     const result = flush(reader, mutation, options);
     if (!result.ok) {

@@ -29,7 +29,7 @@ import {
   Op,
   PrewriteRequestPessimisticAction as PessimisticAction,
 } from "../../proto/kvrpcpb.ts";
-import type { RequestOf } from "../commands.ts";
+import { checksAbsence, type RequestOf } from "../commands.ts";
 import { type KeyRejection, keyError } from "./key-errors.ts";
 import type { NewestWrites } from "./newest-writes.ts";
 import type { KeyLock } from "./read-times.ts";
@@ -68,8 +68,11 @@ export function decidePrewrite(
   if (known.tooOld === null || decision.errors.length > 0) return decision;
   // A retry that finds its own locks or its commit gets its first response again. After an error,
   // the client would report a committed transaction as failed.
-  const hasWrites = request.mutations.some(({ op }) => op !== Op.checkNotExists);
-  return hasWrites && decision.modifies.length === 0 ? decision : rejected([known.tooOld]);
+  return hasWrites(request) && decision.modifies.length === 0 ? decision : rejected([known.tooOld]);
+}
+
+function hasWrites({ mutations }: Request): boolean {
+  return mutations.some(({ op }) => op !== Op.checkNotExists);
 }
 
 function decideByRecords(
@@ -121,9 +124,8 @@ function plainMutations(request: Request): Mutation[] | null {
   const isAsserted = request.assertionLevel !== AssertionLevel.off;
   const mutations: Mutation[] = [];
   for (const each of request.mutations) {
-    const asks = each.op === Op.insert || each.op === Op.checkNotExists;
     const mutation = mutationOf(each);
-    if (mutation === null || mutation.type === "lock" || asks) return null;
+    if (mutation === null || mutation.type === "lock" || checksAbsence(each)) return null;
     if (isAsserted && each.assertion !== Assertion.none) return null;
     mutations.push(mutation);
   }
@@ -138,7 +140,7 @@ function prewriteAll(reader: MvccReader, request: Request, maxTs: Timestamp | nu
   // Any other failure is reported first, because it may be the reason why the assertion is false.
   let falseAssertion: Draft<KeyError> | null = null;
   let isNew = true;
-  let isComputed = maxTs !== null;
+  let isComputed = maxTs !== null || (request.useAsyncCommit && !hasWrites(request));
   let minCommitTs: Timestamp = 0n;
   for (const [index, each] of request.mutations.entries()) {
     const mutation = mutationOf(each);
@@ -151,7 +153,12 @@ function prewriteAll(reader: MvccReader, request: Request, maxTs: Timestamp | nu
       else return rejected([error]);
       continue;
     }
-    if (each.op === Op.checkNotExists) continue;
+    if (each.op === Op.checkNotExists) {
+      // It leaves no lock, so it must not raise the commit timestamp that a resolver computes from the
+      // locks. But after a zero, the client would commit its async-commit locks in two phases.
+      minCommitTs = latest(minCommitTs, request.minCommitTs, request.startVersion + 1n);
+      continue;
+    }
     const { status } = result.value;
     if (status.type === "committed") return committed(request, status.commitTs);
     isNew &&= result.value.modifies.length > 0;

@@ -8,23 +8,16 @@ import {
   physicalMs,
   rollback,
   type TxnStatus,
-  timestampMax,
 } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { Action } from "../../proto/kvrpcpb.ts";
-import type { ResponseOf } from "../commands.ts";
+import { currentTsOf, type ResponseOf } from "../commands.ts";
 import { keyError, lockInfo } from "./key-errors.ts";
 import type { TxnCommand } from "./txn-scheduler.ts";
 
-/** The Java client sends this to force a lock to expire. Other clients send the largest u64. */
-const signedMax = 2n ** 63n - 1n;
-
 export const checkStatus: TxnCommand<"checkTxnStatus"> = async (scheduler, request) => {
   const { context, primaryKey: key, lockTs: startTs, callerStartTs } = request;
-  const currentTs = request.currentTs === signedMax ? timestampMax : request.currentTs;
-  const regionError = await scheduler.checkNotFuture([callerStartTs, currentTs]);
-  if (regionError !== null) return { regionError };
-  for (const readTs of [startTs, callerStartTs, currentTs]) scheduler.times.raise(readTs);
+  const currentTs = currentTsOf(request);
   const written = await scheduler.write({ context, keys: [key] }, (reader) => {
     const result = checkTxnStatus(reader, key, { ...request, startTs, callerStartTs, currentTs });
     if (!result.ok) return { modifies: [], response: { error: keyError(result.error) } };
@@ -35,7 +28,6 @@ export const checkStatus: TxnCommand<"checkTxnStatus"> = async (scheduler, reque
 };
 
 export const checkSecondaries: TxnCommand<"checkSecondaryLocks"> = async (scheduler, request) => {
-  scheduler.times.raise(request.startVersion);
   const written = await scheduler.write(request, (reader) =>
     checkSecondaryLocks(reader, request.keys, request.startVersion),
   );
@@ -48,9 +40,6 @@ export const checkSecondaries: TxnCommand<"checkSecondaryLocks"> = async (schedu
 
 export const cleanup: TxnCommand<"cleanup"> = async (scheduler, request) => {
   const { context, key, startVersion: startTs, currentTs } = request;
-  const regionError = await scheduler.checkNotFuture([currentTs]);
-  if (regionError !== null) return { regionError };
-  scheduler.times.raise(startTs);
   const written = await scheduler.write({ context, keys: [key] }, (reader) => {
     const lock = reader.lock(key);
     const isAlive =

@@ -2,7 +2,7 @@
 
 import type { Maybe } from "../../engine/engine.ts";
 import type { Call } from "../../rpc/handlers.ts";
-import type { TransactionalCommand } from "../commands.ts";
+import { type CommandTimes, commandTimes, type TransactionalCommand } from "../commands.ts";
 import { resolveLocks, scanLock } from "./lock-commands.ts";
 import { pessimisticLock, rollbackLocks } from "./pessimistic-commands.ts";
 import { bufferBatchGet, flushKeys } from "./pipelined-commands.ts";
@@ -14,6 +14,21 @@ import { batchRollback, commitKeys, prewrite, txnHeartBeat } from "./write-comma
 
 /** All commands of a store must use the same scheduler. */
 export function runTransactional(
+  scheduler: TxnScheduler,
+  command: TransactionalCommand,
+  call: Call,
+): Maybe<object> {
+  const times: CommandTimes<object> = commandTimes[command.type];
+  const run = (): Maybe<object> => {
+    for (const readTs of times.reads(command.value)) scheduler.times.raise(readTs);
+    return runHandler(scheduler, command, call);
+  };
+  if (times.notFuture === undefined) return run();
+  const checked = scheduler.checkNotFuture(times.notFuture(command.value));
+  return checked.then((regionError) => (regionError === null ? run() : { regionError }));
+}
+
+function runHandler(
   scheduler: TxnScheduler,
   { type, value }: TransactionalCommand,
   call: Call,

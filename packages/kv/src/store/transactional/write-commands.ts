@@ -57,8 +57,6 @@ export const commitKeys: TxnCommand<"commit"> = async (scheduler, request) => {
 
 export const batchRollback: TxnCommand<"batchRollback"> = async (scheduler, request) => {
   const { startVersion: startTs } = request;
-  // Raise max_ts, so that no computed commit_ts collides with the rollback record.
-  scheduler.times.raise(startTs);
   const written = await scheduler.write(request, (reader) =>
     decideAll(request.keys, (key) => rollback(reader, key, { startTs, protect: false })),
   );
