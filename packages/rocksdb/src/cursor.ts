@@ -3,6 +3,7 @@
 import type { CreateError } from "./error.ts";
 import type { CursorHandle, Native } from "./native.ts";
 import { fillingFor, fillings, type Page, type PagePool } from "./pages.ts";
+import type { PendingReads } from "./pending-reads.ts";
 
 const rowHeaderBytes = 8;
 /** The header of a page of joined keys. */
@@ -77,6 +78,7 @@ export interface Aim {
 export interface CursorDependencies {
   readonly native: Native;
   readonly pages: PagePool;
+  readonly reads: PendingReads;
   readonly createError: CreateError;
   /** This reference keeps the database from being garbage-collected, and so closed, during use. */
   readonly database: { readonly isClosed: boolean };
@@ -345,7 +347,8 @@ export class Cursor {
   async #fillFromDisk(rowsMax: number): Promise<boolean> {
     this.#state = "waiting";
     try {
-      const filled = await this.#deps.native.fill(this.#handle, this.#page.buffer, rowsMax);
+      const { native, reads } = this.#deps;
+      const filled = await reads.track(native.fill(this.#handle, this.#page.buffer, rowsMax));
       if (this.#isClosed()) throw this.#deps.createError("closed", "the cursor was closed");
       this.#state = "open";
       return this.#accept(filled);

@@ -46,6 +46,24 @@ test("cached reads return synchronously, others return a promise", () =>
     assert.equal(database.get("default", bytes("zz"), null), null);
   }));
 
+test("a read of the disk is the oldest read until it ends", async () => {
+  const all = { lower: bytes("a"), upper: bytes("z") };
+  const reads: ((database: Database) => unknown)[] = [
+    (database) => database.get("default", bytes("a"), null),
+    (database) => database.getMany("default", [bytes("a")], null),
+    (database) => database.first("default", all, null),
+    (database) => database.iterate("default", { ...all, reverse: false, snapshot: null }).next(),
+  ];
+  for (const read of reads) {
+    await withColdDatabase([put("a", "1")], async (database) => {
+      const pending = read(database);
+      assert.notEqual(database.oldestRead, null);
+      await pending;
+      assert.equal(database.oldestRead, null);
+    });
+  }
+});
+
 test("getMany returns values in request order, and null for missing keys", () =>
   withColdDatabase([put("a", "1"), put("b", "22"), put("c", "333333")], async (database) => {
     const keys = ["c", "x", "a", "b", "c"].map(bytes);

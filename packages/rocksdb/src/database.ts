@@ -14,6 +14,7 @@ import {
 } from "./options.ts";
 import { packedBytes, packInto, unpack } from "./packed.ts";
 import { PagePool } from "./pages.ts";
+import { PendingReads } from "./pending-reads.ts";
 import { Snapshot } from "./snapshot.ts";
 import { packRead, readBytes, unpackPage, type VisiblePage, type VisibleRead } from "./visible.ts";
 
@@ -118,6 +119,7 @@ export class Database {
   readonly #cursorDependencies: CursorDependencies;
   readonly #scratch = Buffer.allocUnsafeSlow(scratchBytes);
   readonly #scratchUint32 = new Uint32Array(this.#scratch.buffer);
+  readonly #reads = new PendingReads();
   #kickScheduled = false;
   #walFlushScheduled = false;
   #closed: Promise<void> | null = null;
@@ -129,7 +131,13 @@ export class Database {
     this.#handle = handle;
     this.#createError = createError;
     this.#familyIndexes = new Map(families.map(({ name }, index) => [name, index]));
-    this.#cursorDependencies = { native, pages: new PagePool(), createError, database: this };
+    this.#cursorDependencies = {
+      native,
+      pages: new PagePool(),
+      reads: this.#reads,
+      createError,
+      database: this,
+    };
   }
 
   /** Returns a copy of the value, or null. A null `snapshot` reads the latest data. */
@@ -142,12 +150,13 @@ export class Database {
     const snapshotHandle = this.#snapshotHandle(snapshot);
     this.#checkBytes(key);
     if (key.length > scratchBytes) {
-      return this.#native.get(this.#handle, index, snapshotHandle, key);
+      return this.#reads.track(this.#native.get(this.#handle, index, snapshotHandle, key));
     }
     const scratch = this.#scratch;
     scratch.set(key);
     const got = this.#native.getCached(this.#handle, index, snapshotHandle, scratch, key.length);
-    if (got === undefined) return this.#native.get(this.#handle, index, snapshotHandle, key);
+    if (got === undefined)
+      return this.#reads.track(this.#native.get(this.#handle, index, snapshotHandle, key));
     if (typeof got !== "number") return got;
     return copyOf(scratch, 0, got);
   }
@@ -243,8 +252,10 @@ export class Database {
       native.readVisibleCached(this.#handle, at, writes, values, request, bytes, memory);
     if (isCached) return unpackPage(memory);
     const kept = read.keepsMemory === true ? memory : null;
-    return native
-      .readVisible(this.#handle, at, writes, values, request, bytes, memory.length, kept)
+    return this.#reads
+      .track(
+        native.readVisible(this.#handle, at, writes, values, request, bytes, memory.length, kept),
+      )
       .then(unpackPage);
   }
 
@@ -399,12 +410,19 @@ export class Database {
     return this.#closed !== null;
   }
 
+  /** A token for this thread's read that has waited longest for the disk, or null if none waits. */
+  get oldestRead(): object | null {
+    return this.#reads.oldest;
+  }
+
   async #firstFromDisk(
     family: number,
     { lower, upper }: Bounds,
     snapshot: SnapshotHandle | null,
   ): Promise<Row | null> {
-    const row = await this.#native.first(this.#handle, family, snapshot, lower, upper);
+    const row = await this.#reads.track(
+      this.#native.first(this.#handle, family, snapshot, lower, upper),
+    );
     if (row === null) return null;
     const valueStart = keyLengthBytes + row.readUInt32LE(0);
     return { key: row.subarray(keyLengthBytes, valueStart), value: row.subarray(valueStart) };
@@ -417,8 +435,8 @@ export class Database {
   ): Promise<(Buffer | null)[]> {
     const packed = Buffer.allocUnsafe(packedBytes(keys));
     packInto(packed, keys);
-    return this.#native
-      .getMany(this.#handle, family, snapshot, packed, keys.length)
+    return this.#reads
+      .track(this.#native.getMany(this.#handle, family, snapshot, packed, keys.length))
       .then((values) => unpack(values, keys.length));
   }
 

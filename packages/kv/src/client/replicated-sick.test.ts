@@ -1,4 +1,4 @@
-// Stores and PD members whose disk hangs or is slow, that receive nothing, or that stop.
+// Stores and PD members whose disk hangs or is slow, that receive nothing, lose PD, or that stop.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -109,6 +109,66 @@ test("sick stores: a slow leader stays if the others have no majority without it
     await sleep(10_000);
     await timeWrite();
     assert.equal(await cluster.leader(), leader);
+  }));
+
+test("sick stores: a leader whose reads hang steps down, and the read goes to the next", () =>
+  withScene(async ({ client, cluster, leader, sleep }) => {
+    leader.node.data.stall(Infinity, "reads");
+    const read = client.raw.get("key").then(String);
+    assert.equal(await Promise.race([read, sleep(7_000)]), "value");
+    await sleep(20_000);
+    assert.notEqual(await cluster.leader(), leader);
+    assert.ok(isSlowScore(storeOf(leader).slowScore()));
+    leader.node.data.stall(0, "reads");
+    await sleep(10_000);
+    assert.ok(!isSlowScore(storeOf(leader).slowScore()));
+  }));
+
+test("sick stores: a leader that is cut from PD steps down, and leads again after probation", () =>
+  withScene(async ({ cluster, leader, followers: [cut, other], sleep, timeWrite }) => {
+    cluster.cutFromPd = [cut.id, other.id];
+    await transfer(leader, cut);
+    await sleep(500);
+    assert.equal(await cluster.leader(), cut);
+    assert.ok((await timeWrite()) < 9_000);
+    await sleep(3_000);
+    assert.ok(storeOf(cut).isCutFromPd?.());
+    const page = await cluster.pd?.page({ method: "GET", path: "/pd/api/v1/health/state" });
+    assert.match(page?.body ?? "", /"isCutFromPd": ?true/);
+    for (const expected of [leader, leader, cut]) {
+      await transfer(leader, cut);
+      await sleep(1_000);
+      assert.equal(await cluster.leader(), expected);
+      cluster.cutFromPd = [];
+      await sleep(4_000);
+    }
+  }));
+
+test("sick stores: an outage of PD moves no leader and leaves every store ready", () =>
+  withScene(async ({ cluster, leader, sleep }) => {
+    // The leader is the first to lose PD, and the last to find it again.
+    for (const [ids, seconds] of [
+      [[leader.id], 1],
+      [[1, 2, 3], 20],
+      [[leader.id], 6],
+      [[], 3],
+    ] as const) {
+      cluster.cutFromPd = ids;
+      for (let second = 0; second < seconds; second += 1) {
+        await sleep(1_000);
+        assert.equal(await cluster.leader(), leader);
+        assert.ok(!cluster.stores.some((each) => storeOf(each).isCutFromPd?.()));
+      }
+    }
+  }));
+
+test("sick stores: a store that is cut from PD votes for a successor, but does not become it", () =>
+  withScene(async ({ cluster, leader, followers: [cut, fit], sleep }) => {
+    cluster.cutFromPd = [cut.id];
+    await sleep(8_000);
+    leader.node.logs.stall(Infinity);
+    await sleep(5_000);
+    assert.equal(await cluster.leader(), fit);
   }));
 
 test("sick stores: a leader whose disk has failed sends its clients to the next", () =>

@@ -81,6 +81,8 @@ export interface Engine {
   bulkReader?(): RowReader;
   /** Estimates the bytes that a range takes on disk. It omits recent writes that are only in memory. */
   approximateSize?(family: Family, bounds: EngineBounds): Promise<number>;
+  /** Returns a token for the read that has waited longest for the disk, or null if none waits. */
+  oldestRead?(): object | null;
 
   /**
    * Applies the batch atomically. Batches are applied and acknowledged in call order. With `sync`,

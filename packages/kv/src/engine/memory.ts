@@ -45,10 +45,10 @@ export interface MemoryEngine extends Engine {
   /** Changes `delayMsMax` for this engine and for those opened from it later. */
   setDelay(delayMsMax: number): void;
   /**
-   * Makes each write take this much longer, including one that is in progress. With Infinity, the
-   * disk hangs until the next call. An engine that is opened from this one does not stall.
+   * Makes each write, or each read, take this much longer, including one that is in progress. With
+   * Infinity, the disk hangs until the next call. An engine opened from this one does not stall.
    */
-  stall(ms: number): void;
+  stall(ms: number, what?: "reads" | "writes"): void;
 }
 
 /** A snapshot of the four column families. */
@@ -94,7 +94,8 @@ class InMemoryEngine implements MemoryEngine {
   #queue: PendingWrite[] = [];
   #commits: Promise<void> = Promise.resolve();
   #isCommitting = false;
-  #stallMs = 0;
+  readonly #stallMs = { reads: 0, writes: 0 };
+  readonly #stalledReads = new Set<object>();
   #failure: "disk-full" | "io" | null = null;
   #nextFailure: "busy" | "disk-full" | "io" | null = null;
   #state: "open" | "closed" | "dead" = "open";
@@ -203,8 +204,12 @@ class InMemoryEngine implements MemoryEngine {
     this.#options = { ...this.#options, delayMsMax };
   }
 
-  stall(ms: number): void {
-    this.#stallMs = ms;
+  stall(ms: number, what: "reads" | "writes" = "writes"): void {
+    this.#stallMs[what] = ms;
+  }
+
+  oldestRead(): object | null {
+    return this.#stalledReads.values().next().value ?? null;
   }
 
   #open(image: Image, env: Env): MemoryEngine {
@@ -217,7 +222,7 @@ class InMemoryEngine implements MemoryEngine {
     this.#isCommitting = true;
     while (this.#queue.length > 0) {
       await this.#delay();
-      for (let ms = 0; ms < this.#stallMs; ms += stallPollMs)
+      for (let ms = 0; ms < this.#stallMs.writes; ms += stallPollMs)
         await this.#env.clock.sleep(stallPollMs);
       const group = this.#queue;
       this.#queue = [];
@@ -275,9 +280,19 @@ class InMemoryEngine implements MemoryEngine {
   #pass<T>(answer: () => T): Maybe<T> {
     this.#requireOpen();
     if (this.#isDead()) return unanswered();
+    if (this.#stallMs.reads > 0) return this.#passStalled(answer);
     const { readsPerWait = 0 } = this.#options;
     if (readsPerWait === 0 || this.#env.random.int(readsPerWait) > 0) return answer();
     return this.#delay().then(() => (this.#isDead() ? unanswered() : answer()));
+  }
+
+  async #passStalled<T>(answer: () => T): Promise<T> {
+    const read = {};
+    this.#stalledReads.add(read);
+    for (let ms = 0; ms < this.#stallMs.reads; ms += stallPollMs)
+      await this.#env.clock.sleep(stallPollMs);
+    this.#stalledReads.delete(read);
+    return this.#isDead() ? unanswered() : answer();
   }
 
   #image(): Image {

@@ -259,6 +259,10 @@ class RocksEngine extends RocksReader implements DiskEngine {
     return this.#database.approximateSize(family, bounds);
   }
 
+  oldestRead(): object | null {
+    return this.#database.oldestRead;
+  }
+
   checkpoint(directory: string): Promise<void> {
     return this.#database.checkpoint(directory);
   }

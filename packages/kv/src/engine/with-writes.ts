@@ -15,6 +15,7 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     ...(engine.shareSnapshot && { shareSnapshot: engine.shareSnapshot.bind(engine) }),
     ...(engine.bulkReader && { bulkReader: engine.bulkReader.bind(engine) }),
     ...(engine.approximateSize && { approximateSize: engine.approximateSize.bind(engine) }),
+    ...(engine.oldestRead && { oldestRead: engine.oldestRead.bind(engine) }),
     checkpoint: (directory) => engine.checkpoint(directory),
     close: () => engine.close(),
     write,

@@ -38,6 +38,8 @@ export interface StoreState {
   /** The time since its last heartbeat. Null if the store is up. */
   readonly downMs: number | null;
   readonly isLeaving: boolean;
+  /** True if other stores report that it runs but cannot reach PD. */
+  readonly isCutFromPd?: boolean;
   readonly isSlow: boolean;
   /** How far its clock is ahead of `nowMs`, if it has reported that. */
   readonly skewMs?: number | null;

@@ -89,6 +89,18 @@ const noLeader = "error kv-region-no-leader regions";
 const short = "warning kv-region-replicas regions";
 const down = (id: number): string => `warning kv-store-down store-${id}`;
 
+test("a store that others report as cut from PD is not reported as down", () =>
+  withCluster(async ({ expect, pass, pd }) => {
+    await pass(25_000, [1, 2]);
+    await pd.beat(2, undefined, 1, [3]);
+    await expect("warning kv-store-cut-from-pd store-3");
+    // The report of a store that has since gone silent does not count.
+    await pass(10_000, [1]);
+    await expect(short, down(3));
+    await pass(0);
+    await expect();
+  }));
+
 test("stores that are down leave regions short of replicas, and then without a leader", () =>
   withCluster(async ({ call, expect, pass, pd }) => {
     await pass(10_000, [1, 2]);

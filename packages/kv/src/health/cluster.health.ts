@@ -90,7 +90,7 @@ const storeDown = stateCheck(
   },
   (state) =>
     state.stores.flatMap((store) => {
-      if (store.downMs === null || store.isLeaving) return [];
+      if (store.downMs === null || store.isLeaving || store.isCutFromPd) return [];
       return {
         object: objectOf(store),
         message: `${titleOf(store)} sends no heartbeats.`,
@@ -98,6 +98,25 @@ const storeDown = stateCheck(
         sinceMs: state.nowMs - store.downMs,
       };
     }),
+);
+
+const storeCutFromPd = stateCheck(
+  {
+    name: "kv-store-cut-from-pd",
+    severity: "warning",
+    description: "A store reaches other stores but not PD, so it gives up its leaders.",
+    remedy: "Repair the network between the store and PD.",
+  },
+  ({ members, stores }) => {
+    const pd = members.map(({ url }) => addressOf(url)).join(", ");
+    return stores
+      .filter(({ isCutFromPd }) => isCutFromPd)
+      .map((store) => ({
+        object: objectOf(store),
+        message: `${titleOf(store)} is running but cannot reach PD, so it gives up its leaders.`,
+        remedy: `Check the firewall, routes and DNS from that store to ${pd}. Its log has the error.`,
+      }));
+  },
 );
 
 const diskSlow = stateCheck(
@@ -266,6 +285,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   pdUnreachable,
   memberDown,
   storeDown,
+  storeCutFromPd,
   diskSlow,
   clockSkew,
   storeSpace,

@@ -8,8 +8,8 @@ import type { Message } from "@sampan/raft";
 import { createMemoryEngine } from "../engine/memory.ts";
 import { withWrites } from "../engine/with-writes.ts";
 import { appendDelayMsMax } from "./delayed-appends.ts";
+import { healthyNode, type NodeHealth } from "./fitness.ts";
 import { Groups } from "./groups.ts";
-import { healthyNode, type NodeHealth } from "./slow-score.ts";
 import { createPlainStateMachine } from "./state-machine.ts";
 import { type Peer, put } from "./testing/three-peers.ts";
 

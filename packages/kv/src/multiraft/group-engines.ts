@@ -5,9 +5,9 @@ import { type Clock, errorCode, IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { DiskMeter } from "./disk-meter.ts";
 import { appliedKey } from "./group-records.ts";
 import { withPlainDeletes } from "./plain-deletes.ts";
-import { WriteMeter } from "./write-meter.ts";
 
 export interface GroupEnginesDeps {
   readonly clock: Clock;
@@ -26,7 +26,8 @@ export class GroupEngines {
   readonly #deps: GroupEnginesDeps;
   /** Serializes data writes in call order, because entries may follow a snapshot. */
   readonly #dataWrites = new Mutex();
-  readonly #meters = { logs: new WriteMeter(), data: new WriteMeter() };
+  readonly #meters = { logs: new DiskMeter(), data: new DiskMeter() };
+  readonly #readMeters = { logs: new DiskMeter(), data: new DiskMeter() };
   #failure: IoError | null = null;
 
   constructor(deps: GroupEnginesDeps) {
@@ -38,9 +39,10 @@ export class GroupEngines {
     return this.#failure;
   }
 
-  /** The slow score of the slower engine. */
+  /** The worst slow score of both engines' writes and reads. */
   get slowScore(): number {
-    return Math.max(this.#meters.logs.score, this.#meters.data.score);
+    const { data, logs } = this.#readMeters;
+    return Math.max(this.#meters.logs.score, this.#meters.data.score, logs.score, data.score);
   }
 
   /**
@@ -51,6 +53,8 @@ export class GroupEngines {
     const { data, logs } = this.#meters;
     logs.tick();
     data.tick();
+    this.#readMeters.logs.tickReads(this.#deps.logs.oldestRead?.() ?? null);
+    this.#readMeters.data.tickReads(this.#deps.data.oldestRead?.() ?? null);
     if (logs.isIdle || logs.isInDoubt) void this.guard(() => this.writeLog(diskProbe, true));
     if (data.isInDoubt) void this.guard(() => this.#write("data", diskProbe, true));
   }

@@ -7,19 +7,14 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 import type { ConfChange, Message, MessageType, PeerId } from "@sampan/raft";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { healthyNode, isFit, mayTakeLeader, type NodeHealth, type PdLink } from "./fitness.ts";
 import { Group, type GroupOptions } from "./group.ts";
 import { GroupEngines } from "./group-engines.ts";
 import { appliedKey, type GroupId, logOf, putNewGroup } from "./group-records.ts";
 import { compactLogs } from "./log-compaction.ts";
 import { type LogLimits, longLogs } from "./long-logs.ts";
 import { Rounds } from "./rounds.ts";
-import {
-  healthyNode,
-  isHungScore,
-  isSlowScore,
-  mayTakeLeader,
-  type NodeHealth,
-} from "./slow-score.ts";
+import { isHungScore, isSlowScore } from "./slow-score.ts";
 import { SnapshotBudget } from "./snapshot-budget.ts";
 import { provesStaleLog, staleMark } from "./stale-log.ts";
 import { StepDown } from "./step-down.ts";
@@ -142,6 +137,10 @@ export class Groups {
     return this.#health;
   }
 
+  setPdLink(pdLink: PdLink): void {
+    if (pdLink !== this.#health.pdLink) this.#health = { ...this.#health, pdLink };
+  }
+
   /** The number of snapshots applied to the data, or null while one is being applied. */
   get ingested(): number | null {
     return this.#rounds.storage.ingested;
@@ -216,7 +215,10 @@ export class Groups {
 
   #ignores(group: Group, { from, type }: Message): boolean {
     if (this.#isBacklogFull && backlogTypes.has(type)) return true;
-    if (type === "timeout-now") return this.#health.isStopping;
+    if (type === "timeout-now") {
+      const leader = this.#healthOf(group, from) ?? healthyNode;
+      return !isFit(this.#health) && !mayTakeLeader(this.#health, leader);
+    }
     if (type !== "heartbeat-response" || !group.needsSnapshot(from)) return false;
     // The response would make Raft send a snapshot, which a hung disk cannot take.
     return isHungScore(this.#healthOf(group, from)?.slowScore ?? 0);
@@ -227,7 +229,7 @@ export class Groups {
   }
 
   /**
-   * Returns false if the peer's node is silent, stopping or slower than this one. A transfer to it
+   * Returns false if the peer's node is silent, or less fit to lead than this one. A transfer to it
    * would stop the group's writes for a while.
    */
   mayHandOver(group: Group, to: PeerId): boolean {

@@ -4,8 +4,8 @@
 import type { ConfChange, Entry, Message, MessageType, Snapshot } from "@sampan/raft";
 import type { Draft } from "../proto/codec.ts";
 import type * as wire from "../proto/replicationpb.ts";
+import type { NodeHealth } from "./fitness.ts";
 import type { GroupId } from "./group-records.ts";
-import type { NodeHealth } from "./slow-score.ts";
 
 /** Storage messages are local and have no wire form. */
 const types: readonly MessageType[] = [
@@ -48,6 +48,9 @@ export interface Envelope {
   readonly health?: NodeHealth;
 }
 
+/** The index is the value on the wire. */
+const pdLinks = [undefined, "up", "silent", "cut", "probation"] as const;
+
 export function messageToWire({
   about,
   features = noFeatures,
@@ -78,6 +81,7 @@ export function messageToWire({
     zone,
     slowScore: health?.slowScore ?? 0,
     isStopping: health?.isStopping ?? false,
+    pdLink: pdLinks.indexOf(health?.pdLink),
     rests,
     read: read ?? null,
     safeTs: safeTs ?? null,
@@ -112,7 +116,9 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
       snapshot: snapshot === null ? null : snapshotFromWire(snapshot),
     },
   };
-  const envelope = slowScore === 0 ? plain : { ...plain, health: { slowScore, isStopping } };
+  const pdLink = pdLinks[message.pdLink];
+  const envelope =
+    slowScore === 0 ? plain : { ...plain, health: { slowScore, isStopping, pdLink } };
   if (message.features.length > 0) {
     return { ...envelope, features: message.features, zone: message.zone };
   }

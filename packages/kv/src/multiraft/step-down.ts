@@ -1,13 +1,21 @@
-// Moves leadership away from a node whose disk is slow, or that is stopping.
+// Moves leadership away from a node that is not fit to lead (fitness.ts).
 //
 // A leader transfer needs no write on the old leader. It sends the successor its entries from
-// memory, and becomes a follower when the successor's vote request arrives. The other peers elect
-// the successor, so the transfer starts only if they are a majority without the slow node.
+// memory, and becomes a follower when the successor's vote request arrives. A vote needs the disk,
+// so a node with a slow one starts a transfer only if the faster peers are a majority.
 
 import type { Env } from "@sampan/env";
 import { type Index, noPeer, type PeerId } from "@sampan/raft";
+import {
+  isBetterLeader,
+  isFasterVoter,
+  isFirstChoice,
+  isFit,
+  leavesForDisk,
+  type NodeHealth,
+  wantsToStepDown,
+} from "./fitness.ts";
 import type { Group } from "./group.ts";
-import { isBetterLeader, isSlowScore, type NodeHealth, wantsToStepDown } from "./slow-score.ts";
 
 export interface StepDownDeps {
   readonly groups: () => Iterable<Group>;
@@ -21,7 +29,7 @@ export interface StepDownDeps {
 const transfersPerTickMax = 256;
 /** A group accepts no writes during a transfer, so it gets a pause after one that has failed. */
 const retryTimeouts = 2;
-/** A slow node campaigns after at least this many election timeouts, so that others come first. */
+/** An unfit node campaigns after at least this many election timeouts, so that others come first. */
 const reluctantTimeouts = 3;
 /** A successor may lack what was committed this recently: its appends may be delayed, or on their way. */
 const lagTicksMax = 2;
@@ -44,7 +52,7 @@ export class StepDown {
   /** Call this before the groups are ticked. */
   tick(own: NodeHealth): void {
     this.#ticks += 1;
-    this.#delayCampaigns(own.isStopping || isSlowScore(own.slowScore));
+    this.#delayCampaigns(!isFit(own));
     if (wantsToStepDown(own)) this.transfer(own);
   }
 
@@ -91,20 +99,19 @@ export class StepDown {
     const { configuration, id, progress, role } = group.node.status;
     if (role !== "leader") return [];
     const { incoming, outgoing } = configuration;
-    const healthOf = (peer: PeerId) => (peer === id ? null : this.#deps.healthOf(group, peer));
-    const isBetter = (peer: PeerId) => {
-      const health = healthOf(peer);
-      return health !== null && isBetterLeader(health, own);
-    };
+    const those = (peers: Iterable<PeerId>, rule: typeof isBetterLeader) =>
+      [...peers].filter((peer) => {
+        const health = peer === id ? null : this.#deps.healthOf(group, peer);
+        return health !== null && rule(health, own);
+      });
     const hasMajority = (voters: ReadonlySet<PeerId>) =>
-      voters.size === 0 || 2 * [...voters].filter(isBetter).length > voters.size;
-    // A node that is stopping still votes.
-    if (!own.isStopping && !(hasMajority(incoming) && hasMajority(outgoing))) return [];
-    const able = [...incoming].filter((peer) => {
-      return isBetter(peer) && progress.get(peer)?.state === "replicate";
-    });
-    const fast = able.filter((peer) => !isSlowScore(healthOf(peer)?.slowScore ?? 0));
-    return fast.length > 0 ? fast : able;
+      voters.size === 0 || 2 * those(voters, isFasterVoter).length > voters.size;
+    if (leavesForDisk(own) && !(hasMajority(incoming) && hasMajority(outgoing))) return [];
+    const able = those(incoming, isBetterLeader).filter(
+      (peer) => progress.get(peer)?.state === "replicate",
+    );
+    const best = those(able, isFirstChoice);
+    return best.length > 0 ? best : able;
   }
 
   /** The node still campaigns in the end, because it may be the only one that can win. */

@@ -13,8 +13,8 @@ import {
   type StoreId,
   supportedFeatures,
   type TimeReport,
-  type TimeVote,
   type Timestamp,
+  type TimeVote,
 } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
@@ -102,7 +102,12 @@ export interface LocalPlacementDriver {
   regionBefore(key: Uint8Array): Promise<Region | null>;
   firstLeader(): Promise<StoreId | null>;
   addressOf(storeId: StoreId): Promise<string | null>;
-  beat(storeId: StoreId, disk?: DiskUsage, slowScore?: number): Promise<void>;
+  beat(
+    storeId: StoreId,
+    disk?: DiskUsage,
+    slowScore?: number,
+    cutFromPd?: readonly StoreId[],
+  ): Promise<void>;
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
   isEnabled(feature: Feature): boolean;
   /** Registers a store, so that clients can find it. */
@@ -218,9 +223,9 @@ export async function createPlacementDriver(
     regionBefore: async (key) => regions.before(key),
     firstLeader: async () => regions.leaderOf(regions.byKey(Buffer.alloc(0)))?.storeId ?? null,
     addressOf: async (storeId) => stores.byId(BigInt(storeId))?.address || null,
-    beat: async (storeId, disk, slowScore = 0) => {
+    beat: async (storeId, disk, slowScore = 0, cutFromPd = []) => {
       scheduler.heard(storeId);
-      stores.reportSlowScore(BigInt(storeId), slowScore);
+      stores.reportHealth(BigInt(storeId), slowScore, cutFromPd.map(BigInt));
       if (disk !== undefined) stores.reportDisk(BigInt(storeId), disk);
       await features.admit(BigInt(storeId), supportedFeatures);
     },

@@ -84,7 +84,8 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       if (stats !== null) await admit(stats.storeId, supportedFeatures);
       scheduler.heard(Number(stats?.storeId ?? 0));
       if (stats !== null) stores.reportDisk(stats.storeId, stats);
-      if (stats !== null) stores.reportSlowScore(stats.storeId, Number(stats.slowScore));
+      if (stats !== null)
+        stores.reportHealth(stats.storeId, Number(stats.slowScore), stats.cutFromPd);
       return { enabledFeatures: features.enabled };
     }),
     ExchangeTime: headers.checked(({ earliestMs, storeId, wallMs }) => {

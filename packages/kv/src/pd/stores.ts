@@ -46,6 +46,7 @@ export interface DiskUsage {
 export class Stores {
   /** Not persisted: the next heartbeats restore it. */
   readonly #disks = new Map<bigint, DiskUsage>();
+  readonly #cutFromPd = new Map<bigint, ReadonlySet<bigint>>();
   readonly #slowScores = new Map<bigint, number>();
   readonly #engine: Engine;
   readonly #mutex = new Mutex();
@@ -81,9 +82,16 @@ export class Stores {
     return this.#disks.get(id) ?? null;
   }
 
-  /** Records the slow score from a heartbeat. A store that does not measure it sends 0. */
-  reportSlowScore(id: bigint, score: number): void {
-    if (this.#byId.has(id)) this.#slowScores.set(id, score);
+  /** Records what a heartbeat says. A store that does not measure its slow score sends 0. */
+  reportHealth(id: bigint, slowScore: number, cutFromPd: readonly bigint[]): void {
+    if (!this.#byId.has(id)) return;
+    this.#slowScores.set(id, slowScore);
+    this.#cutFromPd.set(id, new Set(cutFromPd.filter((other) => this.#byId.has(other))));
+  }
+
+  /** Returns the stores whose last heartbeat said that this one runs but cannot reach PD. */
+  witnessesOfCut(id: bigint): readonly bigint[] {
+    return [...this.#cutFromPd].flatMap(([witness, cut]) => (cut.has(id) ? [witness] : []));
   }
 
   slowScoreOf(id: bigint): number {

@@ -103,6 +103,8 @@ const groupMessage = {
   /** The health of the sender's node, in a store's keepalives and along with `features`. */
   slowScore: uint32(50),
   isStopping: bool(51),
+  /** The values are in multiraft/message-form.ts. */
+  pdLink: enumeration(52),
 };
 export interface GroupMessage extends Values<typeof groupMessage> {}
 export const GroupMessage = message<GroupMessage>("sampan.GroupMessage", groupMessage);

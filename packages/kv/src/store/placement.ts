@@ -8,8 +8,8 @@ import type {
   RegionId,
   StoreId,
   TimeReport,
-  TimeVote,
   Timestamp,
+  TimeVote,
 } from "../core/index.ts";
 
 export interface PlacementDriver {
@@ -52,6 +52,7 @@ export interface ClusterPlacement extends PlacementDriver {
     storeId: StoreId,
     disk?: { readonly capacity: bigint; readonly available: bigint; readonly isFull?: boolean },
     slowScore?: number,
+    cutFromPd?: readonly StoreId[],
   ): Promise<void>;
   /** Durably records the store's disk generation, and returns the highest ever reported. */
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;

@@ -29,6 +29,7 @@ import {
 } from "../proto/pdpb.ts";
 import type { Client } from "../rpc/client.ts";
 import { askTime } from "../timestamps/ask-time.ts";
+import { withLastAddress } from "./last-address.ts";
 import type { ClusterPlacement } from "./placement.ts";
 import { regionFromWire, regionToWire } from "./regions/region-message.ts";
 import { Subscription } from "./subscription.ts";
@@ -333,8 +334,13 @@ function pdCalls<Leader extends PdLeaderConnection>(
       );
       return leader === null ? null : Number(leader.storeId);
     },
-    async beat(storeId, disk, slowScore = 0) {
-      const stats = { storeId: BigInt(storeId), ...disk, slowScore: BigInt(slowScore) };
+    async beat(storeId, disk, slowScore = 0, cutFromPd = []) {
+      const stats = {
+        storeId: BigInt(storeId),
+        ...disk,
+        slowScore: BigInt(slowScore),
+        cutFromPd: cutFromPd.map(BigInt),
+      };
       await exchange(({ header, pd }, signal) =>
         pd.StoreHeartbeat({ header, stats, supportedFeatures }, { signal }),
       );
@@ -346,12 +352,12 @@ function pdCalls<Leader extends PdLeaderConnection>(
       });
       return answer.generation;
     },
-    async addressOf(storeId) {
+    addressOf: withLastAddress(env.clock, async (storeId) => {
       const { store } = await reach(({ header, pd }, signal) => {
         return pd.GetStore({ header, storeId: BigInt(storeId) }, { signal });
       });
       return store === null || store.address === "" ? null : store.address;
-    },
+    }),
     async register({ id, address, labels, statusAddress }) {
       const store = { id: BigInt(id), address, peerAddress: address, statusAddress, labels };
       const answer = await exchange(({ header, pd }, signal) =>

@@ -116,6 +116,8 @@ export interface Store {
   hasFailed(): boolean;
   /** Returns how slow the disk is (multiraft/slow-score.ts). A standalone store does not measure it. */
   slowScore(): number;
+  /** Returns true if other stores reach PD and this one does not. It is false while PD is down. */
+  isCutFromPd?(): boolean;
   /**
    * Writes the store's in-memory locks and transfers its leaders to other stores before it stops, within
    * a few seconds. The store must be running, and accepts no leaders afterwards.
@@ -279,6 +281,7 @@ export async function createStore(
     halve: createHalver(env, { ...service, kind, signal: stop.signal }),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
     slowScore: backend.slowScore,
+    isCutFromPd: backend.isCutFromPd,
     resign: backend.resign,
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: createMetricsRefresh(env, service),

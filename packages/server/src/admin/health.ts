@@ -10,6 +10,8 @@ export type Phase =
   | "waiting"
   /** The disk of a store or a PD member is very slow or hung; it may recover by itself. */
   | "slow disk"
+  /** A store cannot reach PD, although other stores can; it may recover by itself. */
+  | "cut from PD"
   /** A disk write or a background task failed; only a restart helps. */
   | "failed"
   | "stopping";

@@ -131,6 +131,7 @@ async function serveStore(
       hasFailed: (opened?.store.hasFailed() ?? false) || others.includes("failed"),
       isAway: opened?.hasCaughtUp() !== true || others.some((phase) => phase !== "ready"),
       isDiskSlow: isSlowScore(opened?.store.slowScore() ?? 0) || others.includes("slow disk"),
+      isCutFromPd: opened?.store.isCutFromPd?.() === true || others.includes("cut from PD"),
     };
   };
   const life = createLife({ stats });
@@ -248,8 +249,8 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
     engines.push(logs);
     closers.add("Raft log engine", () => logs.close());
     const connect = (id: number) => connectStore(cluster, id, identity);
-    const beat = (id: number, _disk: unknown, slowScore?: number) =>
-      cluster.beat(id, diskSpace.usage(), slowScore);
+    const beat: typeof cluster.beat = (id, _disk, ...health) =>
+      cluster.beat(id, diskSpace.usage(), ...health);
     others = { placement: { ...cluster, beat }, logs, connect };
   }
   const parts = {

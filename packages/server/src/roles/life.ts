@@ -17,6 +17,7 @@ interface StorageState {
   /** The storage does not respond, but may recover by itself. */
   readonly isAway?: boolean;
   readonly isDiskSlow?: boolean;
+  readonly isCutFromPd?: boolean;
 }
 
 export function createLife(store: { stats(): StorageState }): Life {
@@ -25,9 +26,10 @@ export function createLife(store: { stats(): StorageState }): Life {
     loopFailed: false,
     phase(): Phase {
       if (life.state !== "ready") return life.state;
-      const { hasFailed, isAway = false, isDiskSlow = false } = store.stats();
+      const { hasFailed, isAway = false, isDiskSlow = false, isCutFromPd = false } = store.stats();
       if (life.loopFailed || hasFailed) return "failed";
       if (isDiskSlow) return "slow disk";
+      if (isCutFromPd) return "cut from PD";
       return isAway ? "waiting" : "ready";
     },
   };

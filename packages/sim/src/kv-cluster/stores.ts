@@ -249,8 +249,8 @@ export class Stores {
       return links.reach(hostOf(id), to)?.answerWait(question) ?? null;
     };
     const replication = { ask, logLimits, logs: parts.logs, send: parts.send };
-    const beat: typeof placement.beat = (storeId, _disk, slowScore) => {
-      return placement.beat(storeId, space.usageOf(storeId), slowScore);
+    const beat: typeof placement.beat = (storeId, _disk, ...health) => {
+      return placement.beat(storeId, space.usageOf(storeId), ...health);
     };
     store = await createStore(
       envWithout(without, env),

@@ -66,6 +66,8 @@ export class ReplicatedCluster {
   /** The store whose incoming (`deaf`) or outgoing (`mute`) messages are dropped; 0 for none. */
   deaf: StoreId = 0;
   mute: StoreId = 0;
+  /** The stores whose heartbeats and requests for timestamps PD does not receive. */
+  cutFromPd: readonly StoreId[] = [];
   /** The stores whose disks are full. */
   full: readonly StoreId[] = [];
   /** Applies to the stores that are opened afterwards. */
@@ -173,9 +175,18 @@ export class ReplicatedCluster {
       const target = this.stores.find(({ id }) => id === to);
       return target?.running?.store.answerWait(question) ?? null;
     };
+    const overLink = async <Reply>(call: () => Promise<Reply>): Promise<Reply> => {
+      while (this.cutFromPd.includes(store.id)) await life.env.clock.sleep(1_000);
+      return call();
+    };
+    const linked: Pick<LocalPlacementDriver, "beat" | "timestamp"> = {
+      beat: (...report) => overLink(() => placement.beat(...report)),
+      timestamp: () => overLink(() => placement.timestamp()),
+    };
     const parts = {
       engine: data,
-      placement,
+      // It inherits from PD, because some tests replace PD's methods later.
+      placement: Object.setPrototypeOf(linked, placement) as LocalPlacementDriver,
       replication: { ask, logs, send, logLimits: this.logLimits },
     };
     const settings = {

@@ -8,7 +8,6 @@ import {
   peerCount,
   physicalMs,
   type Region,
-  type StoreId,
   type Timestamp,
 } from "../../core/index.ts";
 import type {
@@ -23,6 +22,7 @@ import type { ClockVotes } from "../clock-votes.ts";
 import type { GcApiDeps } from "../gc-api.ts";
 import type { PdMembers } from "../pd-members.ts";
 import type { RegionsApiDeps } from "../regions-api.ts";
+import { silentMs } from "../scheduler.ts";
 import type { StoreMessage } from "../stores.ts";
 
 export interface ObserverDeps extends GcApiDeps, RegionsApiDeps {
@@ -57,9 +57,8 @@ export function createObserver(
   return () => {
     const present = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
     const stores = present.map((store) => storeState(deps, store));
-    const up = new Set(stores.filter(({ downMs }) => downMs === null).map(({ id }) => id));
     const members = memberStates(deps.members(), Math.round(clock.now() - nowMs()));
-    return { nowMs: nowMs(), members, stores, regions: regionStates(deps, up), gc: gcState() };
+    return { nowMs: nowMs(), members, stores, regions: regionStates(deps, stores), gc: gcState() };
   };
 }
 
@@ -90,6 +89,9 @@ function storeState(
     downMs: silenceMs < downMsMin ? null : silenceMs,
     isLeaving: stores.isLeaving(id),
     isSlow: isSlowScore(stores.slowScoreOf(store.id)),
+    isCutFromPd: stores
+      .witnessesOfCut(store.id)
+      .some((witness) => scheduler.silenceMs(Number(witness)) < silentMs),
     skewMs: votes.skewMsOf(store.id),
     disk: disk && {
       capacity: Number(disk.capacity),
@@ -101,13 +103,16 @@ function storeState(
 
 function regionStates(
   { regions, rules }: ObserverDeps,
-  up: ReadonlySet<StoreId>,
+  stores: readonly StoreState[],
 ): ClusterState["regions"] {
+  const up = new Set(stores.filter(({ downMs }) => downMs === null).map(({ id }) => id));
+  // A store that is cut from PD cannot lead, but it still votes and replicates.
+  const cut = new Set(stores.filter(({ isCutFromPd }) => isCutFromPd).map(({ id }) => id));
   const all = regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : [];
   const withoutLeader: Region[] = [];
   const short: Region[] = [];
   for (const region of all) {
-    const live = region.peers.filter(({ storeId }) => up.has(storeId));
+    const live = region.peers.filter(({ storeId }) => up.has(storeId) || cut.has(storeId));
     const leader = regions.reportedRegion(region)?.leader;
     if (!isQuorum(live, region.peers) || (leader !== undefined && !up.has(leader))) {
       withoutLeader.push(region);

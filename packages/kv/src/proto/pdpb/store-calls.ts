@@ -69,6 +69,8 @@ const storeStats = {
   slowScore: uint64(22),
   /** A Sampan extension. */
   isFull: bool(1000),
+  /** A Sampan extension: the other stores that have told this one that they cannot reach PD. */
+  cutFromPd: repeated(uint64(1010)),
 };
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);

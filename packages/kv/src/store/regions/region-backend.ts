@@ -80,6 +80,7 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   hasFailed(): boolean;
   /** See `Store.slowScore`. */
   slowScore(): number;
+  isCutFromPd(): boolean;
   /** See `Store.resign`. */
   resign(): Promise<void>;
   /** See `Store.untilCaughtUp`. */
@@ -152,6 +153,7 @@ export async function openStandaloneBackend(
     isEnabled: () => true,
     hasFailed: () => false,
     slowScore: () => bestSlowScore,
+    isCutFromPd: () => false,
     resign: () => memoryLocks.stop(),
     untilCaughtUp: async () => undefined,
     run: (signal) => memoryLocks.run(signal),
@@ -215,7 +217,7 @@ export async function openReplicatedBackend(
   await beginGroups(engine);
   const parts = { data: engine, logs: generation.logs, send };
   const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
-  const leadership = new Leadership(replicas);
+  const leadership = new Leadership(env.clock, replicas);
   let reads: ReadIndex | null = null;
   const detector = (): Promise<StoreId | null> => {
     const region = replicas.held.byKey(Buffer.alloc(0));
@@ -258,6 +260,7 @@ export async function openReplicatedBackend(
     isEnabled: (feature) => placement.isEnabled(feature),
     hasFailed: () => replicas.hasFailed,
     slowScore: () => replicas.health.slowScore,
+    isCutFromPd: () => replicas.health.pdLink === "cut",
     resign: async () => {
       await Promise.all([memoryLocks.stop(), replicas.resign()]);
     },
@@ -293,9 +296,12 @@ async function beat(
   signal: AbortSignal,
 ): Promise<void> {
   while (!signal.aborted && !replicas.hasFailed) {
+    const { cutFromPd, pdLink } = replicas.neighbours;
+    pdLink.sent();
     // The next heartbeat makes up for a lost one.
     await placement
-      .beat(replicas.storeId, undefined, replicas.health.slowScore)
+      .beat(replicas.storeId, undefined, replicas.health.slowScore, cutFromPd)
+      .then(() => pdLink.responded())
       .catch(() => undefined);
     await sleepUnlessAborted(env.clock, beatMs, signal);
   }

@@ -6,7 +6,7 @@
 // A new leader first syncs max_ts with PD, so that max_ts covers the reads that earlier leaders
 // served.
 
-import { IoError } from "@sampan/env";
+import { type Clock, IoError } from "@sampan/env";
 import { noPeer } from "@sampan/raft";
 import type { Region, RegionId } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
@@ -18,14 +18,18 @@ import type { Replicas } from "./replicas.ts";
 type SyncMaxTs = () => Promise<void>;
 type Rejection = Draft<RegionError>;
 
+const deposedPollMs = 250;
+
 export class Leadership {
+  readonly #clock: Clock;
   readonly #replicas: Replicas;
   /** Per region, the term in which the store has confirmed its leadership and synced max_ts. */
   readonly #ready = new Map<RegionId, number>();
   /** Requests that arrive in the same tick share one ReadIndex round. */
   readonly #rounds = new Map<RegionId, Promise<Rejection | null>>();
 
-  constructor(replicas: Replicas) {
+  constructor(clock: Clock, replicas: Replicas) {
+    this.#clock = clock;
     this.#replicas = replicas;
     // The source's leader may have served later reads than this store, so max_ts is synced again.
     replicas.onMerged = (source, target) => {
@@ -93,11 +97,12 @@ export class Leadership {
     const term = replicas.group(id)?.node.status.term ?? 0;
     try {
       await replicas.read(region);
-      if (this.#ready.get(id) !== term) await syncMaxTs();
+      if (this.#ready.get(id) !== term) await this.#whileLeading(id, syncMaxTs());
     } catch (error) {
       if (!(error instanceof IoError)) throw error;
       if (error.code === "busy") return { message: error.message, serverIsBusy: {} };
-      return leaderOf(region, null);
+      const leader = error.code === "deposed" ? replicas.group(id)?.node.status.leader : null;
+      return leaderOf(region, leader ?? null);
     }
     const status = replicas.group(id)?.node.status;
     // After a merge in the meantime, the sync above does not cover the source's reads.
@@ -108,6 +113,19 @@ export class Leadership {
     }
     this.#ready.set(id, term);
     return null;
+  }
+
+  /** Fails once the store no longer leads, so that clients do not wait out its retries to reach PD. */
+  #whileLeading(id: RegionId, sync: Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        const leads = this.#replicas.group(id)?.node.status.role === "leader";
+        if (leads) timer = this.#clock.timer(deposedPollMs, check);
+        else reject(new IoError("deposed", `this store no longer leads region ${id}`));
+      };
+      let timer = this.#clock.timer(deposedPollMs, check);
+      void sync.then(resolve, reject).then(() => timer.cancel());
+    });
   }
 }
 

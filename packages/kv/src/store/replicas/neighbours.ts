@@ -2,12 +2,13 @@
 // no heartbeats, so each store sends one keepalive to each neighbour, however many regions they
 // share.
 
-import type { Clock } from "@sampan/env";
+import type { Clock, Env } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { newMessage } from "@sampan/raft";
 import type { StoreId } from "../../core/index.ts";
+import { healthyNode, type NodeHealth, type PdLink } from "../../multiraft/fitness.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
-import { healthyNode, type NodeHealth } from "../../multiraft/slow-score.ts";
+import { PdLinkMeter } from "./pd-link.ts";
 
 /** The group ID of keepalives, which belong to no single region. */
 export const noRegion = 0;
@@ -24,16 +25,21 @@ export interface NeighbourWorld {
   readonly all: () => ReadonlySet<StoreId>;
   /** Called with the stores that are silent, repeatedly for as long as they stay silent. */
   readonly lost: (stores: ReadonlySet<StoreId>) => void;
+  /** Called with the state of this store's link, before each round of keepalives. */
+  readonly setPdLink: (link: PdLink) => void;
 }
 
 export class Neighbours {
+  readonly pdLink = new PdLinkMeter();
   readonly #clock: Clock;
+  readonly #log: Env["log"];
   readonly #sendKeepalive: (store: StoreId) => void;
   /** Each store's last keepalive, and when it arrived on the monotonic clock. */
   readonly #last = new Map<StoreId, { readonly health: NodeHealth; readonly atMs: number }>();
 
-  constructor(clock: Clock, sendKeepalive: (store: StoreId) => void) {
+  constructor({ clock, log }: Env, sendKeepalive: (store: StoreId) => void) {
     this.#clock = clock;
+    this.#log = log;
     this.#sendKeepalive = sendKeepalive;
   }
 
@@ -51,14 +57,32 @@ export class Neighbours {
     return (this.#last.get(store)?.atMs ?? 0) < this.#clock.monotonic() - silentMs;
   }
 
+  /** The stores that say that they cannot reach PD, which they cannot tell PD themselves. */
+  get cutFromPd(): readonly StoreId[] {
+    return [...this.#last.keys()].filter((store) => this.healthOf(store)?.pdLink === "cut");
+  }
+
   /** Sends keepalives and reports silent stores until the signal is aborted. */
-  async run({ all, lost }: NeighbourWorld, signal: AbortSignal): Promise<void> {
+  async run({ all, lost, setPdLink }: NeighbourWorld, signal: AbortSignal): Promise<void> {
     const run = (): undefined => {
       const stores = all();
+      setPdLink(this.#checkPdLink(stores));
       for (const store of stores) this.#sendKeepalive(store);
       const silent = [...stores].filter((store) => this.isSilent(store));
       if (silent.length > 0) lost(new Set(silent));
     };
     await runPeriodically(this.#clock, { intervalMs: keepaliveMs, run }, signal);
+  }
+
+  #checkPdLink(stores: ReadonlySet<StoreId>): PdLink {
+    const before = this.pdLink.state;
+    this.pdLink.tick([...stores].map((store) => this.healthOf(store)?.pdLink));
+    const { state } = this.pdLink;
+    if (state === "cut" && before !== "cut") {
+      this.#log.warn("cannot reach the placement driver: moving leaders to the stores that can");
+    } else if (state === "up" && before === "probation") {
+      this.#log.info("the link to the placement driver has recovered: accepting leaders again");
+    }
+    return state;
   }
 }

@@ -23,11 +23,11 @@ import {
   type StoreId,
 } from "../../core/index.ts";
 import type { Engine, WriteBatch } from "../../engine/engine.ts";
+import { healthyNode, isFit, type NodeHealth, type PdLink } from "../../multiraft/fitness.ts";
 import type { Group } from "../../multiraft/group.ts";
 import { appliedKey, logOf, putNewGroup } from "../../multiraft/group-records.ts";
 import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
-import { healthyNode, isSlowScore, type NodeHealth } from "../../multiraft/slow-score.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
 import { MergeSources } from "../merge/merge-sources.ts";
 import {
@@ -91,7 +91,7 @@ export class Replicas {
   readonly #parts: ReplicasDeps;
   readonly storeId: StoreId;
   readonly #groups: Groups;
-  readonly #neighbours: Neighbours;
+  readonly neighbours: Neighbours;
   readonly #replicas = new Map<RegionId, Replica>();
   readonly #routes = new PeerRoutes(this.held);
   /** Tombstones: for each region that the store has left, the conf version that removed it. */
@@ -120,10 +120,10 @@ export class Replicas {
       if (to === null) return;
       parts.send(to, { group: id, message, about: this.#routes.about(id, message), rests });
     };
-    this.#neighbours = new Neighbours(env.clock, (store) => this.#sendKeepalive(store));
+    this.neighbours = new Neighbours(env, (store) => this.#sendKeepalive(store));
     const healthOf = (id: RegionId, peer: PeerId) => {
       const store = this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId;
-      return store === undefined ? null : this.#neighbours.healthOf(store);
+      return store === undefined ? null : this.neighbours.healthOf(store);
     };
     this.#groups = new Groups(env, { logs, data, send, healthOf }, options);
   }
@@ -173,9 +173,10 @@ export class Replicas {
   /** Drives the Raft groups and the keepalives until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
     const lost = (stores: ReadonlySet<StoreId>) => this.#wakeWithout(stores);
+    const setPdLink = (link: PdLink) => this.#groups.setPdLink(link);
     await Promise.all([
       this.#groups.run(signal),
-      this.#neighbours.run({ all: () => this.#storesOfRegions(), lost }, signal),
+      this.neighbours.run({ all: () => this.#storesOfRegions(), lost, setPdLink }, signal),
     ]);
   }
 
@@ -215,8 +216,8 @@ export class Replicas {
   /** Returns whether every peer has caught up on a healthy store. Only the leader can tell. */
   areAllPeersUp({ id, peers }: Region): boolean {
     return peers.every(({ id: peer, storeId }) => {
-      const health = storeId === this.storeId ? this.health : this.#neighbours.healthOf(storeId);
-      return health !== null && !isSlowScore(health.slowScore) && this.isCurrent(id, peer);
+      const health = storeId === this.storeId ? this.health : this.neighbours.healthOf(storeId);
+      return health !== null && isFit(health) && this.isCurrent(id, peer);
     });
   }
 
@@ -376,7 +377,7 @@ export class Replicas {
   receive(envelope: Envelope): void {
     const { group: id, message, rests } = envelope;
     if (id === noRegion) {
-      this.#neighbours.heard(message.from, envelope.health ?? healthyNode);
+      this.neighbours.heard(message.from, envelope.health ?? healthyNode);
       return;
     }
     if (message.snapshot !== null) {

@@ -2,13 +2,13 @@
 // Ends the requests of a region that has lost its quorum. A partitioned leader cannot learn the
 // outcome of its proposals, so its clients would wait until the partition heals. They get an
 // undetermined result instead. The commands keep waiting and keep their latches, as if the client
-// had disconnected. The same holds for a former leader whose disk hangs, because it applies nothing.
+// had disconnected. The same holds for a former leader that waits for its disk or for PD.
 
 import { AssertionError, type Clock } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { noPeer } from "@sampan/raft";
 import type { RegionId } from "../../core/index.ts";
-import { isSlowScore } from "../../multiraft/slow-score.ts";
+import { isFit } from "../../multiraft/fitness.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import type { Rejected } from "../commands.ts";
 import type { Replicas } from "./replicas.ts";
@@ -37,17 +37,18 @@ export class StrandedRequests {
   /** Checks for stranded requests until the signal is aborted. */
   async run(clock: Clock, signal: AbortSignal): Promise<void> {
     const run = (): undefined => {
-      const isSlow = isSlowScore(this.#replicas.health.slowScore);
+      // A store that is only stopping still finishes its requests.
+      const isUnfit = !isFit({ ...this.#replicas.health, isStopping: false });
       for (const open of this.#open) {
         const status = this.#replicas.group(open.region)?.node.status;
         const isLeaderless = status?.leader === noPeer;
-        const isStranded = isLeaderless || (isSlow && status?.role !== "leader");
+        const isStranded = isLeaderless || (isUnfit && status?.role !== "leader");
         open.strandedChecks = isStranded ? open.strandedChecks + 1 : 0;
         if (open.strandedChecks < strandedChecksMax) continue;
         this.#open.delete(open);
         const cause = isLeaderless
           ? "has lost the quorum of"
-          : "has a slow disk and no longer leads";
+          : "has a slow disk or no link to PD, and no longer leads";
         const message = `the store ${cause} region ${open.region}: the outcome is unknown`;
         // `staleCommand` lets the client retry on the next leader.
         open.resolve({

@@ -1,4 +1,4 @@
-// Measures how slow the writes to one engine are, and turns that into a slow score. Time is counted
+// Measures how slow the writes or the reads of one engine are, as a slow score. Time is counted
 // in Raft ticks, so a pause of the process or a busy CPU does not look like a slow disk.
 
 import { backoffMs } from "@sampan/env/backoff";
@@ -7,6 +7,8 @@ import { bestSlowScore, slowScoreMin, worstSlowScore } from "./slow-score.ts";
 /** A write is slow once it has taken this many ticks, plus one for each `bytesPerTick`. */
 const slowWriteTicks = 3;
 const bytesPerTick = 1024 * 1024;
+/** A read gets this many ticks more, because it may have to step over many deleted rows. */
+const readExtraTicks = 7;
 /** A sync also writes the earlier unsynced bytes, of which the system has flushed all but these. */
 const unsyncedBytesMax = 64 * 1024 * 1024;
 /** The engine is slow once this many ticks in slow writes have added up. */
@@ -21,7 +23,7 @@ const ticksPerPoint = 10;
 /** An engine without a write for this many ticks is probed. */
 const idleTicksMax = 10;
 
-export class WriteMeter {
+export class DiskMeter {
   #pending = 0;
   /** The age of the oldest pending write. It starts below zero if the write is large. */
   #ageTicks = 0;
@@ -33,6 +35,7 @@ export class WriteMeter {
   #fastTicks = 0;
   #isSlow = false;
   #relapses = 0;
+  #oldestRead: object | null = null;
 
   get score(): number {
     if (!this.#isSlow) {
@@ -65,6 +68,17 @@ export class WriteMeter {
   end(): void {
     this.#pending -= 1;
     this.#ageTicks = Math.min(this.#ageTicks, 0);
+  }
+
+  /**
+   * The tick of a meter for reads. A read is timed from when it is the oldest, so a long queue that
+   * moves does not look like a slow disk.
+   */
+  tickReads(oldest: object | null): void {
+    if (oldest !== this.#oldestRead) this.#ageTicks = -readExtraTicks;
+    this.#oldestRead = oldest;
+    this.#pending = oldest === null ? 0 : 1;
+    this.tick();
   }
 
   tick(): void {
