@@ -194,7 +194,8 @@ export class PessimisticLocks {
         if (nowMs - askedMs < waitMs / 2) await this.#deps.locks.resolveForWrite(locks, backoffer);
         else {
           // The store already waited in its lock queue, so retry without a backoff.
-          await this.#deps.locks.clearDead(locks, backoffer);
+          if (!answer.errors.every(hasNewHolder))
+            await this.#deps.locks.clearDead(locks, backoffer);
           await backoffer.backoff("the key is locked", { forMs: 0 });
         }
       } else if (readTs === null && answer.errors.every(isOvertaken)) {
@@ -220,6 +221,7 @@ export class PessimisticLocks {
       lockTtl: this.#ttl(),
       // A negative timeout means no waiting.
       waitTimeout: readTs === null ? BigInt(waitMs) : -1n,
+      isFirstLock: this.#asked.size === 1,
       returnValues,
       wakeUpMode: isInLine ? WakeUpMode.wakeUpModeForceLock : WakeUpMode.wakeUpModeNormal,
     };
@@ -256,6 +258,11 @@ export class PessimisticLocks {
     const backoffer = new Backoffer(this.#env, { forMs: heartbeatMs });
     await this.#deps.commands.send(this.#primary, { type: "txnHeartBeat", value }, backoffer);
   }
+}
+
+/** True if the lock was handed over during the wait, so that its holder needs no check yet. */
+function hasNewHolder({ locked }: KeyError): boolean {
+  return locked !== null && locked.durationToLastUpdateMs > 0n;
 }
 
 /** True if the key was written after for_update_ts. The lock can be retried with a newer one. */

@@ -39,6 +39,8 @@ export interface PessimisticLockOptions {
    * no other transaction can take the key meanwhile.
    */
   readonly allowConflict: boolean;
+  /** Returns whether the transaction has committed the key. The default searches the key's records. */
+  readonly hasCommitted?: (() => boolean) | undefined;
 }
 
 export interface PessimisticLockResult {
@@ -106,13 +108,14 @@ export function acquirePessimisticLock(
 function lockableMoment(
   reader: MvccReader,
   key: Key,
-  { startTs, forUpdateTs, allowConflict, onlyIfExists }: PessimisticLockOptions,
+  { startTs, forUpdateTs, allowConflict, hasCommitted, onlyIfExists }: PessimisticLockOptions,
 ): Result<Timestamp, PessimisticLockError> {
   const newest = reader.seekWrite(key, timestampMax);
   const isConflict = newest !== null && newest.commitTs > forUpdateTs;
   if (isConflict) {
     // A request that arrives after its transaction's commit must not lock the key again.
-    const isCommitted = () => transactionRecord(reader, key, startTs).type === "committed";
+    const isCommitted = () =>
+      hasCommitted?.() ?? transactionRecord(reader, key, startTs).type === "committed";
     const isMissing = onlyIfExists && visiblePut(reader, key, newest.commitTs) === null;
     if (!allowConflict || isMissing || isCommitted()) return err(retry(key, startTs, newest));
   }

@@ -4,13 +4,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
-import type { StoreId, Wait } from "../../core/index.ts";
-import { LockWaits, type WaitEnd } from "../transactional/lock-waits.ts";
+import { newLock, type StoreId, type Wait } from "../../core/index.ts";
+import { LockWaits } from "../transactional/lock-waits.ts";
 import { ClusterWaits } from "./cluster-waits.ts";
 
 const storeIds = [1, 2, 3];
 const a = Buffer.from("a");
 const b = Buffer.from("b");
+
+type WaitEnd = string | { readonly chain: readonly Wait[] };
 
 interface Stores {
   readonly waits: ReadonlyMap<StoreId, LockWaits>;
@@ -34,7 +36,7 @@ function open({ env }: SimulatedWorld): Stores {
       },
     });
     clusters.set(storeId, cluster);
-    waits.set(storeId, new LockWaits(clock, cluster));
+    waits.set(storeId, new LockWaits(env, cluster));
   }
   return stores;
 }
@@ -42,12 +44,15 @@ function open({ env }: SimulatedWorld): Stores {
 async function wait(
   { waits }: Stores,
   store: StoreId,
-  what: Wait,
+  { waiter: startTs, holder, key }: Wait,
   signal = new AbortController().signal,
 ): Promise<WaitEnd> {
-  const begun = waits.get(store)?.begin(what, 1_000, signal);
-  assert.ok(begun?.type === "waiting");
-  return await begun.end;
+  const lock = newLock({ type: "pessimistic", primary: key, startTs: holder, ttlMs: 3000n });
+  const end = await waits
+    .get(store)
+    ?.begin({ key, lock }, { startTs, isFirstLock: false, untilMs: 1_000, signal });
+  assert.ok(end !== undefined);
+  return end.type === "deadlock" ? end : end.type;
 }
 
 async function deadlock(stores: Stores): Promise<readonly WaitEnd[]> {

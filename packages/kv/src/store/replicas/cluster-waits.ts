@@ -1,11 +1,11 @@
 // Detects deadlocks between transactions that wait on different stores. As in TiKV, every store
 // reports its waits to the leader of the first region, which holds the wait-for graph. After a
-// leader change the graph rebuilds itself: no wait lasts more than a second before its client
+// leader change the graph rebuilds itself: a deadlocked wait ends after a second, and its client
 // retries.
 
 import type { Clock } from "@sampan/env";
 import { type StoreId, type Wait, WaitGraph } from "../../core/index.ts";
-import type { WaitWatcher } from "../transactional/lock-waits.ts";
+import type { WaitWatcher } from "../transactional/deadlocks.ts";
 
 /** `forMs` is the longest that the wait will last. Zero means that it has ended. */
 export interface WaitRequest {

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
+import { newLock } from "../../core/index.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { Op, PessimisticLockWakeUpMode, WriteConflictReason } from "../../proto/kvrpcpb.ts";
 import type { ResponseOf } from "../commands.ts";
@@ -120,10 +121,14 @@ test("a wait is listed with its holder and duration, until it ends", async () =>
   const world = createSimulatedWorld(1);
   const { clock } = world.env;
   const run = async () => {
-    const waits = new LockWaits(clock);
+    const waits = new LockWaits(world.env);
     const key = Buffer.from("a");
     const { signal } = new AbortController();
-    waits.begin({ waiter: 11n, holder: 10n, key }, clock.monotonic() + 1_000, signal);
+    const lock = newLock({ type: "pessimistic", primary: key, startTs: 10n, ttlMs: 3000n });
+    void waits.begin(
+      { key, lock },
+      { startTs: 11n, isFirstLock: false, untilMs: clock.monotonic() + 1_000, signal },
+    );
     await clock.sleep(400);
     const entry = { txn: 11n, waitForTxn: 10n, key, keyHash: keyHash(key), waitTime: 400n };
     assert.deepEqual(lockWaitInfo(waits), { entries: [entry] });

@@ -1,51 +1,32 @@
-// Lock waits of pessimistic transactions, with one queue per key (TiKV's server/lock_manager). When
-// a lock is released, all its waiters retry, the oldest transaction first. One gets the key, the
-// others wait for that one, and each new wait is checked for a deadlock.
+// The lock waits of a store's pessimistic transactions, with one queue per key (TiKV's
+// server/lock_manager). ADR 0045 describes the design.
 
-import type { Clock } from "@sampan/env";
-import { dataKey, type Modify, type Wait, WaitGraph } from "../../core/index.ts";
+import type { Env } from "@sampan/env";
+import { dataKey, type Key, type Modify, type Wait } from "../../core/index.ts";
+import { Deadlocks, newQueueId, type WaitWatcher } from "./deadlocks.ts";
+import type { KeyLock } from "./read-times.ts";
+import { readLock } from "./record-reader.ts";
+import { nameOf } from "./sorted-names.ts";
+import { type WaitEnd, type WaitOptions, WaitQueue } from "./wait-queue.ts";
 
 /** Beyond this limit, a request gets the lock error at once, as if its wait had timed out. */
 const waitersMax = 16_384;
 
-export type WaitEnd =
-  | "released"
-  | "over"
-  /** The cluster-wide detector found a deadlock. */
-  | { readonly chain: readonly Wait[] };
-
-/** A deadlock detector that also sees the waits on other stores. */
-export interface WaitWatcher {
-  /**
-   * Returns the cycle that the wait closes, or null if there is none or the detector is
-   * unreachable.
-   */
-  watch(wait: Wait, forMs: number): Promise<readonly Wait[] | null>;
-  /** Reports that the wait has ended. */
-  forget(wait: Wait): void;
-}
-
-export type Waiting =
-  | { readonly type: "deadlock"; readonly chain: readonly Wait[] }
-  | { readonly type: "waiting"; readonly end: Promise<WaitEnd> };
-
-interface Waiter {
-  readonly wait: Wait;
-  readonly sinceMs: number;
-  readonly end: (how: WaitEnd) => void;
+export interface Obstacle extends KeyLock {
+  /** The lock is already released, but it is another waiter's turn. */
+  readonly isReservation?: boolean;
 }
 
 export class LockWaits {
-  readonly #clock: Clock;
-  /** Null in a standalone store, which has all the locks. */
-  readonly #watcher: WaitWatcher | null;
-  readonly #graph = new WaitGraph(waitersMax);
-  readonly #lines = new Map<string, Set<Waiter>>();
+  readonly #env: Env;
+  readonly #deadlocks: Deadlocks;
+  /** The queues by the name of their data key. */
+  readonly #queues = new Map<string, WaitQueue>();
   #count = 0;
 
-  constructor(clock: Clock, watcher: WaitWatcher | null = null) {
-    this.#clock = clock;
-    this.#watcher = watcher;
+  constructor(env: Env, watcher: WaitWatcher | null = null) {
+    this.#env = env;
+    this.#deadlocks = new Deadlocks(env.clock, watcher, 2 * waitersMax);
   }
 
   /** The number of waiting transactions. */
@@ -55,56 +36,51 @@ export class LockWaits {
 
   /** Returns the current waits, each with how long it has lasted. */
   list(): readonly (Wait & { readonly waitedMs: number })[] {
-    const nowMs = this.#clock.monotonic();
-    const waiters = [...this.#lines.values()].flatMap((line) => [...line]);
-    return waiters.map(({ sinceMs, wait }) => ({ ...wait, waitedMs: nowMs - sinceMs }));
+    return [...this.#queues.values()].flatMap((queue) => queue.list());
+  }
+
+  queueOf(key: Key): WaitQueue | undefined {
+    return this.#queues.size === 0 ? undefined : this.#queues.get(nameOf(dataKey(key)));
   }
 
   /** Must be called while the waiter still holds the key's latch, or it may miss the release. */
-  begin(wait: Wait, untilMs: number, signal: AbortSignal): Waiting {
-    const nowMs = this.#clock.monotonic();
-    const isOver = untilMs <= nowMs || signal.aborted || this.#count >= waitersMax;
-    if (isOver) return { type: "waiting", end: Promise.resolve("over") };
-    const chain = this.#graph.add(wait, nowMs, untilMs);
-    if (chain !== null) return { type: "deadlock", chain };
-    return { type: "waiting", end: this.#enter(wait, untilMs - nowMs, signal) };
+  begin(met: Obstacle, options: WaitOptions): Promise<WaitEnd> {
+    const { isReservation = false, key, lock } = met;
+    if (!isReservation) this.queueOf(key)?.locked(lock);
+    const isOver = options.untilMs <= this.#env.clock.monotonic() || options.signal.aborted;
+    if (isOver || this.#count >= waitersMax)
+      return Promise.resolve({ type: "over", lock, heldMs: null });
+    const queue = this.queueOf(key) ?? this.#open(met);
+    this.#count += 1;
+    return new Promise((resolve) => {
+      queue.join(options, (end) => {
+        this.#count -= 1;
+        resolve(end);
+      });
+    });
   }
 
-  /** Wakes the waiters of the locks that these changes, already written, have deleted. */
-  wake(modifies: readonly Modify[]): void {
-    if (this.#count === 0) return;
-    for (const { type, family, key } of modifies) {
-      if (type !== "delete" || family !== "lock") continue;
-      const line = [...(this.#lines.get(key.toString("latin1")) ?? [])];
-      line.sort((left, right) => (left.wait.waiter < right.wait.waiter ? -1 : 1));
-      for (const waiter of line) waiter.end("released");
+  /** Must be called with a command's changes once they have taken effect, under its latches. */
+  update(modifies: readonly Modify[]): void {
+    if (this.#queues.size === 0) return;
+    for (const modify of modifies) {
+      const queue = modify.family === "lock" ? this.#queues.get(nameOf(modify.key)) : undefined;
+      if (queue === undefined) continue;
+      const lock = modify.type === "put" ? readLock(Buffer.from(modify.value)) : null;
+      if (lock === null) queue.released();
+      else queue.locked(lock);
     }
   }
 
-  #enter(wait: Wait, forMs: number, signal: AbortSignal): Promise<WaitEnd> {
-    const name = dataKey(wait.key).toString("latin1");
-    const line = this.#lines.get(name) ?? new Set();
-    this.#lines.set(name, line);
-    this.#count += 1;
-    return new Promise((resolve) => {
-      const end = (how: WaitEnd): void => {
-        if (!line.delete(waiter)) return;
-        if (line.size === 0) this.#lines.delete(name);
-        this.#count -= 1;
-        this.#graph.remove(wait);
-        this.#watcher?.forget(wait);
-        timer.cancel();
-        signal.removeEventListener("abort", giveUp);
-        resolve(how);
-      };
-      const waiter = { wait, sinceMs: this.#clock.monotonic(), end };
-      const giveUp = (): void => end("over");
-      const timer = this.#clock.timer(forMs, giveUp);
-      signal.addEventListener("abort", giveUp);
-      line.add(waiter);
-      void this.#watcher?.watch(wait, forMs).then((chain) => {
-        if (chain !== null) end({ chain });
-      });
-    });
+  #open(met: KeyLock): WaitQueue {
+    const { clock, random } = this.#env;
+    const name = nameOf(dataKey(met.key));
+    const onEmpty = () => void this.#queues.delete(name);
+    const queue = new WaitQueue(
+      { clock, deadlocks: this.#deadlocks, id: newQueueId(random), onEmpty },
+      met,
+    );
+    this.#queues.set(name, queue);
+    return queue;
   }
 }

@@ -3,9 +3,7 @@
 import {
   acquirePessimisticLock,
   type Key,
-  type Lock,
   type Modify,
-  type MvccReader,
   type PessimisticLockResult,
   pessimisticRollback,
 } from "../../core/index.ts";
@@ -19,15 +17,20 @@ import {
   PessimisticLockWakeUpMode as WakeUpMode,
 } from "../../proto/kvrpcpb.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
-import { deadlockError, keyError } from "./key-errors.ts";
+import { deadlockError, keyError, lockInfo } from "./key-errors.ts";
 import { resolveRegionLocks } from "./lock-commands.ts";
-import type { Waiting } from "./lock-waits.ts";
+import type { Obstacle } from "./lock-waits.ts";
 import type { KeyLock } from "./read-times.ts";
+import type { RecordReader } from "./record-reader.ts";
 import { rowValue } from "./stored-rows.ts";
 import type { Decision, TxnCommand, TxnScheduler } from "./txn-scheduler.ts";
+import { stalledMsMax, type WaitEnd } from "./wait-queue.ts";
 
-/** The longest and the default wait. After it, the client checks the lock holder's status. */
-const waitMsMax = 1000;
+/**
+ * The longest wait in a queue that keeps moving, if the request allows it. A shorter one makes a long
+ * queue repeat its requests more often. A longer one delays TiDB's KILL, which acts between requests.
+ */
+const waitMsMax = 5000;
 
 type Request = RequestOf<"pessimisticLock">;
 type Response = Draft<ResponseOf<"pessimisticLock">>;
@@ -36,59 +39,94 @@ interface LockDecision extends Decision {
   readonly acquired: readonly PessimisticLockResult[];
   readonly error: Draft<KeyError> | null;
   /** The conflicting lock, which the request may wait for. */
-  readonly met: { readonly key: Key; readonly lock: Lock } | null;
+  readonly met: Obstacle | null;
 }
 
 interface LockCall {
   readonly scheduler: TxnScheduler;
   readonly request: Request;
   readonly signal: AbortSignal;
-  /** The monotonic time at which waiting ends, or null before the first wait. */
-  untilMs: number | null;
+  /** The monotonic time at which the first wait began, or null before it. */
+  sinceMs: number | null;
 }
 
-export const pessimisticLock: TxnCommand<"pessimisticLock"> = (scheduler, request, { signal }) => {
-  return tryLock({ scheduler, request, signal, untilMs: null }, null);
-};
+interface Turn extends KeyLock {
+  readonly done: (clientRetries: boolean) => void;
+}
 
-/** `released` is the lock that a request in the normal wake-up mode has waited for. */
-function tryLock(call: LockCall, released: KeyLock | null): Maybe<Response> {
+export const pessimisticLock: TxnCommand<"pessimisticLock"> = (scheduler, request, { signal }) =>
+  tryLock({ scheduler, request, signal, sinceMs: null }, null);
+
+function tryLock(call: LockCall, turn: Turn | null): Maybe<Response> {
   const { scheduler, request } = call;
-  let waiting: Waiting | null = null;
+  const clientRetries = turn !== null && request.wakeUpMode !== WakeUpMode.wakeUpModeForceLock;
+  let waiting: Promise<WaitEnd> | null = null;
   const written = scheduler.write(
     { context: request.context, keys: request.mutations.map(({ key }) => key) },
     (reader): LockDecision => {
       const tooOld = scheduler.safePoint.check(request.startVersion);
       if (tooOld !== null) return rejected(tooOld);
-      return released === null
-        ? lockAll(reader, request)
-        : conflictAfterWait(reader, request, released);
+      return clientRetries ? conflictAfterWait(reader, call, turn) : lockAll(reader, call);
     },
     ({ met }) => {
       if (met !== null) waiting = beginWait(call, met);
     },
   );
   const respond = (result: Awaited<typeof written>): Maybe<Response> => {
+    turn?.done(clientRetries && result.ok);
     if (!result.ok) return { regionError: result.error };
     const { acquired, error, met } = result.value;
     if (error === null) return withValues(call, acquired);
-    if (waiting === null) return failure(request, error);
-    if (waiting.type === "deadlock") return { errors: [deadlockError(waiting.chain)] };
-    return waiting.end.then((end) => {
-      if (end === "over") return failure(request, error);
-      if (end !== "released") return { errors: [deadlockError(end.chain)] };
-      return tryLock(call, request.wakeUpMode === WakeUpMode.wakeUpModeForceLock ? null : met);
-    });
+    if (waiting === null || met === null) return failure(request, error);
+    return waiting.then((end) => afterWait(call, met.key, end));
   };
   return written instanceof Promise ? written.then(respond) : respond(written);
 }
 
-function beginWait(call: LockCall, { key, lock }: KeyLock): Waiting {
+function beginWait(call: LockCall, met: Obstacle): Promise<WaitEnd> {
   const { scheduler, request, signal } = call;
-  const { waitTimeout, startVersion: waiter } = request;
-  const waitMs = waitTimeout === 0n ? waitMsMax : Math.min(Number(waitTimeout), waitMsMax);
-  call.untilMs ??= scheduler.env.clock.monotonic() + Math.max(0, waitMs);
-  return scheduler.waits.begin({ waiter, holder: lock.startTs, key }, call.untilMs, signal);
+  const { isFirstLock, startVersion: startTs } = request;
+  const nowMs = scheduler.env.clock.monotonic();
+  call.sinceMs ??= nowMs;
+  return scheduler.waits.begin(met, {
+    startTs,
+    isFirstLock,
+    untilMs: nowMs + waitMsLeft(call),
+    signal,
+  });
+}
+
+function waitedMs({ scheduler, sinceMs }: LockCall): number {
+  return sinceMs === null ? 0 : scheduler.env.clock.monotonic() - sinceMs;
+}
+
+/** A timeout of zero selects the default, and a negative one means no waiting. */
+function waitMsLeft(call: LockCall): number {
+  return Math.min(Number(call.request.waitTimeout) || stalledMsMax, waitMsMax) - waitedMs(call);
+}
+
+async function afterWait(call: LockCall, key: Key, end: WaitEnd): Promise<Response> {
+  if (end.type === "deadlock") return { errors: [deadlockError(end.chain)] };
+  if (end.type === "over") {
+    // client-go does not check the status of a holder that is new. Zero means unknown.
+    const durationToLastUpdateMs = end.heldMs === null ? 0n : BigInt(Math.floor(end.heldMs) + 1);
+    return failure(call.request, {
+      locked: { ...lockInfo(key, end.lock), durationToLastUpdateMs },
+    });
+  }
+  try {
+    return await tryLock(call, { key, lock: end.lock, done: end.done });
+  } catch (error) {
+    end.done(false);
+    throw error;
+  }
+}
+
+/** Clients allow for a wait of one second in the TTL that they request. A longer wait extends it. */
+function ttlOf(call: LockCall): bigint {
+  const { lockTtl } = call.request;
+  const extraMs = waitedMs(call) - stalledMsMax;
+  return extraMs > 0 && lockTtl < 2n ** 63n ? lockTtl + BigInt(Math.ceil(extraMs)) : lockTtl;
 }
 
 /** Only long values need a read. */
@@ -147,23 +185,34 @@ export const rollbackLocks: TxnCommand<"pessimisticRollback"> = async (scheduler
 const noValue = Buffer.alloc(0);
 
 /** Locks all the keys or none. */
-function lockAll(reader: MvccReader, request: Request): LockDecision {
+function lockAll(reader: RecordReader, call: LockCall): LockDecision {
+  const { request, scheduler } = call;
   const modifies: Modify[] = [];
   const acquired: PessimisticLockResult[] = [];
   for (const { op, key, assertion } of request.mutations) {
     if (op !== Op.pessimisticLock) {
       return rejected({ abort: `pessimistic lock operation ${op} is not supported` });
     }
+    const queue = scheduler.waits.queueOf(key);
+    // A request that reaches the latch between a release and the first waiter must not overtake it.
+    const lock = queue?.reservation(request.startVersion) ?? null;
+    if (lock !== null && waitMsLeft(call) >= 1 && reader.lock(key) === null) {
+      return {
+        ...rejected({ locked: lockInfo(key, lock) }),
+        met: { key, lock, isReservation: true },
+      };
+    }
     const result = acquirePessimisticLock(reader, key, {
       primary: request.primaryLock,
       startTs: request.startVersion,
-      ttlMs: request.lockTtl,
+      ttlMs: ttlOf(call),
       forUpdateTs: request.forUpdateTs,
       minCommitTs: request.minCommitTs,
       shouldNotExist: assertion === Assertion.notExist,
       read: request.returnValues ? "value" : request.checkExistence ? "existence" : "nothing",
       onlyIfExists: request.lockOnlyIfExists,
       allowConflict: request.wakeUpMode === WakeUpMode.wakeUpModeForceLock,
+      hasCommitted: queue && (() => queue.commits.has(reader, key, request.startVersion)),
     });
     if (!result.ok) {
       const { error } = result;
@@ -190,11 +239,12 @@ function detectsLoss({ minCommitTs }: Request): boolean {
  * and its client retries with a new for_update_ts. Only the force-lock mode takes over the lock.
  */
 function conflictAfterWait(
-  reader: MvccReader,
-  request: Request,
+  reader: RecordReader,
+  call: LockCall,
   { key, lock }: KeyLock,
 ): LockDecision {
-  const { error } = lockAll(reader, request);
+  const { request } = call;
+  const { error } = lockAll(reader, call);
   if (error?.conflict != null) return rejected(error);
   const conflict = {
     code: "write-conflict",

@@ -104,6 +104,11 @@ export class RecordReader implements MvccReader {
     }
   }
 
+  /** True if a record that is still being fetched has read as missing. */
+  get hasMissed(): boolean {
+    return this.#fetches.length > 0;
+  }
+
   /** Returns the pending fetches, or null if there was no miss and the last decision is valid. */
   takeFetches(): Promise<unknown> | null {
     if (this.#fetches.length === 0) return null;

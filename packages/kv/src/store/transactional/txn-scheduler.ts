@@ -25,8 +25,9 @@ import { type Proposer, regionIdOf } from "../regions/propose.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
 import { type ResponseLimits, responseLimitsDefault } from "../response-limits.ts";
 import type { LocalRows } from "./collect-versions.ts";
+import type { WaitWatcher } from "./deadlocks.ts";
 import type { HeldLocks } from "./held-locks.ts";
-import { LockWaits, type WaitWatcher } from "./lock-waits.ts";
+import { LockWaits } from "./lock-waits.ts";
 import type { MemoryLocks } from "./memory-locks.ts";
 import { type KeyLock, ReadTimes } from "./read-times.ts";
 import { RecordReader } from "./record-reader.ts";
@@ -110,7 +111,7 @@ export class TxnScheduler {
     this.local = { engine: deps.applier.engine, ingested: deps.ingested };
     this.regions = deps.regions;
     this.#placement = deps.placement;
-    this.waits = new LockWaits(env.clock, deps.waits ?? null);
+    this.waits = new LockWaits(env, deps.waits ?? null);
     this.safePoint = new GcSafePoint(deps.applier.engine, deps.placement);
     this.applier = deps.applier;
     this.limits = deps.limits ?? responseLimitsDefault;
@@ -211,8 +212,8 @@ export class TxnScheduler {
   }
 
   /**
-   * Changes the locks in memory, and submits the other changes in the caller's tick. Afterwards it wakes
-   * the waiters of the deleted locks.
+   * Changes the locks in memory, and submits the other changes in the caller's tick. Afterwards it updates
+   * the queues of the changed locks.
    */
   #carryOut<Decided extends Decision>(
     context: Context | null,
@@ -221,11 +222,14 @@ export class TxnScheduler {
     const { modifies, computed = [], mayStayInMemory = false } = decided;
     if (modifies.length === 0) return ok(decided);
     if (this.#failure !== null) throw this.#failure;
-    if (mayStayInMemory && this.memoryLocks.add(regionIdOf(context), modifies)) return ok(decided);
+    if (mayStayInMemory && this.memoryLocks.add(regionIdOf(context), modifies)) {
+      this.waits.update(modifies);
+      return ok(decided);
+    }
     const replacement = this.memoryLocks.replace(modifies);
     const succeed = (): Result<Decided, never> => {
       replacement?.end(true);
-      this.waits.wake(modifies);
+      this.waits.update(modifies);
       return ok(decided);
     };
     const stored = replacement?.modifies ?? modifies;
