@@ -12,8 +12,9 @@ function run(line: string): Outcome {
   return playSwarm(command.settings);
 }
 
-// The bound is only 2 s, so the handshakes alone add about 0.05 to each ratio.
-const small = "--nodes 100 --size 50MB";
+// The bound is only 2 s, so the handshakes alone add about 0.05 to each ratio. The supernode's cost is
+// fixed, so that a new measurement of it does not move the limits.
+const small = "--nodes 100 --size 50MB --supernode-cpu 4";
 
 for (const { faults, ratioMax } of [
   { faults: "--seed 1", ratioMax: 1.22 },

@@ -101,7 +101,7 @@ export const defaultSettings: FullSettings = {
   // This is the default of containerd and of Docker.
   parallel: 3,
   pieceBytes: null,
-  supernodeMs: 4,
+  supernodeMs: 17,
   handshakeMs: 3,
   isCold: false,
   rate: 200 * Mbit,
