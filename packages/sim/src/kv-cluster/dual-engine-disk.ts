@@ -51,6 +51,15 @@ export class DualEngineDisk implements Disk<DualEngineDisk> {
     };
   }
 
+  /** Returns the function that lets the reads go on. */
+  hangReads(): () => void {
+    const stall = (ms: number): void => {
+      for (const engine of [this.logs, this.data]) engine.stall(ms, "reads");
+    };
+    stall(Number.POSITIVE_INFINITY);
+    return () => stall(0);
+  }
+
   async close(): Promise<void> {
     await Promise.all([this.data.close(), this.logs.close()]);
   }

@@ -1,4 +1,4 @@
-// A production client with which a check tests whether the cluster accepts writes.
+// A production client with which a check tests whether the cluster serves requests.
 
 import { openClient, type RawClient } from "@sampan/kv/client";
 import { encodeRegionKey, keyCoding } from "@sampan/kv/core";
@@ -10,6 +10,7 @@ export interface ProbeClient {
   readonly raw: RawClient;
   /** Needs PD as well as the key's region. */
   write(key: string): Promise<void>;
+  read(key: string): Promise<void>;
   regionKeyOf(key: string): Uint8Array;
 }
 
@@ -31,6 +32,11 @@ export async function openProbeClient(
       const transaction = await client.begin();
       if (isRaw) await client.raw.put(key, "here");
       else transaction.put(key, "here");
+      await transaction.commit();
+    },
+    async read(key) {
+      const transaction = await client.begin();
+      await (isRaw ? client.raw.get(key) : transaction.get(key));
       await transaction.commit();
     },
     regionKeyOf(key) {

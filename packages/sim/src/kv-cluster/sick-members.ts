@@ -1,6 +1,6 @@
-// Members that half die. While the other faults run, disks hang, become very slow or fill up. When
-// the cluster has converged, the leader of a region or of PD gets one such fault or a one-way
-// partition, and keeps it. The others are a healthy majority, so writes must resume in time.
+// Members that half die. While the other faults run, disks hang, become very slow or fill up, CPUs
+// are throttled, and stores lose PD. When the cluster has converged, the leader of a region or of PD
+// gets one such fault or a one-way partition, and keeps it. Reads and writes must resume in time.
 
 import { errorMessage } from "@sampan/env";
 import { isSlowScore } from "@sampan/kv/store";
@@ -14,8 +14,8 @@ import { storeIdOf } from "./stores.ts";
 
 type Member = Machine<DualEngineDisk>;
 
-/** Injects a fault, and returns the function that ends it. */
-type Sicken = (cluster: SimulatedCluster, member: Member) => () => void;
+/** Injects a fault, and returns the function that ends it. A cut link heals by itself after `forMs`. */
+type Sicken = (cluster: SimulatedCluster, member: Member, forMs: number) => () => void;
 
 const resumeMsMax = 15_000;
 /** A write in a healthy cluster takes less than this, even between sites. */
@@ -30,6 +30,9 @@ const leaveBehindMs = 2_000;
 /** Long enough for regions to hibernate. */
 const idleMs = 4_000;
 const pollMs = 500;
+/** A throttled process runs for this share of each period, as under a cgroup's CPU limit. */
+const cpuShare = 0.1;
+const cpuPeriodMs = 100;
 const clientHost = "client-2";
 
 const diskStalls = {
@@ -37,8 +40,37 @@ const diskStalls = {
   "very-slow-disk": ({ random }, { disk }) => disk.stall(1_500 + random.int(3_000), random),
 } satisfies Record<string, Sicken>;
 
+const slowCpus = {
+  "slow-cpu": (cluster, member) => throttle(cluster, [member]),
+  "slow-cpu-on-all-stores": (cluster) => throttle(cluster, cluster.stores.machines),
+} satisfies Record<string, Sicken>;
+
+/** A leader with one of these may serve from memory for a while, but must not stay. */
+const hiddenFaults = {
+  "hung-reads": (_, { disk }) => disk.hangReads(),
+  "cut-from-pd": (cluster, { name }, forMs) => {
+    return cut(
+      cluster,
+      cluster.pd.hosts.flatMap((pd): Direction[] => [
+        [name, pd],
+        [pd, name],
+      ]),
+      forMs,
+    );
+  },
+  "cut-from-pd-one-way": (cluster, { name }, forMs) => {
+    const isMute = cluster.random.int(2) === 0;
+    return cut(
+      cluster,
+      cluster.pd.hosts.map((pd) => (isMute ? [name, pd] : [pd, name])),
+      forMs,
+    );
+  },
+} satisfies Record<string, Sicken>;
+
 const sicknesses: Readonly<Record<string, Sicken>> = {
   ...diskStalls,
+  "slow-cpu": slowCpus["slow-cpu"],
   "no-space-error": (_, member) => {
     member.disk.failNextWrite("disk-full");
     return () => member.crash(0);
@@ -52,16 +84,21 @@ const diskFills = {
   "full-disk": ({ space }, { name }) => space.fill(storeIdOf(name)),
 } satisfies Record<string, Sicken>;
 
-const storeSicknesses: Readonly<Record<string, Sicken>> = { ...sicknesses, ...diskFills };
+const storeSicknesses: Readonly<Record<string, Sicken>> = {
+  ...sicknesses,
+  ...diskFills,
+  ...slowCpus,
+  ...hiddenFaults,
+};
 
 export function createSickMembers(cluster: SimulatedCluster): ClusterFeature {
   return {
-    start: (_client, durationMs) => planDiskFaults(cluster, durationMs),
+    start: (_client, durationMs) => planSicknesses(cluster, durationMs),
     check: () => checkLiveness(cluster),
   };
 }
 
-function planDiskFaults(cluster: SimulatedCluster, durationMs: number): void {
+function planSicknesses(cluster: SimulatedCluster, durationMs: number): void {
   const { faults, pd, random, stores, world } = cluster;
   const plan = (members: readonly Member[], choices: Readonly<Record<string, Sicken>>) => {
     const member = pick(cluster, members);
@@ -69,12 +106,15 @@ function planDiskFaults(cluster: SimulatedCluster, durationMs: number): void {
     const atMs = random.fraction() * durationMs;
     const forMs = Math.min(random.fraction() * stallMsMax, durationMs - atMs);
     faults.schedule(world.env, { type, of: member.name, atMs }, () => {
-      world.env.clock.timer(forMs, sicken(cluster, member));
+      world.env.clock.timer(forMs, sicken(cluster, member, forMs));
     });
   };
   const members = [...pd.machines, ...stores.machines];
   for (let left = random.int(stallsMax + 1); left > 0; left -= 1) plan(members, diskStalls);
   for (let left = random.int(fillsMax + 1); left > 0; left -= 1) plan(stores.machines, diskFills);
+  for (let left = random.int(stallsMax + 1); left > 0; left -= 1)
+    plan(stores.machines, hiddenFaults);
+  if (random.int(2) === 0) plan(members, slowCpus);
 }
 
 async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string[]> {
@@ -95,19 +135,22 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
   const [type, sicken] = pick(cluster, Object.entries<Sicken>(choices));
   faults.add(type);
   log.info("fault", { type, of: member.name });
-  const heal = sicken(cluster, member);
+  const heal = sicken(cluster, member, resumeMsMax);
+  const use = (key: string) => Promise.all([probe.read("liveness"), probe.write(key)]);
   // The first write meets the fault, so it may fail, but it must end. The second shows that writes
   // are as fast as before, also once PD has used up the timestamps that it had reserved.
-  const first = probe.write("liveness/first").catch(errorMessage);
+  const first = use("liveness/first").catch(errorMessage);
   await clock.sleep(resumeMsMax - writeMsMax);
-  const second = probe.write("liveness").then(() => null, errorMessage);
+  const second = use("liveness").then(() => null, errorMessage);
   const failure = await Promise.race([
     first.then(() => second),
     clock.sleep(writeMsMax).then(() => `no response within ${resumeMsMax} ms`),
   ]);
   operations.add("liveness checked");
   if (failure !== null)
-    return [`writes did not resume while ${member.name} had the fault ${type}: ${failure}`];
+    return [`requests did not resume while ${member.name} had the fault ${type}: ${failure}`];
+  if (type in hiddenFaults && (await findLeader(cluster, probe.regionKeyOf("liveness"))) === member)
+    return [`${member.name} still leads, although it has the fault ${type}`];
   if (type === "full-disk" && !(await isLeftBehind(cluster, probe, member)))
     return [`${member.name} is full, but its leader does not leave it behind`];
   heal();
@@ -162,16 +205,40 @@ async function untilDisksAreFast({ pd, world }: SimulatedCluster): Promise<void>
 
 /** Cuts one direction between a member and all others, and in half of the cases the client. */
 function cutOneWay(
-  { network, pd, random, stores, world }: SimulatedCluster,
+  cluster: SimulatedCluster,
   member: string,
   direction: (other: string) => Direction,
 ): () => void {
+  const { pd, random, stores } = cluster;
   const hosts = [...pd.hosts, ...stores.hosts, ...(random.int(2) === 0 ? [clientHost] : [])];
-  const untilMs = world.env.clock.monotonic() + resumeMsMax;
-  for (const other of hosts) {
-    if (other !== member) network.link(...direction(other)).block(untilMs, true);
-  }
+  return cut(cluster, hosts.filter((other) => other !== member).map(direction), resumeMsMax);
+}
+
+function cut(
+  { network, world }: SimulatedCluster,
+  directions: readonly Direction[],
+  forMs: number,
+): () => void {
+  const untilMs = world.env.clock.monotonic() + forMs;
+  for (const direction of directions) network.link(...direction).block(untilMs, true);
   return () => undefined;
+}
+
+/** Each member has its own phase, so that a message may wait at both ends. */
+function throttle({ random, world }: SimulatedCluster, members: readonly Member[]): () => void {
+  const { clock } = world.env;
+  let isOver = false;
+  for (const member of members) {
+    const pause = (): void => {
+      if (isOver) return;
+      member.pause((1 - cpuShare) * cpuPeriodMs);
+      clock.timer(cpuPeriodMs, pause);
+    };
+    clock.timer(random.fraction() * cpuPeriodMs, pause);
+  }
+  return () => {
+    isOver = true;
+  };
 }
 
 function pick<Item>({ random }: SimulatedCluster, items: readonly Item[]): Item {
