@@ -67,7 +67,12 @@ export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 export { initReplicatedStore } from "./regions/region-backend.ts";
 export { connectPlacement, type RemotePlacement } from "./remote-placement.ts";
 export type { WaitRequest } from "./replicas/cluster-waits.ts";
-export { readClusterOfStore, readRegions, readStoreRecord } from "./store-records.ts";
+export {
+  clockHistoryKey,
+  readClusterOfStore,
+  readRegions,
+  readStoreRecord,
+} from "./store-records.ts";
 
 /** The caller remains responsible for closing the engine. */
 export type StoreDeps = StandaloneDeps | ReplicatedStoreDeps;

@@ -1,8 +1,10 @@
 // Once the cluster has converged, one host at a time gets a clock that is wrong by minutes, hours or
 // years, and may restart with it. No TTL may change, and after the correction a dead client's lock must
-// expire in its usual time.
+// expire in its usual time. A leap of all clocks must delete no key, even on a store that missed it.
 
 import type { RawClient } from "@sampan/kv/client";
+import { createWriteBatch } from "@sampan/kv/engine/write-batch";
+import { clockHistoryKey } from "@sampan/kv/store";
 import { type NodeTarget, prefixOf } from "../kv-node/target.ts";
 import { findDivergence } from "./convergence.ts";
 import type { ClusterFeature, SimulatedCluster } from "./feature.ts";
@@ -48,9 +50,38 @@ async function stepClocks(cluster: SimulatedCluster, target: NodeTarget): Promis
     if (hasTtl) await probeTtls();
     machine.setClockError(0);
   }
+  if (hasTtl) await leapTogether(cluster);
   if (hasTtl) await probeTtls();
   if (hasTtl) await checkReplicas(cluster, target);
   return settings.keys === "raw" ? [] : checkLockExpiry(cluster, target, client);
+}
+
+/** During the leap, one store starts without a history of its clock, like a new or upgraded one. */
+async function leapTogether({
+  faults,
+  pd,
+  random,
+  stores,
+  world,
+}: SimulatedCluster): Promise<void> {
+  const { clock } = world.env;
+  const running = stores.machines.filter(({ isWritable }) => isWritable);
+  const newcomer = running[random.int(Math.max(running.length, 1))];
+  const errorMs = errorsMs[random.int(errorsMs.length)] ?? 0;
+  const replacesLeader = random.int(2) === 0;
+  if (!newcomer || !faults.plan(`shared-leap by ${errorMs} ms, missed by ${newcomer.name}`)) return;
+  faults.add("shared-leap");
+  const machines = [...pd.machines, ...stores.machines];
+  for (const machine of machines) machine.setClockError(errorMs);
+  await clock.sleep(settleMs);
+  const batch = createWriteBatch();
+  batch.delete("raft", clockHistoryKey);
+  await newcomer.disk.data.write(batch, { sync: true });
+  newcomer.crash(0);
+  if (replacesLeader) pd.machines.find(({ name }) => pd.leader.includes(name))?.crash(0);
+  await clock.sleep(settleMs + wrongMs);
+  for (const machine of machines) machine.setClockError(0);
+  await clock.sleep(settleMs);
 }
 
 /** Each call writes a key, and checks the TTLs of all so far. */
