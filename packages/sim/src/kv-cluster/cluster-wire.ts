@@ -51,7 +51,7 @@ export class ClusterWire {
         backMs: () => back.delayMs,
       });
     };
-    return { connect };
+    return { connect: reused(connect) };
   }
 
   /**
@@ -59,7 +59,7 @@ export class ClusterWire {
    * serves.
    */
   transport(env: Env): Transport {
-    return { connect: (address) => this.to(address).connect(env) };
+    return { connect: reused((address) => this.to(address).connect(env)) };
   }
 
   /**
@@ -67,21 +67,15 @@ export class ClusterWire {
    * context.
    */
   connect(env: Env, addresses: ClusterAddresses): RpcConnection {
+    const transport = this.transport(env);
     return {
       client: (service) => {
         const isOfStores = service.name === tikvpb.Tikv.name;
-        // Clients are cached, because each one allocates a function per method.
-        const clients = new Map<Address, ReturnType<typeof connect>>();
-        const connect = (address: Address) => {
-          const client = this.to(address).connect(env).client(service);
-          clients.set(address, client);
-          return client;
-        };
         const methods = Object.keys(service.methods).map((method) => {
           const call = (request: Request, options?: CallOptions) => {
             const store = Number(request.context?.peer?.storeId ?? 0n);
             const address = isOfStores ? addresses.store(store) : addresses.pd();
-            const client = clients.get(address) ?? connect(address);
+            const client = transport.connect(address).client(service);
             const send = client[method as keyof typeof client] as (...words: unknown[]) => unknown;
             return send(request, options);
           };
@@ -92,6 +86,17 @@ export class ClusterWire {
       close: () => undefined,
     };
   }
+}
+
+/** A simulated connection has no state, so a client that reconnects can get the same one again. */
+function reused(connect: (address: Address) => RpcConnection): typeof connect {
+  const connections = new Map<Address, RpcConnection>();
+  return (address) => {
+    const connection = connections.get(address) ?? connect(address);
+    connections.set(address, connection);
+    // Callers tell an old connection from a new one by its identity.
+    return { ...connection };
+  };
 }
 
 export interface ClusterAddresses {

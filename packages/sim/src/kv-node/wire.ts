@@ -106,8 +106,12 @@ export class Wire {
 
   /** `env` is the client's, so a killed client receives no more responses. */
   connect(env: Env, holdup = noHoldup): RpcConnection {
+    // Clients are cached, because each one allocates a function per method.
+    const clients = new Map<object, object>();
     return {
       client: <Methods extends object>({ name, methods }: Service<Methods>) => {
+        const known = clients.get(methods);
+        if (known !== undefined) return known as Client<Methods>;
         const callers = Object.entries(methods).map(([method, { streams }]) => {
           const path = `/${name}/${method}`;
           const call = streams
@@ -117,7 +121,9 @@ export class Wire {
                 untilAborted(signal, this.#call({ env, holdup, path }, request));
           return [method, call];
         });
-        return Object.fromEntries(callers) as Client<Methods>;
+        const client = Object.fromEntries(callers) as Client<Methods>;
+        clients.set(methods, client);
+        return client;
       },
       close: () => undefined,
     };
@@ -162,7 +168,7 @@ export class Wire {
       const forget = life.onEnd(() => reject(lost));
       const answering = life.clock.sleep(0).then(() => route.answer(request, life));
       const fail = (error: unknown) => reject(asTold(error));
-      answering.then(resolve, fail).finally(forget);
+      void answering.then(resolve, fail).then(forget);
     });
     return copied(route.response, answer);
   }
@@ -236,7 +242,7 @@ function untilAborted<T>(signal: AbortSignal | undefined, answer: Promise<T>): P
     const abort = () => reject(lost);
     if (signal.aborted) abort();
     signal.addEventListener("abort", abort, { once: true });
-    answer.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+    void answer.then(resolve, reject).then(() => signal.removeEventListener("abort", abort));
   });
 }
 
