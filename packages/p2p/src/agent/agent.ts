@@ -38,6 +38,7 @@ import { runUpkeep } from "./downloads/upkeep.ts";
 import { createFileAccess } from "./files/file-access.ts";
 import { createFileRoute } from "./files/file-route.ts";
 import { createSwarmFiles, type SwarmFiles } from "./files/files.ts";
+import type { MountKeyStore } from "./mirror/lazy-mounts.ts";
 import { createManifests } from "./mirror/manifests.ts";
 import { createMirror, type HttpHandler } from "./mirror/mirror.ts";
 import { type PulledNameStore, PulledNames } from "./mirror/pulled-names.ts";
@@ -101,6 +102,7 @@ export interface AgentDeps {
   readonly unsentPulls?: UnsentPulls | undefined;
   /** Keeps the registries of pulled names for the next start. */
   readonly pulledNames?: PulledNameStore | undefined;
+  readonly mountKey?: MountKeyStore | undefined;
   /** Without it, a preheat fills only the cache. */
   readonly runtime?: ContainerRuntime | undefined;
 }
@@ -203,7 +205,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const pulledNames = new PulledNames(env, deps.pulledNames);
   const mirror = createMirror(
     env,
-    { ...mirrorDeps, routes, pulledNames, starts },
+    { ...mirrorDeps, routes, pulledNames, starts, mountKey: deps.mountKey },
     { ...options, asksForLogins },
   );
   const loader = createAgentLoader(env, {

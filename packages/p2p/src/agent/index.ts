@@ -9,6 +9,7 @@ export {
   type ExchangeOwner,
 } from "./agent.ts";
 export type { Download } from "./downloads/download.ts";
+export type { MountKeyStore } from "./mirror/lazy-mounts.ts";
 export type { HttpHandler } from "./mirror/mirror.ts";
 export { openPulledNames, type PulledNameStore } from "./mirror/pulled-names.ts";
 export type { ContainerRuntime } from "./preheat/runtime-pulls.ts";

@@ -7,6 +7,7 @@ import {
   type Agent,
   createAgent,
   type KnownNodeStore,
+  type MountKeyStore,
   openPulledNames,
   RuntimeStore,
   type UpstreamListStore,
@@ -46,6 +47,7 @@ export interface AgentDeps {
   readonly keepSupernodes: ((addresses: readonly string[]) => void) | null;
   readonly upstreamLists?: UpstreamListStore;
   readonly knownNodes?: KnownNodeStore;
+  readonly mountKey?: MountKeyStore;
   /** The piece cache's directory, created if it is missing. */
   readonly directory: string;
   readonly acceptsPreheat: boolean;
@@ -129,6 +131,7 @@ export async function openAgent(
       keepSupernodes: parts.keepSupernodes,
       upstreamLists: parts.upstreamLists,
       knownNodes: parts.knownNodes,
+      mountKey: parts.mountKey,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
         const mesh = createMesh({ seed, superSeeds: false, sendingMax, neighboursAim });

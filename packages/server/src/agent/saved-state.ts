@@ -1,4 +1,4 @@
-// Stores what an agent needs if it starts while the supernodes are down.
+// Stores what an agent needs at its next start, when the supernodes may be down.
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -39,6 +39,13 @@ export const knownNodesFile: StateFile<KnownNodes> = {
     })),
     evictions: evictions.map(({ supernode, nodes }) => ({ supernode, nodes: nodes.map(text) })),
   }),
+};
+
+export const mountKeyFile: StateFile<string> = {
+  name: "mount-key.json",
+  description: "the key for lazy mounts",
+  empty: "",
+  check: text,
 };
 
 function text<Text extends string>(value: Text): Text {

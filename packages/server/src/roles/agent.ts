@@ -28,7 +28,12 @@ import {
   openSuccessors,
   standBy,
 } from "../agent/restart/handover.ts";
-import { knownNodesFile, openSavedState, upstreamListsFile } from "../agent/saved-state.ts";
+import {
+  knownNodesFile,
+  mountKeyFile,
+  openSavedState,
+  upstreamListsFile,
+} from "../agent/saved-state.ts";
 import { readSupernodeList, saveSupernodeList } from "../agent/supernode-list.ts";
 import { viewOfAgent } from "../agent/swarm-view.ts";
 import { runWatchdog, watchdogDefaults } from "../agent/watchdog.ts";
@@ -112,9 +117,10 @@ export async function runAgent(
     const parts = { config, member, supernodes, keepSupernodes, directory: directory.pieces };
     const upstreamLists = await openSavedState(env, directory.path, upstreamListsFile, closers);
     const knownNodes = await openSavedState(env, directory.path, knownNodesFile, closers);
+    const mountKey = await openSavedState(env, directory.path, mountKeyFile, closers);
     const running = await openAgent(
       env,
-      { ...parts, upstreamLists, knownNodes, acceptsPreheat, version },
+      { ...parts, upstreamLists, knownNodes, mountKey, acceptsPreheat, version },
       closers,
     );
 

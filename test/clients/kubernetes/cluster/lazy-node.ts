@@ -13,7 +13,14 @@ import type { Cluster, LazyNode, LazyService } from "../scenario.ts";
 import { cniPlugins, containerd2Needs } from "../tools.ts";
 import { waitFor } from "../wait.ts";
 import { issueServerCertificate } from "./certificates.ts";
-import { apiUrl, type ClusterFiles, controlAddress, lazyNode, pauseImage } from "./layout.ts";
+import {
+  apiUrl,
+  bootstrapName,
+  type ClusterFiles,
+  controlAddress,
+  lazyNode,
+  pauseImage,
+} from "./layout.ts";
 import { shellWords } from "./namespaces.ts";
 import { bootNode, installNode, kubeletCommand, runOnNode } from "./node.ts";
 
@@ -36,6 +43,7 @@ export async function startLazyNode(
   await installNode(files, lazyNode, {
     services: servicesScript(supernode.invitation.token),
     "etc/kubelet.conf": await kubeconfig(files),
+    "etc/providers.yaml": providersConfig(bootstrapName),
     "etc/containerd/config.toml": containerdConfig,
     // Every first read of a file needs the network, and every check of a layer asks for it.
     "etc/containerd-stargz-grpc/config.toml":
@@ -121,6 +129,7 @@ supervise stargz ${shellWords([stargzProgram("containerd-stargz-grpc")])}
 until [ -S ${snapshotterSocket} ]; do sleep 0.1; done
 supervise containerd containerd
 supervise kubelet ${kubeletCommand(lazyNode, "/etc/kubelet.conf")} \\
+  --image-credential-provider-config=/etc/providers.yaml --image-credential-provider-bin-dir=/bin \\
   --image-service-endpoint=unix://${snapshotterSocket}
 supervise agent agent
 supervise watch-layers ${sampan} agent watch-layers
@@ -142,6 +151,21 @@ contexts:
 - {name: node, context: {cluster: test, user: node}}
 `;
 }
+
+/** The provider prints the logins that a scenario has written to the file, if any. */
+const providersConfig = (registry: string): string => `apiVersion: kubelet.config.k8s.io/v1
+kind: CredentialProviderConfig
+providers:
+- name: sh
+  apiVersion: credentialprovider.kubelet.k8s.io/v1
+  matchImages: ["${registry}"]
+  defaultCacheDuration: 0s
+  args:
+  - -c
+  - |
+    echo '{"apiVersion": "credentialprovider.kubelet.k8s.io/v1", "kind": "CredentialProviderResponse",'
+    echo '"cacheKeyType": "Registry", "auth": {' $(cat /etc/provided-logins) '}}'
+`;
 
 const containerdConfig = `version = 3
 [plugins."io.containerd.internal.v1.opt"]

@@ -11,7 +11,7 @@ import { waitFor } from "../wait.ts";
 /** Each read takes a file that lies far from those before it, so that no cache has it. */
 const fileBytes = 256 * 1024;
 const filesApart = 8;
-const readsMax = 8;
+const readsMax = 9;
 
 export const scenario: Scenario = async (cluster) => {
   const { bootstrap, check, namespace: project } = cluster;
@@ -22,13 +22,13 @@ export const scenario: Scenario = async (cluster) => {
     waitFor("the doctor's finding", () => assert.rejects(doctor(), finding).then(() => true));
   const { base, readNewFile } = createBase(cluster);
   const waitForRead = () => waitFor("the pod to read a new file", readNewFile);
-  const reconnections = async () => (await node.log("watch-layers")).split("reconnected").length;
-  const restarts = async () =>
-    (await cluster.pods())[0]?.status.containerStatuses?.[0]?.restartCount;
-  const setSecret = async (command: string, ...args: string[]) => {
-    const { secret } = JSON.parse(await admin("robot", command, ...args, "--json"));
-    await cluster.createPullSecret("login", bootstrap.host, `robot$${project}+ci`, secret);
-  };
+  const readAcross = (change: () => Promise<unknown>) =>
+    readBeforeRepair(cluster, node, change, readNewFile);
+  const username = `robot$${project}+ci`;
+  const issue = async (...args: string[]): Promise<string> =>
+    JSON.parse(await admin("robot", ...args, "--json")).secret;
+  const setSecret = async (...args: string[]) =>
+    cluster.createPullSecret("login", bootstrap.host, username, await issue(...args));
 
   await check("a node with containerd 2 is set up, and the doctor agrees", async () => {
     await node.enable("stargz", "containerd", "agent");
@@ -71,18 +71,23 @@ export const scenario: Scenario = async (cluster) => {
       await admin("trash", "purge", project, "--yes");
       await node.restartSwarm();
       await waitForFinding(/FAIL stargz +a layer of \S+old:1-esgz is not mounted, or/);
-      await node.enable("watch-layers");
-      await waitForRead();
+      await Promise.all([readNewFile(), node.enable("watch-layers")]);
     },
   );
-  await check("it reads on after its secret is rotated, and has never restarted", async () => {
-    const before = await reconnections();
-    await setSecret("refresh", `${project}+ci`);
-    await node.restartSwarm();
-    await waitFor("the base to get the secret", async () => (await reconnections()) > before);
-    await readNewFile();
-    assert.equal(await restarts(), 0);
-  });
+  await check("no read fails when its secret is rotated", () =>
+    readAcross(() => setSecret("refresh", `${project}+ci`)),
+  );
+  await check("no read fails when only a credential provider has the new login", () =>
+    readAcross(async () => {
+      const login = JSON.stringify({ username, password: await issue("refresh", `${project}+ci`) });
+      await node.run(
+        "sh",
+        "-c",
+        'echo "$0" >/etc/provided-logins',
+        `"${bootstrap.host}": ${login}`,
+      );
+    }),
+  );
   await check(
     "it starts again after the snapshotter, containerd and the kubelet restart",
     async () => {
@@ -104,6 +109,23 @@ export const scenario: Scenario = async (cluster) => {
     await doctor();
   });
 };
+
+/** The watcher starts only once the registry has refused the read, which gets no second attempt. */
+async function readBeforeRepair(
+  cluster: Cluster,
+  node: LazyNode,
+  change: () => Promise<unknown>,
+  read: () => Promise<true>,
+): Promise<void> {
+  const refusals = async () => (await node.log("agent")).split("refuses a mounted layer").length;
+  await node.disable("watch-layers");
+  await change();
+  await node.restartSwarm();
+  const before = await refusals();
+  const refused = waitFor("the refusal of the read", async () => (await refusals()) > before);
+  await Promise.all([read(), refused.then(() => node.enable("watch-layers"))]);
+  assert.equal((await cluster.pods())[0]?.status.containerStatuses?.[0]?.restartCount, 0);
+}
 
 function createBase({ kubectl }: Cluster) {
   const files = Array.from({ length: filesApart * readsMax }, (_, index) => ({

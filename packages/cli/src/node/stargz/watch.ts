@@ -7,7 +7,7 @@ import { createConnection, createServer, type Server } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import type { LazyNode, ReportDeps } from "@sampan/server/lazy-layers";
+import type { Kubelet, LazyNode, ReportDeps } from "@sampan/server/lazy-layers";
 import type { Command } from "commander";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
@@ -27,11 +27,15 @@ import {
 export const watcherUnit = "sampan-watch-layers.service";
 /** Each check pauses the snapshotter's background fetching for 5 s. */
 const intervalMs = 30_000;
+const providerConfigFlag = "--image-credential-provider-config";
+const providerProgramsFlag = "--image-credential-provider-bin-dir";
 
 interface WatchOptions {
   readonly config?: string;
   readonly snapshotterConfig?: string;
   readonly kubeconfig?: string;
+  readonly imageCredentialProviderConfig?: string;
+  readonly imageCredentialProviderBinDir?: string;
 }
 
 export function addWatchLayers(agent: Command, terminal: Terminal): void {
@@ -51,6 +55,14 @@ export function addWatchLayers(agent: Command, terminal: Terminal): void {
     .option(
       "--kubeconfig <FILE>",
       "for reading the pull secrets of this node's pods; default: the kubelet's",
+    )
+    .option(
+      `${providerConfigFlag} <FILE>`,
+      "for renewing short-lived logins; default: the kubelet's",
+    )
+    .option(
+      `${providerProgramsFlag} <DIR>`,
+      "the programs of those providers; default: the kubelet's",
     )
     .addHelpText("after", "\nExamples:\n  sudo sampan agent watch-layers")
     .action((options: WatchOptions) => watch(terminal, options));
@@ -77,13 +89,13 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
     service: "watch-layers",
     log: { level: "info", format: "pretty", stream },
   });
-  const { createAskAgent, createLayerRepair, createUseReports, readPullSecrets } = await import(
+  const { createAskAgent, createLayerRepair, createUseReports, findPodLogins } = await import(
     "@sampan/server/lazy-layers"
   );
   const repairLayers = createLayerRepair();
   const reportUse = createUseReports(env);
   const loginsOf: ReportDeps["loginsOf"] = async (pod, repository) =>
-    readPullSecrets(env, options.kubeconfig ?? (await findKubeconfig(root)), pod, repository);
+    findPodLogins(env, await findKubelet(root, options), pod, repository);
   const run = async (): Promise<void> => {
     try {
       const settings = await readSnapshotterSettings(snapshotter);
@@ -110,11 +122,16 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
   }
 }
 
-async function findKubeconfig(root: string): Promise<string> {
-  const [kubelet = []] = await argumentsOfRunning(root, "kubelet");
-  const path = flagIn(kubelet, ["--kubeconfig"]);
-  if (path === null) throw new IoError("not-found", "no kubelet is running; give --kubeconfig");
-  return path;
+async function findKubelet(root: string, options: WatchOptions): Promise<Kubelet> {
+  const [words = []] = await argumentsOfRunning(root, "kubelet");
+  const kubeconfig = options.kubeconfig ?? flagIn(words, ["--kubeconfig"]);
+  if (kubeconfig === null)
+    throw new IoError("not-found", "no kubelet is running; give --kubeconfig");
+  const config = options.imageCredentialProviderConfig ?? flagIn(words, [providerConfigFlag]);
+  const programs = options.imageCredentialProviderBinDir ?? flagIn(words, [providerProgramsFlag]);
+  const folders = [flagIn(words, ["--root-dir"]) ?? "var/lib/kubelet", "root/.docker", ".docker"];
+  const dockerConfigs = folders.map((folder) => join(root, folder, "config.json"));
+  return { kubeconfig, dockerConfigs, providers: config && programs ? { config, programs } : null };
 }
 
 export async function connectLazyNode(

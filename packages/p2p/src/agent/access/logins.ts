@@ -2,7 +2,8 @@
 // source/registry-tokens.ts exchanges that login for a registry token. Nothing is stored.
 //
 // Runtimes that prefix image names with the agent's address always use it: they request the challenge
-// once, at /v2/, before naming a registry. containerd uses it if the agent keeps grants for outages.
+// once, at /v2/, before naming a registry. containerd uses it if the agent keeps grants for outages,
+// and stargz-snapshotter for its mounts.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { isOutage } from "../../source/refusals.ts";
@@ -12,7 +13,8 @@ import { sendFailure } from "../mirror/replies.ts";
 
 const tokenPath = "/token";
 const tokenPrefix = "sampan-agent.";
-const tokenSeconds = 3_600;
+/** A token is as valid as its login. stargz-snapshotter fails every read after one failed renewal. */
+const tokenSeconds = 365 * 86_400;
 /** A longer login would give a token that does not fit in the headers of a request. */
 const formBytesMax = 8 * 1024;
 const hostGrammar = /^[a-zA-Z0-9.:[\]-]{1,260}$/;
@@ -48,9 +50,9 @@ export function withOwnChallenge(
   registry: string,
   refusal: Refusal,
 ): Refusal {
-  const { authorization, host = "" } = request.headers;
-  // If the agent is the client's HTTP proxy, the realm would name the registry, without TLS.
-  if (!hostGrammar.test(host) || host.toLowerCase() === registry.toLowerCase()) return refusal;
+  const { authorization } = request.headers;
+  const host = ownHostOf(request, registry);
+  if (host === null) return refusal;
   if (authorization === undefined) {
     const mayHelp = refusal.status === 401 || isOutage(refusal);
     return mayHelp ? { ...refusal, status: 401, challenge: challengeAt(host) } : refusal;
@@ -74,6 +76,12 @@ export function withoutRegistryChallenge(request: IncomingMessage, refusal: Refu
     `${refusal.message}; the request names no registry, so the agent may have withheld its login: ` +
     "add the header X-Dragonfly-Registry to the client's mirror, as `sampan agent setup` does";
   return { status: 403, challenge: null, message };
+}
+
+/** Returns null if the agent is the client's HTTP proxy. A URL would then name the registry, without TLS. */
+export function ownHostOf({ headers }: IncomingMessage, registry: string): string | null {
+  const { host = "" } = headers;
+  return hostGrammar.test(host) && host.toLowerCase() !== registry.toLowerCase() ? host : null;
 }
 
 function challengeAt(host: string): string {

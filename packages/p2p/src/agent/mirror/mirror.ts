@@ -21,6 +21,7 @@ import type { Routes } from "../access/token-routes.ts";
 import type { RuntimePulls } from "../preheat/runtime-pulls.ts";
 import { type BlobResponseDeps, type MirrorRequest, sendBlob } from "./blob-response.ts";
 import { EarlyHeaders } from "./early-headers.ts";
+import { LazyMounts, type MountKeyStore, withoutGrant } from "./lazy-mounts.ts";
 import type { Manifests } from "./manifests.ts";
 import type { PulledNames } from "./pulled-names.ts";
 import { sendReferrers } from "./referrers.ts";
@@ -38,6 +39,8 @@ export interface MirrorDeps extends BlobResponseDeps {
   readonly runtimePulls: RuntimePulls;
   readonly routes: Routes;
   readonly pulledNames: PulledNames;
+  readonly mountKey: MountKeyStore | undefined;
+  readonly mounts: LazyMounts;
 }
 
 export interface MirrorOptions {
@@ -52,11 +55,12 @@ export type HttpHandler = (request: IncomingMessage, response: ServerResponse) =
 
 export function createMirror(
   env: Env,
-  given: Omit<MirrorDeps, "earlyHeaders" | "readAhead">,
+  given: Omit<MirrorDeps, "earlyHeaders" | "readAhead" | "mounts">,
   options: MirrorOptions,
 ): HttpHandler {
   const earlyHeaders = new EarlyHeaders(env.clock);
-  const deps = { ...given, earlyHeaders, readAhead: createReadAheadBudget() };
+  const blobDeps = { ...given, earlyHeaders, readAhead: createReadAheadBudget() };
+  const deps = { ...blobDeps, mounts: new LazyMounts(env, blobDeps, given.mountKey) };
   const answers = env.metrics.counter("sampan_agent_requests_total", {
     help: "Responses to container runtimes, by request kind and HTTP status.",
     labels: ["kind", "status"],
@@ -76,7 +80,10 @@ export function createMirror(
       gone.abort(new IoError("gone", "the container runtime closed the connection"));
     });
     if (!announced.ok) {
-      env.log.warn("mirror request refused", { path: request.url, reason: announced.error });
+      env.log.warn("mirror request refused", {
+        path: withoutGrant(request),
+        reason: announced.error,
+      });
       sendFailure(response, { error: "name-invalid", message: announced.error });
       return;
     }
@@ -99,7 +106,7 @@ export function createMirror(
       env.log.warn(
         "mirror request failed; the container runtime will fall back to the upstream registry",
         {
-          path: request.url,
+          path: withoutGrant(request),
           reason: errorMessage(error),
         },
       );
@@ -152,6 +159,7 @@ async function sendNamedOrInferredBlob(
 ): Promise<void> {
   const { request } = incoming;
   const parsed = { registry, repository, digest, credential: credentialOf(request) };
+  if (await deps.mounts.answer(incoming, parsed)) return;
   const inferred = namesRegistry(request)
     ? null
     : await deps.pulledNames.infer(requestedName(request), parsed);
@@ -160,7 +168,10 @@ async function sendNamedOrInferredBlob(
     const shown = withoutRegistryChallenge(request, incoming.present(refusal));
     // stargz-snapshotter reports only the status.
     if (shown.status === 403)
-      env.log.warn("mirror request refused", { path: request.url, reason: shown.message });
+      env.log.warn("mirror request refused", {
+        path: withoutGrant(request),
+        reason: shown.message,
+      });
     return shown;
   };
   await sendBlob(env, deps, { ...incoming, present }, inferred);

@@ -21,6 +21,7 @@ import {
 import { createSupernode, type Supernode } from "../../supernode/index.ts";
 import type { Feature, MemoryNetwork, MemoryNode, NodeId } from "../../wire/index.ts";
 import { type Agent, createAgent } from "../agent.ts";
+import type { MountKeyStore } from "../mirror/lazy-mounts.ts";
 import type { PulledNameStore } from "../mirror/pulled-names.ts";
 import type { ContainerRuntime } from "../preheat/runtime-pulls.ts";
 import type { KnownNodeStore } from "../standby/neighbours.ts";
@@ -49,6 +50,7 @@ export interface AgentSettings {
   readonly runtimeStore?: RuntimeStore;
   readonly upstreamLists?: UpstreamListStore;
   readonly knownNodes?: KnownNodeStore;
+  readonly mountKey?: MountKeyStore;
   readonly pulledNames?: PulledNameStore | undefined;
   readonly runtime?: ContainerRuntime | undefined;
 }
@@ -92,6 +94,7 @@ export function runAgent(
       keepSupernodes: () => undefined,
       upstreamLists: settings.upstreamLists,
       knownNodes: settings.knownNodes,
+      mountKey: settings.mountKey,
       pulledNames: settings.pulledNames,
       unsentPulls: unsentPullsOf(cluster, settings.name),
       exchange: (owner) => {

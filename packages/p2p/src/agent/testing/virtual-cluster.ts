@@ -50,6 +50,7 @@ export class VirtualCluster {
   publicRecords: Cluster["publicRecords"];
   readonly #running = new Set<Running>();
   readonly #latest = new Map<string, SimulatedProcess>();
+  readonly #mountKeys = new Map<string, string>();
   #processes = 0;
 
   constructor(world: SimulatedWorld) {
@@ -77,8 +78,12 @@ export class VirtualCluster {
       this.upstreamLists = lists;
     };
     const upstreamLists = { loaded: this.upstreamLists, save };
+    const mountKey = {
+      loaded: this.#mountKeys.get(name) ?? "",
+      save: (key: string) => void this.#mountKeys.set(name, key),
+    };
     const running = this.#track(
-      runAgent(env, this, { name, supernodes, store, upstreamLists, runtime }),
+      runAgent(env, this, { name, supernodes, store, upstreamLists, mountKey, runtime }),
     );
     const { agent } = running;
     const request = (path: string, options?: RequestOptions): Promise<Got> => {

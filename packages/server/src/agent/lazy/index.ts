@@ -3,6 +3,6 @@
 export { createAskAgent } from "./agent-requests.ts";
 export { describeFault, findLayerFaults } from "./faults.ts";
 export { createLazyNode, type LazyNode } from "./lazy-node.ts";
-export { readPullSecrets } from "./pull-secrets.ts";
+export { findPodLogins, type Kubelet } from "./pod-logins.ts";
 export { createLayerRepair } from "./repair.ts";
 export { createUseReports, type ReportDeps } from "./use-reports.ts";

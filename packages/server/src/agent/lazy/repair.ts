@@ -25,7 +25,7 @@ import { repositoryOf } from "./lazy-node.ts";
 export interface RepairDeps {
   readonly node: LazyNode;
   readonly log: Pick<Log, "info" | "warn">;
-  /** Returns the logins for `REGISTRY/REPOSITORY` in the pod's pull secrets. Throws an IoError. */
+  /** Returns the pod's current logins for `REGISTRY/REPOSITORY`. Throws an IoError. */
   readonly loginsOf: (pod: Pod, repository: string) => Promise<Login[]>;
   readonly askAgent: AskAgent;
 }
@@ -165,9 +165,9 @@ async function repairLayer(
   if (mayPull) await stopDetached(deps, users);
   const containers = await listContainers();
   const isUnused = containers.every(({ state }) => state === "stopped");
-  // Only a pull by the kubelet can bring a new login from a credential provider.
-  const needsProvider = mayNeedLogin && secrets.isComplete && secrets.sources.length === 0;
-  if (!isUnused && !needsProvider) return false;
+  // The kubelet may have a login that this service cannot find, and passes it on only in a pull.
+  const needsKubelet = mayNeedLogin && secrets.isComplete && secrets.sources.length === 0;
+  if (!isUnused && !needsKubelet) return false;
   // containerd drops the layer once nothing uses it, and the next pull mounts it again.
   if (isUnused) for (const container of containers) await node.removeFiles(container);
   await removeImages(deps, images);
@@ -254,7 +254,7 @@ async function sourcesFromSecrets(
     } catch (error) {
       if (!(error instanceof IoError)) throw error;
       isComplete = false;
-      log.warn("cannot read the pull secrets of a pod", { ...pod, reason: error.message });
+      log.warn("cannot find the logins of a pod", { ...pod, reason: error.message });
     }
   }
   return { sources: [...sources.values()], isComplete };

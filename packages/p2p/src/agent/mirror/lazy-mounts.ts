@@ -1,0 +1,140 @@
+// Lets a layer that stargz-snapshotter has mounted outlive the login that mounted it (ADR 0047).
+//
+// A mount gets a URL with a grant for its one layer. If the registry later refuses a read at that URL, the
+// response is a 503, which the snapshotter retries. Its checks still get the refusal, so `agent watch-layers`
+// reconnects the layer with a new login. The waiting read keeps its old headers, and borrows that login.
+// A grant alone therefore reads nothing: the registry still authorizes every read.
+
+import { createHmac, timingSafeEqual } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import type { Env } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
+import type { Refusal } from "../../source/source.ts";
+import type { BlobRequest } from "../../wire/messages.ts";
+import { ownHostOf, withOwnChallenge } from "../access/logins.ts";
+import { callerKey } from "../access/permissions.ts";
+import { type BlobResponseDeps, type MirrorRequest, sendBlob } from "./blob-response.ts";
+import { sendRefusal } from "./replies.ts";
+import { namesRegistry } from "./target.ts";
+
+/** Keeps the key of the grants, because mounts outlive the agent. It is empty at the first start. */
+export interface MountKeyStore {
+  readonly loaded: string;
+  save(key: string): void;
+}
+
+/** The snapshotter asks for this range when it mounts or checks a layer. */
+const checkRange = "bytes=0-1";
+/** An evicted login returns with the layer's next check. */
+const loginsMax = 1_024;
+/** The snapshotter retries every second, which could make a registry lock the account. */
+const refusedMs = 30_000;
+const waitForLogin: Refusal = {
+  status: 503,
+  challenge: null,
+  message: "the registry refuses this mount; waiting for `sampan agent watch-layers` to repair it",
+};
+
+export class LazyMounts {
+  readonly #env: Env;
+  readonly #deps: BlobResponseDeps;
+  readonly #key: string;
+  /** For each layer, the last mount or check that its registry allowed. */
+  readonly #allowed = new BoundedCache<string, BlobRequest>({ max: loginsMax });
+  readonly #refused: BoundedCache<string, true>;
+
+  constructor(env: Env, deps: BlobResponseDeps, store: MountKeyStore | undefined) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#refused = new BoundedCache({ max: loginsMax, clock: env.clock });
+    this.#key = store?.loaded || Buffer.from(env.random.bytes(32)).toString("hex");
+    store?.save(this.#key);
+  }
+
+  /** Returns false, without a response, if the request is not a mount's. */
+  async answer(incoming: MirrorRequest, wanted: BlobRequest): Promise<boolean> {
+    const { request } = incoming;
+    const isCheck = request.headers.range === checkRange;
+    const hasGrant = this.#hasGrant(request, wanted);
+    if (hasGrant && !isCheck) await this.#read(incoming, wanted);
+    else if (hasGrant) await this.#check(incoming, wanted);
+    else if (isCheck && isSnapshotter(request, wanted)) await this.#mount(incoming, wanted);
+    else return false;
+    return true;
+  }
+
+  async #mount(incoming: MirrorRequest, wanted: BlobRequest): Promise<void> {
+    if (!(await this.#authorize(incoming, wanted))) return;
+    const { digest, registry, repository } = wanted;
+    const query = new URLSearchParams({ ns: registry, grant: this.#grantFor(wanted) });
+    const location = `http://${incoming.request.headers.host}/v2/${repository}/blobs/${digest}?${query}`;
+    // Go's client would follow a 307 by itself, and the snapshotter would never see the URL.
+    incoming.response.writeHead(300, { location, "content-length": 0 }).end();
+  }
+
+  async #check(incoming: MirrorRequest, wanted: BlobRequest): Promise<void> {
+    if (await this.#authorize(incoming, wanted))
+      await sendBlob(this.#env, this.#deps, askingForLogin(incoming, wanted), [wanted]);
+  }
+
+  /** Returns false if it has sent the registry's refusal. */
+  async #authorize(incoming: MirrorRequest, wanted: BlobRequest): Promise<boolean> {
+    const { present, response, signal } = askingForLogin(incoming, wanted);
+    const found = await this.#deps.access.find({ ...wanted, isPart: true }, signal);
+    if (found.ok) {
+      this.#allowed.set(layerKey(wanted), wanted);
+      this.#refused.delete(callerKey(wanted));
+    } else sendRefusal(response, present(found.error), "blob-unknown");
+    return found.ok;
+  }
+
+  async #read(incoming: MirrorRequest, own: BlobRequest): Promise<void> {
+    const logins = [own, this.#allowed.get(layerKey(own)) ?? own];
+    const wanted = logins.find((each) => !this.#refused.has(callerKey(each)));
+    if (wanted === undefined) return sendRefusal(incoming.response, waitForLogin, "unavailable");
+    const present = (refusal: Refusal): Refusal => {
+      if (refusal.status >= 500) return incoming.present(refusal);
+      this.#refused.set(callerKey(wanted), true, refusedMs);
+      const { digest, registry, repository } = wanted;
+      const fields = { registry, repository, digest, reason: refusal.message };
+      this.#env.log.warn("the registry refuses a mounted layer; its reads are waiting", fields);
+      return waitForLogin;
+    };
+    await sendBlob(this.#env, this.#deps, { ...incoming, present }, [wanted]);
+  }
+
+  #grantFor(wanted: BlobRequest): string {
+    return createHmac("sha256", this.#key).update(layerKey(wanted)).digest("hex");
+  }
+
+  #hasGrant({ url = "" }: IncomingMessage, wanted: BlobRequest): boolean {
+    const [, grant] = /&grant=([0-9a-f]{64})$/.exec(url) ?? [];
+    if (grant === undefined) return false;
+    return timingSafeEqual(Buffer.from(grant), Buffer.from(this.#grantFor(wanted)));
+  }
+}
+
+/** Returns the request's URL for a log. */
+export function withoutGrant({ url = "" }: IncomingMessage): string {
+  return url.replace(/&grant=.*/, "");
+}
+
+/** It has no repository, because a shared base may be reconnected under another image's name. */
+function layerKey({ digest, registry }: BlobRequest): string {
+  return `${registry}@${digest}`;
+}
+
+/** Runtimes and the other snapshotters have a user agent of their own. */
+function isSnapshotter(request: IncomingMessage, { registry }: BlobRequest): boolean {
+  const isGo = request.headers["user-agent"] === "Go-http-client/1.1";
+  return isGo && namesRegistry(request) && ownHostOf(request, registry) !== null;
+}
+
+/** With the registry's challenge, a read would fail at its token service, and never reach the agent. */
+function askingForLogin(incoming: MirrorRequest, { registry }: BlobRequest): MirrorRequest {
+  const present = (refusal: Refusal): Refusal =>
+    refusal.status === 401
+      ? withOwnChallenge(incoming.request, registry, refusal)
+      : incoming.present(refusal);
+  return { ...incoming, present };
+}

@@ -1,0 +1,33 @@
+// Runs a Kubernetes plugin that prints a credential.
+
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { parseJson } from "./auths.ts";
+
+export interface Plugin {
+  readonly apiVersion: string;
+  readonly command: string;
+  readonly args?: readonly string[] | null;
+  readonly env?: readonly { readonly name: string; readonly value: string }[] | null;
+}
+
+/** The kubelet's limit for a credential provider. */
+const timeoutMs = 60_000;
+
+/** Returns null if the output is not JSON. Throws if the plugin fails. */
+export async function runPlugin<Output>(
+  { command, args, env }: Plugin,
+  cwd: string,
+  input = "",
+): Promise<Output | null> {
+  const variables = Object.fromEntries((env ?? []).map(({ name, value }) => [name, value]));
+  const running = promisify(execFile)(command, args ?? [], {
+    cwd,
+    env: { ...process.env, ...variables },
+    timeout: timeoutMs,
+    killSignal: "SIGKILL",
+  });
+  // A plugin need not read its input.
+  running.child.stdin?.on("error", () => undefined).end(input);
+  return parseJson<Output>((await running).stdout);
+}
