@@ -1,5 +1,6 @@
 // The features of the cluster simulation. Each name selects a random stream.
 
+import { createContendedKeys } from "./contended-keys.ts";
 import type { CreateFeature } from "./feature.ts";
 import { createLongLocks } from "./long-locks.ts";
 import { createMerges } from "./merges.ts";
@@ -13,6 +14,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
   "stale-reads": createStaleBank,
   merges: createMerges,
+  "contended-keys": createContendedKeys,
   "long-locks": createLongLocks,
   "sick-members": createSickMembers,
   "wrong-clocks": createWrongClocks,
