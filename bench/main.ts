@@ -52,6 +52,7 @@ import { benchRegistrySize } from "./registry/size.ts";
 import { benchTrust } from "./registry/trust.ts";
 import { benchUndo } from "./registry/undo.ts";
 import { benchScan } from "./scan/scan.ts";
+import { benchHotRow } from "./tidb/hot-row.ts";
 import { benchTidb } from "./tidb/tidb.ts";
 
 const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
@@ -89,6 +90,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   scale: benchScale,
   scan: benchScan,
   tidb: benchTidb,
+  "tidb-hot-row": benchHotRow,
   trust: benchTrust,
   undo: benchUndo,
 };
@@ -147,6 +149,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   scan           a first scan, a new advisory in 10,000 images, a large feed; peers: trivy
   tidb           sysbench, its requests by type and an aggregate through TiDB (needs sysbench, TiDB), and
                  TPC-C if GO_TPC names a built go-tpc; peers: unistore and 0.3.0 (default), none
+  tidb-hot-row   4 and 256 sessions of TiDB update one row; peers: 0.4.0 (default), none
   trust          manifest GETs with the signature gate on and off
   undo           manifest GETs and small pushes compared with 0.2.0; restoring 10,000 artifacts
                  (--only cost: CPU time of pushes and deletions, beside 0.1.0)
@@ -156,7 +159,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault};
                production: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
-               rocksdb, tidb, trust and undo
+               rocksdb, tidb, tidb-hot-row, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
                kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
                portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb accept

@@ -1,11 +1,12 @@
 // A TiDB server, on a Sampan node or on unistore, the store that is built into TiDB. Apart from addresses,
 // folders, telemetry and the log level, it has its default settings.
 
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "@sampan/env/testing/ports";
 import { tidbProgram } from "#clients/tidb/servers";
 import { type Running, startServer } from "../harness/process.ts";
+import { BenchRefusal } from "../harness/result.ts";
 
 export interface Tidb extends Running {
   readonly sqlPort: number;
@@ -13,6 +14,13 @@ export interface Tidb extends Running {
 
 /** The first start creates the system tables. */
 const readyMsMax = 600_000;
+
+export function requireTidb(): void {
+  if (existsSync(tidbProgram())) return;
+  throw new BenchRefusal(
+    "TiDB is missing: set TIDB_SERVER, or run npm run clients -- tidb sql --install",
+  );
+}
 
 /** `pd` is the address of a Sampan node, or null for unistore. */
 export async function startTidb(directory: string, pd: string | null): Promise<Tidb> {

@@ -1,13 +1,13 @@
 // Compares TiDB on a standalone Sampan node with TiDB on an earlier release, and on unistore, which runs
 // inside TiDB's process. workloads.ts has the workloads.
 
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { tidbProgram } from "#clients/tidb/servers";
 import { isInstalled } from "#harness/command";
 import type { StoreSetup } from "../contenders/sampan-kv.ts";
 import { prepareReleasedBuild } from "../contenders/sampan-released.ts";
+import { requireTidb } from "../contenders/tidb.ts";
 import { untilQuiet } from "../harness/process.ts";
 import {
   type BenchOptions,
@@ -109,11 +109,7 @@ function planOf(options: BenchOptions): Planned[] {
 function requirePrograms(plan: readonly Planned[]): void {
   if (!isInstalled("sysbench"))
     throw new BenchRefusal("sysbench is missing: apt-get install sysbench");
-  if (!existsSync(tidbProgram())) {
-    throw new BenchRefusal(
-      "TiDB is missing: set TIDB_SERVER, or run npm run clients -- tidb sql --install",
-    );
-  }
+  requireTidb();
   const goTpc = goTpcProgram() ?? "";
   if (plan.some(({ workload }) => workload.needsGoTpc) && !isInstalled(goTpc)) {
     throw new BenchRefusal(`GO_TPC names ${goTpc}, which is not a program; give an absolute path`);
