@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { promises as dns } from "node:dns";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer, get } from "node:http";
 import { connect } from "node:net";
 import { test } from "node:test";
@@ -119,3 +120,18 @@ test("port: a client follows a name that resolves late and then changes its addr
     }
     assert.deepEqual(answers, []);
   }));
+
+test("the kernel probes a silent client", { skip: process.platform !== "linux" }, () =>
+  withServer(async (port) => {
+    const socket = connect(port, host);
+    await once(socket, "connect");
+    // Connections are accepted in order.
+    await page(port, "/");
+    const hex = (number = 0) => number.toString(16).padStart(4, "0");
+    // The state 01 is "established", and the timer 02 is the keepalive.
+    const probed = new RegExp(`:${hex(port)} \\w+:${hex(socket.localPort)} 01 \\S+ 02:`, "i");
+    const sockets = readFileSync("/proc/net/tcp", "utf8");
+    socket.destroy();
+    assert.match(sockets, probed);
+  }),
+);

@@ -43,6 +43,12 @@ const greetingMs = 10_000;
 /** The time limit for an HTTP API connection, from the request to the last byte. */
 const pageMs = 30_000;
 
+/**
+ * The kernel probes a silent client, and closes the connection if its machine is gone. Unlike an HTTP/2
+ * ping, this needs no answer from the client's process, so it never drops one that is only busy.
+ */
+const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 10_000 };
+
 /** Throws an `IoError` with the code `cannot-listen` and the system's reason. */
 export async function openPort(
   clock: Clock,
@@ -77,7 +83,7 @@ export async function openPort(
       });
     }
   };
-  const server = tls === null ? createServer({ noDelay: true }, greet) : secureServer(tls, greet);
+  const server = tls === null ? createServer(socketOptions, greet) : secureServer(tls, greet);
   const port = await listen(server, address);
   return {
     port,
@@ -102,7 +108,7 @@ function secureServer(identity: ServerIdentity, greet: (socket: Socket) => void)
       // do, must therefore get HTTP/1.1.
       ALPNProtocols: ["http/1.1", "h2"],
       handshakeTimeout: greetingMs,
-      noDelay: true,
+      ...socketOptions,
     },
     greet,
   );
