@@ -70,6 +70,7 @@ const shortKvClients = except(
   "kv-etcd-cluster",
   "kv-java",
   "kv-operator",
+  "kv-python",
   "kv-ycsb",
 );
 const soakAlone = { soak: "", soakOnly: true, alone: true };

@@ -9,6 +9,7 @@ import type { Bench, BuiltNeed, Check, Client, Need } from "../client.ts";
 import { prepareBackup } from "./backup.ts";
 import { etcdClients } from "./etcd/etcd.ts";
 import { prepareOperator } from "./operator.ts";
+import { pythonClient } from "./python.ts";
 import { killPeriodically, startCluster, startStore, whileLeadersChange } from "./store.ts";
 import { runYcsb, ycsbKinds, ycsbNeed, ycsbWorkloads } from "./ycsb.ts";
 
@@ -25,6 +26,7 @@ export const kvClients: readonly Client[] = [
   kvClient("Go"),
   kvClient("Rust"),
   kvClient("Java", javaTools),
+  pythonClient,
   { ...kvClient("Go"), name: "kv-cluster", prepare: prepareCluster },
   { ...kvClient("Rust"), name: "kv-cluster-rust", prepare: prepareRustCluster },
   {

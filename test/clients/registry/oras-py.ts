@@ -4,22 +4,14 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { isInstalled, run } from "../../harness/command.ts";
+import { run } from "../../harness/command.ts";
 import { root } from "../../harness/root.ts";
 import { programFolder } from "../built-programs.ts";
-import type { Bench, Check, Client, PreparedNeed } from "../client.ts";
+import type { Bench, Check, Client } from "../client.ts";
+import { pythonLibrary } from "../python-library.ts";
 import { sampan } from "../swarm/cluster.ts";
 
-const library: PreparedNeed = {
-  command: "oras-py",
-  version: "0.2.43",
-  whyUnavailable: () => (isInstalled("python3") ? null : "install Python 3 with venv"),
-  async prepare(folder) {
-    await run("python3", ["-m", "venv", folder]);
-    const pinned = `oras==${library.version}`;
-    await run(join(folder, "bin", "pip"), ["install", "--disable-pip-version-check", pinned]);
-  },
-};
+const library = pythonLibrary("oras-py", "oras", "0.2.43");
 
 export const orasPy: Client = {
   name: "oras-py",

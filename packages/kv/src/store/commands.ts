@@ -76,14 +76,16 @@ const abortInList = (abort: string) => ({ errors: [{ abort }] });
 const multiKey = txnChecks(abortInList);
 const resolving: Checks = { ...txn, isServedInRestore: true };
 const read: Checks = { ...txn, inFlashback: "old-reads" };
+/** Older clients look for the error only in the pairs, and would otherwise see an empty result. */
+const abortInPairs = (abort: string) => ({ error: { abort }, pairs: [{ error: { abort } }] });
 const flashback: Checks = { ...txnChecks((error) => ({ error })), inFlashback: "served" };
 const raw = defaultChecks;
 const unsupported = defaultChecks;
 
 const transactionalCommands = {
   get: { ...read, method: "KvGet" },
-  batchGet: { ...read, method: "KvBatchGet", mayBeLarge: true },
-  scan: { ...read, method: "KvScan", mayBeLarge: true },
+  batchGet: { ...read, method: "KvBatchGet", reject: abortInPairs, mayBeLarge: true },
+  scan: { ...read, method: "KvScan", reject: abortInPairs, mayBeLarge: true },
   prewrite: { ...multiKey, method: "KvPrewrite", mayCommit: true, isSentByRestore: true },
   commit: { ...resolving, method: "KvCommit", mayCommit: true },
   flush: { ...multiKey, method: "KvFlush" },

@@ -39,7 +39,11 @@ export function remedyOf(error: RegionError): Remedy {
   }
   if (error.staleCommand !== null) return { type: "wait-open" };
   if (error.undeterminedResult !== null) return { type: "undetermined" };
-  if (error.raftEntryTooLarge !== null) return { type: "refused", code: "too-large" };
+  if (error.raftEntryTooLarge !== null) {
+    // Sampan's stores also refuse raw scans with this error, for reasons other than their size.
+    const isOfSize = error.raftEntryTooLarge.entrySize > 0n || /^$|too large/.test(error.message);
+    return { type: "refused", code: isOfSize ? "too-large" : "refused" };
+  }
   if (error.diskFull !== null) return { type: "refused", code: "disk-full" };
   if (error.flashbackInProgress !== null || error.flashbackNotPrepared !== null) {
     return { type: "refused", code: "flashback" };

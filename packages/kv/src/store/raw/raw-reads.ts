@@ -6,7 +6,7 @@ import type { Commands } from "../commands.ts";
 import type { ResponseLimits } from "../response-limits.ts";
 import type { RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
-import { createRawScans, refusedPairs } from "./raw-scans.ts";
+import { createRawScans, refusePairs } from "./raw-scans.ts";
 import type { RawValue } from "./raw-value.ts";
 
 export function createRawReads(rows: RawRows, requests: RawRequests, limits: ResponseLimits) {
@@ -28,7 +28,7 @@ export function createRawReads(rows: RawRows, requests: RawRequests, limits: Res
       return requests.onKeys<Draft<RawBatchGetResponse>>(
         request,
         keys,
-        (reason) => ({ pairs: refusedPairs(reason) }),
+        (reason) => refusePairs(request, reason),
         async (family) => {
           const found = await rows.getMany(family, keys);
           const pairs = keys.map((key, index) => ({ key, value: found[index]?.value }));

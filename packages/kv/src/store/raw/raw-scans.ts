@@ -1,12 +1,12 @@
 // The raw scan commands: a scan of one range, and a batch scan of several.
 
 import type { Draft } from "../../proto/codec.ts";
-import type { KvPair, RawScanRequest, RawScanResponse } from "../../proto/kvrpcpb.ts";
-import type { Commands } from "../commands.ts";
+import type { RawScanRequest, RawScanResponse } from "../../proto/kvrpcpb.ts";
+import type { Commands, Rejected } from "../commands.ts";
 import { PairsWriter } from "../encoded-pairs.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
-import type { RawRequests } from "./raw-requests.ts";
+import type { RawRequest, RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
 
 type Response = Draft<RawScanResponse>;
@@ -20,7 +20,7 @@ export function createRawScans(rows: RawRows, requests: RawRequests, limits: Res
     return requests.onRange<Response | null>(
       request,
       { range: scanRange(request), from: request.startKey },
-      (reason) => ({ kvs: refusedPairs(reason) }),
+      (reason) => refusePairs(request, reason),
       async (family, range) => {
         if (limit === 0) return null;
         const lengthMax = found.rows + limit;
@@ -28,7 +28,7 @@ export function createRawScans(rows: RawRows, requests: RawRequests, limits: Res
           found.add(key, keyOnly ? noValue : value);
           return found.rows < lengthMax && found.fits(limits);
         });
-        return found.fits(limits) ? null : tooLarge(request, limits);
+        return found.fits(limits) ? null : refusePairs(request, tooLargeReason(limits));
       },
     );
   }
@@ -56,21 +56,15 @@ export function createRawScans(rows: RawRows, requests: RawRequests, limits: Res
 }
 
 /**
- * client-go ignores an error in the pairs of a raw scan and goes on to the next region. This region
- * error is the one for an oversized request, which clients return to the caller without a retry.
+ * Refuses a read whose response has no error field. Clients skip a pair that carries an error, or take
+ * it for an empty row. This region error, the one for an oversized request, reaches their callers.
  */
-function tooLarge({ context }: RawScanRequest, limits: ResponseLimits): Response {
-  const raftEntryTooLarge = { regionId: context?.regionId ?? 0n };
-  return { regionError: { message: tooLargeReason(limits), raftEntryTooLarge } };
+export function refusePairs({ context }: RawRequest, message: string): Rejected {
+  return { regionError: { message, raftEntryTooLarge: { regionId: context?.regionId ?? 0n } } };
 }
 
 /** In a reverse scan, the start key is the exclusive upper bound. An empty bound is unbounded. */
 function scanRange({ startKey, endKey, reverse }: RawScanRequest): KeyRange {
   const [start, end] = reverse ? [endKey, startKey] : [startKey, endKey];
   return { start, end: end.length === 0 ? null : end };
-}
-
-/** If a response has no error field, TiKV sends one pair that carries the error. */
-export function refusedPairs(reason: string): readonly Draft<KvPair>[] {
-  return [{ error: { abort: reason } }];
 }
