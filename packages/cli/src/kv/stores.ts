@@ -57,6 +57,13 @@ export function addStores(cluster: Command, terminal: Terminal): void {
     )
     .addHelpText("after", "\nExamples:\n  sampan kv cluster keep 4")
     .action((store: string, options: ClusterOptions) => cancelRemoval(terminal, store, options));
+  addPdOptions(cluster.command("remove-tombstone"))
+    .summary("stop listing the stores that have been removed")
+    .description(
+      "Take removed stores (tombstones) out of the placement driver's lists. They still cannot rejoin.",
+    )
+    .addHelpText("after", "\nExamples:\n  sampan kv cluster remove-tombstone")
+    .action((options: ClusterOptions) => removeTombstones(terminal, options));
   addEviction(cluster, terminal);
 }
 
@@ -346,6 +353,28 @@ async function unevict(terminal: Terminal, store: string, options: ClusterOption
     await callStoreApi(terminal, options, { method: "GET", path: `store/${id}`, store });
   else required(answer);
   report(terminal, options, { store: id, evicted: false }, `store ${id} can have leaders again\n`);
+}
+
+async function removeTombstones(terminal: Terminal, options: ClusterOptions): Promise<void> {
+  const list = async () => {
+    const { stores } = await read<StoresResponse>(
+      terminal,
+      options,
+      `stores?state=${tombstoneState}`,
+    );
+    return stores.map(({ store }) => store.id);
+  };
+  const before = await list();
+  required(await callPd(terminal, options, { method: "DELETE", path: "stores/remove-tombstone" }));
+  const kept = await list();
+  const removed = before.filter((id) => !kept.includes(id));
+  const lines = [
+    ...removed.map((id) => `removed the tombstone of store ${id}\n`),
+    ...kept.map(
+      (id) => `kept the tombstone of store ${id}, because regions still have peers on it\n`,
+    ),
+  ];
+  report(terminal, options, { removed, kept }, lines.join("") || "there are no tombstones\n");
 }
 
 async function evictedStores(

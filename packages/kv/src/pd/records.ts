@@ -3,10 +3,12 @@
 //
 //   01 70 43             the history of the leaders' wall clocks, as JSON
 //   01 70 45             the keys and leases of the etcd API; see etcd/records.ts
+//   01 70 46             the API version and the kind of keys, as JSON; see cluster-facts.ts
 //   01 70 4c store id    metapb.Store with only the ID and the labels that were set through the API
 //   01 70 4d             the mutes of health findings, as a JSON list
 //   01 70 53             the scheduling settings, as JSON; see settings/settings.ts
 //   01 70 52             how often PD has been rebuilt from the stores
+//   01 70 54 store id    metapb.Store with only the ID: its tombstone is no longer listed
 //   01 70 62 barrier id  timestamp, then expiry in Unix milliseconds (all ones: never)
 //   01 70 63             cluster ID, created once
 //   01 70 64 store id    the highest disk generation that the store has reported
@@ -34,10 +36,12 @@ const numberBytes = 8;
 
 export const clockHistoryKey = localKey(0x43);
 export const etcdPrefix = localKey(0x45);
+export const factsKey = localKey(0x46);
 export const storeLabelsPrefix = localKey(0x4c);
 export const mutesKey = localKey(0x4d);
 export const settingsKey = localKey(0x53);
 export const rebuildsKey = localKey(0x52);
+export const unlistedPrefix = localKey(0x54);
 export const barrierPrefix = localKey(0x62);
 export const clusterIdKey = localKey(0x63);
 export const generationPrefix = localKey(0x64);

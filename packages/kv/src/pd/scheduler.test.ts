@@ -270,12 +270,17 @@ test("a replica-schedule-limit of 0 leaves the peers of an offline store where t
     const offline = async () => JSON.parse((await ask("GET", "regions/check/offline-peer")).body);
     await ask("POST", "config/schedule", '{"replica-schedule-limit":0}');
     await ask("DELETE", "store/1");
-    assert.equal((await ask("DELETE", "stores/remove-tombstone")).status, 409);
+    assert.equal((await ask("DELETE", "stores/remove-tombstone")).status, 200);
     await settle(10_000);
     assert.equal((await offline()).count, regionCount);
     await ask("POST", "config/schedule", '{"replica-schedule-limit":64}');
     await settle();
     assert.equal((await offline()).count, 0);
+    await settle();
+    const tombstones = async () => JSON.parse((await ask("GET", "stores?state=2")).body).count;
+    assert.equal(await tombstones(), 1);
+    await ask("DELETE", "stores/remove-tombstone");
+    assert.equal(await tombstones(), 0);
   };
   await world.drive(play());
 });

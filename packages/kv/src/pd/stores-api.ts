@@ -34,10 +34,11 @@ export const storeRoutes: RouteTable<StoresApiDeps> = {
       (store) => states.length === 0 || states.includes(stateOf(deps, store).toLowerCase()),
     );
   },
-  "DELETE stores/remove-tombstone": () => [
-    409,
-    "tombstones cannot be removed, because they keep their stores from rejoining",
-  ],
+  "DELETE stores/remove-tombstone": async ({ regions, stores }) => {
+    const peers = regions.scan(Buffer.alloc(0), null, null).flatMap((region) => region.peers);
+    await stores.removeTombstones((id) => peers.some(({ storeId }) => storeId === id));
+    return [200, "Remove tombstone successfully."];
+  },
   "GET labels": ({ stores }) => {
     const all = stores.all().flatMap(({ labels = [] }) => labels);
     return [

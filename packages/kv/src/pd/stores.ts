@@ -15,6 +15,7 @@ import {
   recordKey,
   storeLabelsPrefix,
   storePrefix,
+  unlistedPrefix,
   writeMessages,
   writeNumber,
 } from "./records.ts";
@@ -52,15 +53,22 @@ export class Stores {
   readonly #mutex = new Mutex();
   readonly #byId: Map<bigint, StoreMessage>;
   readonly #evicted: Set<bigint>;
+  readonly #unlisted: Set<bigint>;
 
-  constructor(engine: Engine, stores: readonly StoreMessage[], evicted: readonly bigint[]) {
+  constructor(
+    engine: Engine,
+    stores: readonly StoreMessage[],
+    evicted: readonly bigint[],
+    unlisted: readonly bigint[],
+  ) {
+    this.#unlisted = new Set(unlisted);
     this.#evicted = new Set(evicted);
     this.#engine = engine;
     this.#byId = new Map(stores.map((store) => [store.id, store]));
   }
 
   all(): readonly StoreMessage[] {
-    return [...this.#byId.values()];
+    return [...this.#byId.values()].filter(({ id }) => !this.#unlisted.has(id));
   }
 
   byId(id: bigint): StoreMessage | null {
@@ -132,6 +140,20 @@ export class Stores {
       if (store === null || store.state !== metapb.StoreState.offline) return;
       const { tombstone } = metapb.StoreState;
       await this.#write({ ...store, state: tombstone, nodeState: metapb.NodeState.removed });
+    });
+  }
+
+  /**
+   * Takes the Tombstones out of `all`, except those that `isInUse`. Their records stay, so that no
+   * release of PD lets them rejoin.
+   */
+  removeTombstones(isInUse: (id: StoreId) => boolean): Promise<void> {
+    return this.#mutex.run(async () => {
+      const put = this.all().flatMap(({ id }) =>
+        this.hasLeft(id) && !isInUse(Number(id)) ? { id } : [],
+      );
+      await writeMessages(this.#engine, unlistedPrefix, metapb.Store, { put, deleted: [] });
+      for (const { id } of put) this.#unlisted.add(id);
     });
   }
 
@@ -248,5 +270,11 @@ export function lostStore(store: StoreMessage): StoreMessage {
 
 export async function openStores(engine: Engine): Promise<Stores> {
   const evicted = (await readMessages(engine, evictionPrefix, metapb.Store)).map(({ id }) => id);
-  return new Stores(engine, await readMessages(engine, storePrefix, metapb.Store), evicted);
+  const unlisted = (await readMessages(engine, unlistedPrefix, metapb.Store)).map(({ id }) => id);
+  return new Stores(
+    engine,
+    await readMessages(engine, storePrefix, metapb.Store),
+    evicted,
+    unlisted,
+  );
 }
