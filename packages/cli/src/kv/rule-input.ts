@@ -136,7 +136,7 @@ function rangeOf({ end, hex = false, prefix, start }: RuleFlags): KeyRange | nul
   return { start: first, end: last };
 }
 
-/** Never guesses: a region boundary in the raw encoding locks transactions out of the cluster. */
+/** Never guesses: a rule in the wrong encoding covers other keys, or none. */
 async function modeOf(client: KvClient, flags: RuleFlags): Promise<KeyMode> {
   const given = flags.raw || flags.txn ? await keyModeOf(client, flags) : null;
   const stored = flags.keyspace === undefined ? await storedMode(client) : null;

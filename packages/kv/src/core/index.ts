@@ -75,6 +75,12 @@ export {
   txnHeartbeat,
 } from "./actions/txn-heartbeat.ts";
 export {
+  type FactsReply,
+  type FactsReport,
+  parseApiVersion,
+  parseKeyMode,
+} from "./cluster-facts.ts";
+export {
   type DataKeyError,
   type DataRange,
   dataKey,

@@ -39,6 +39,8 @@ export interface MergeDeps {
   readonly isEnabled: () => boolean;
   /** Returns whether the store responds and stays in the cluster. */
   readonly isUsable: (store: StoreId) => boolean;
+  /** Returns whether clients cannot use a region that starts at the key. */
+  readonly isBadBoundary: (key: Uint8Array) => boolean;
   readonly areSiblings: AreSiblings;
   /** Returns whether the region needs no repair. */
   readonly isSettled: (region: Region) => boolean;
@@ -136,10 +138,25 @@ export class MergeScheduler {
         this.#reserved.delete(merge.source);
         this.#reserved.delete(merge.target);
       }
+      this.#pickBadBoundaries();
       if (this.#deps.settings.get("max-merge-region-size") > 0) this.#pickPairs();
       for (const merge of this.#merges) await this.#advance(merge);
     };
     await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
+  }
+
+  /** Such regions merge whatever their sizes, rules and labels are, and even if merging is off. */
+  #pickBadBoundaries(): void {
+    const { isBadBoundary, regions } = this.#deps;
+    const all = regions.scan(Buffer.alloc(0), null, null);
+    const isFree = (region: Region) =>
+      !this.isReserved(region.id) && !isJoint(region.peers) && this.#hasUsableStores(region);
+    for (const [at, target] of all.entries()) {
+      if (this.#merges.size >= movesMax) return;
+      const source = all[at - 1];
+      if (source === undefined || !isBadBoundary(target.startKey)) continue;
+      if (isFree(source) && isFree(target)) this.#begin(source, target);
+    }
   }
 
   #pickPairs(): void {
@@ -211,6 +228,7 @@ export class MergeScheduler {
   }
 
   #mayJoin(source: Region, target: Region): boolean {
+    if (this.#deps.isBadBoundary(target.startKey)) return true;
     return this.#deps.rules.mayMerge(source, target) && !isKeyspaceBoundary(target.startKey);
   }
 

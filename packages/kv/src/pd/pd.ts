@@ -4,6 +4,8 @@
 
 import type { Env } from "@sampan/env";
 import {
+  type FactsReply,
+  type FactsReport,
   type Feature,
   type Leading,
   physicalMs,
@@ -24,6 +26,7 @@ import type { ResourceManager } from "../proto/resource-manager.ts";
 import { RecoveryCoordinator } from "../recovery/coordinator.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { openClocks } from "./clocks.ts";
+import { openClusterFacts } from "./cluster-facts.ts";
 import { clusterHandlers } from "./cluster-handlers.ts";
 import { openClusterId } from "./cluster-id.ts";
 import { type Etcd, openEtcd } from "./etcd/etcd.ts";
@@ -92,6 +95,7 @@ export interface LocalPlacementDriver {
   readonly clusterId: bigint;
   timestamp(): Promise<Timestamp>;
   exchangeTime(storeId: StoreId, vote: () => TimeVote): Promise<TimeReport>;
+  exchangeFacts?(report: FactsReport): Promise<FactsReply>;
   allocateIds(count: number): Promise<readonly number[]>;
   safePoint(): Promise<Timestamp>;
   unfinishedRestore(): Promise<string | null>;
@@ -178,6 +182,7 @@ export async function createPlacementDriver(
     await readEnabledFeatures(engine),
   );
   const safePoints = await openSafePoints(engine);
+  const facts = await openClusterFacts(env, { engine, ids, regions, stores });
   const keyspaces = await openKeyspaces(engine);
   const { oracle, time, votes } = await openClocks(env, engine, stores);
 
@@ -189,7 +194,7 @@ export async function createPlacementDriver(
       "applyOperator" in given ? given : { ...given, applyOperator: given.place },
     );
   const nowMs = () => time.nowMs();
-  const parts = { commands, engine, features, ids, nowMs, regions, stores, time, votes };
+  const parts = { commands, engine, facts, features, ids, nowMs, regions, stores, time, votes };
   const isRecovering = (): boolean => recovery.lostStores.isRunning;
   const scheduling = await openScheduling(env, { ...parts, isRecovering }, placement);
   const { isStandalone, replicas, scheduler } = scheduling;
@@ -213,6 +218,7 @@ export async function createPlacementDriver(
       return oracle.next();
     },
     exchangeTime: async (storeId, vote) => votes.exchange(storeId, vote()),
+    exchangeFacts: (report) => facts.exchange(report),
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
     unfinishedRestore: async () => backupBeingRestored(safePoints.barriers(time.passedMs())),
@@ -243,7 +249,7 @@ export async function createPlacementDriver(
     handlers: {
       PD: {
         ...clusterHandlers({ headers, stores, oracle, members, heardAtMs }),
-        ...regionHandlers({ headers, regions, scatters: scheduler.scatters, split }),
+        ...regionHandlers({ facts, headers, regions, scatters: scheduler.scatters, split }),
         ...externalTimestampHandlers({ engine, headers, oracle, refusal }),
         ...gcHandlers({ headers, safePoints, time }),
         SyncRecovery: (request) => recovery.sync(request),

@@ -6,6 +6,7 @@ import { ErrorType } from "../proto/pdpb/header.ts";
 import { OperatorStatus } from "../proto/pdpb/region.ts";
 import type { PD, RegionResponse } from "../proto/pdpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Headers } from "./header.ts";
 import { toPeerMessage, toRegionMessage } from "./region-message.ts";
 import type { Regions } from "./regions.ts";
@@ -13,19 +14,27 @@ import type { Scatters } from "./scatters.ts";
 import type { StoreCommands } from "./scheduler.ts";
 
 export interface RegionDeps {
+  readonly facts: Pick<ClusterFacts, "splitRefusal">;
   readonly headers: Headers;
   readonly regions: Regions;
   readonly scatters: Scatters;
   readonly split: StoreCommands["split"];
 }
 
-export function regionHandlers({ headers, regions, scatters, split }: RegionDeps) {
+export function regionHandlers({ facts, headers, regions, scatters, split }: RegionDeps) {
   const responseFor = (region: Region | null) => regionResponse(regions, region);
   /** Returns NOT_BOOTSTRAPPED until a store has reported the first region. */
   const found = <Reply extends object>(answer: () => Reply | Promise<Reply>) =>
     regions.isBootstrapped
       ? answer()
       : headers.refused(ErrorType.notBootstrapped, "cluster is not bootstrapped");
+  const ifSplittable = <Reply extends object>(
+    keys: readonly Uint8Array[],
+    answer: () => Promise<Reply>,
+  ) => {
+    const refusal = facts.splitRefusal(keys);
+    return refusal === null ? found(answer) : headers.refused(ErrorType.unknown, refusal);
+  };
   /** Starts to scatter the regions, and returns those for which it cannot. */
   const scatter = (ids: readonly bigint[], group: string) => {
     const failed = ids.filter((id) => {
@@ -66,13 +75,13 @@ export function regionHandlers({ headers, regions, scatters, split }: RegionDeps
     ),
 
     SplitRegions: headers.checked(({ splitKeys }) =>
-      found(async () => {
+      ifSplittable(splitKeys, async () => {
         const { percentage, ids } = await splitAt({ regions, split }, splitKeys);
         return { finishedPercentage: percentage, regionsId: ids };
       }),
     ),
     SplitAndScatterRegions: headers.checked(({ group, splitKeys }) =>
-      found(async () => {
+      ifSplittable(splitKeys, async () => {
         const { percentage, ids } = await splitAt({ regions, split }, splitKeys);
         const scatterFinishedPercentage = scatter(ids, group).percentage;
         return { splitFinishedPercentage: percentage, scatterFinishedPercentage, regionsId: ids };

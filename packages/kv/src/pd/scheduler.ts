@@ -180,7 +180,7 @@ export class Scheduler {
     const surveyed: Survey["regions"][number][] = [];
     for (const region of some ?? all) {
       if (planner.shouldYield()) await this.#env.clock.sleep(0);
-      const mustSplit = this.#splitKeys(region).length > 0;
+      const mustSplit = this.#deps.rules.current.splitKeys(region).length > 0;
       const one = mustSplit ? null : regions.reportedRegion(region);
       const { fits = false, operator = null } = one === null ? {} : planner.check(one, stores);
       surveyed.push({ region, fits, isMoving: mustSplit || operator !== null });
@@ -350,7 +350,7 @@ export class Scheduler {
   }
 
   #splitKeys(region: Region): readonly Uint8Array[] {
-    return this.#deps.rules.current.splitKeys(region);
+    return this.#deps.rules.splitKeys(region);
   }
 
   /** Returns whether the region counts towards `max-snapshot-count`. */

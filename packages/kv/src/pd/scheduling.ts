@@ -3,6 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { Region, RegionId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Features } from "./features.ts";
 import { scheduleHotRegions } from "./hot-scheduler.ts";
 import { openRegionLabels, type RegionLabels } from "./labels/region-labels.ts";
@@ -35,6 +36,7 @@ function defaultSettings({
 export interface SchedulingDeps
   extends Pick<SchedulerDeps, "commands" | "ids" | "regions" | "stores"> {
   readonly engine: Engine;
+  readonly facts: ClusterFacts;
   readonly features: Features;
   /** PD's time, in Unix milliseconds. */
   readonly nowMs: () => number;
@@ -57,12 +59,12 @@ export interface Scheduling {
 /** Fails with `corrupt` on a malformed record. */
 export async function openScheduling(
   env: Env,
-  { commands, engine, features, ids, isRecovering, nowMs, regions, stores }: SchedulingDeps,
+  { commands, engine, facts, features, ids, isRecovering, nowMs, regions, stores }: SchedulingDeps,
   placement: PlacementOptions | undefined,
 ): Promise<Scheduling> {
   const isStandalone = () => [...commands.values()].some((store) => store.applyOperator === null);
   const options = { ...defaultPlacement, ...placement };
-  const rules = await openRules(engine, options.replicas);
+  const rules = await openRules(engine, options.replicas, facts);
   const labels = await openRegionLabels(engine, nowMs);
   const settings = await openSettings({ engine, nowMs, defaults: defaultSettings(options) });
   const scheduler = new Scheduler(
@@ -86,6 +88,7 @@ export async function openScheduling(
     regions,
     commands,
     isEnabled: () => features.isEnabled("merge") && !isRecovering(),
+    isBadBoundary: (key) => facts.isBadBoundary(key),
     areSiblings: (one, other) => stores.areSiblings(one, other),
     isUsable: (id) =>
       isStandalone() || (scheduler.silenceMs(id) < silentMs && !stores.isLeaving(id)),

@@ -5,6 +5,8 @@ import type { Env } from "@sampan/env";
 import {
   lostStoreMessage,
   type Operator,
+  parseApiVersion,
+  parseKeyMode,
   type Region,
   type RegionStats,
   type StoreId,
@@ -20,6 +22,7 @@ import {
 } from "../proto/pdpb.ts";
 import { type Call, CallRefused, type Handlers } from "../rpc/handlers.ts";
 import type { ClockVotes } from "./clock-votes.ts";
+import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Features } from "./features.ts";
 import type { Headers } from "./header.ts";
 import type { Ids } from "./ids.ts";
@@ -35,6 +38,7 @@ export interface StoreCallDeps {
   readonly stores: Stores;
   readonly scheduler: Pick<Scheduler, "heard" | "silenceMs">;
   readonly votes: ClockVotes;
+  readonly facts: ClusterFacts;
   readonly features: Features;
   readonly attach: (storeId: StoreId, commands: StoreCommands) => void;
   /** Returns true if a standalone store in this process owns all regions. */
@@ -92,6 +96,25 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       const vote = { wallMs: Number(wallMs), earliestMs: Number(earliestMs) };
       const report = deps.votes.exchange(Number(storeId), vote);
       return { ...report, nowMs: BigInt(report.nowMs), earliestMs: BigInt(report.earliestMs) };
+    }),
+    ExchangeFacts: headers.checked(async (request) => {
+      const apiVersion = parseApiVersion(request.apiVersion);
+      if (apiVersion === null) throw new CallRefused("invalid-argument", "unknown API version");
+      const reply = await deps.facts.exchange({
+        apiVersion,
+        storeId: Number(request.storeId),
+        held: parseKeyMode(request.held),
+        wanted: parseKeyMode(request.wanted),
+        isWrite: request.isWrite,
+        vote: Number(request.vote),
+      });
+      const { isRecorded, mode, vote } = reply;
+      return {
+        apiVersion: reply.apiVersion ?? "",
+        mode: mode ?? "",
+        isRecorded,
+        vote: BigInt(vote),
+      };
     }),
     // Not counted as a heartbeat: the regions of a store that fails every start must move
     // elsewhere.

@@ -6,6 +6,7 @@ import type { Engine } from "../engine/engine.ts";
 import {
   clockHistoryKey,
   etcdPrefix,
+  factsKey,
   generationPrefix,
   memberPrefix,
   readNumber,
@@ -22,10 +23,11 @@ const etcdBytesMax = 4 * 2 ** 20;
 /** TiDB's keys come first, so that the keys of other programs cannot displace them. */
 const tidbPrefixes = ["/tidb/", "tidb/", "resource_group/"].map((text) => Buffer.from(text));
 
-/** These are large or change all the time. The list is in key order. */
+/** These are large, change all the time or must not be stale. The list is in key order. */
 const notCopied = [
   clockHistoryKey,
   etcdPrefix,
+  factsKey,
   generationPrefix,
   memberPrefix,
   regionPrefix,

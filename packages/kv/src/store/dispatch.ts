@@ -57,6 +57,8 @@ type Request = { readonly context?: Context | null };
 type Handler<Reply> = () => Maybe<Reply>;
 type Served<Reply> = Maybe<Reply | Rejected>;
 
+const txnRead = { mode: "transactional", isWrite: false } as const;
+const txnWrite = { mode: "transactional", isWrite: true } as const;
 const noCoprocessor = "Sampan does not support the raw coprocessor: use gets and scans";
 
 export class Dispatcher {
@@ -140,7 +142,13 @@ export class Dispatcher {
     const { reject } = checks;
     if (reject === null) return run();
     const { context = null } = request;
-    return this.#deps.admission.admit("transactional", context, reject as () => Reply, run);
+    const isRead = checks.inFlashback === "old-reads" || checks.method === "KvScanLock";
+    return this.#deps.admission.admit(
+      isRead ? txnRead : txnWrite,
+      context,
+      reject as () => Reply,
+      run,
+    );
   }
 
   #execute(command: CommandRequest, call: Call): Maybe<object> {

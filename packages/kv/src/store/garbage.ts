@@ -15,7 +15,6 @@ import {
 import type { Applier } from "./apply.ts";
 import { never } from "./garbage-index.ts";
 import type { PlacementDriver } from "./placement.ts";
-import type { KeyMode } from "./regions/region-guard.ts";
 import { collectVersions, type LocalRows } from "./transactional/collect-versions.ts";
 import { walkStoredLocks } from "./transactional/stored-locks.ts";
 
@@ -35,7 +34,7 @@ export interface GarbageDeps extends LocalRows {
   readonly apiVersion: ApiVersion;
   /** Raw values that have expired by this Unix time may be deleted. */
   readonly deletableMs: () => number;
-  readonly mode: () => KeyMode;
+  readonly hasVersions: () => boolean;
   /** If true, GC stops at the oldest lock. Set it only if the store resolves abandoned locks. */
   readonly waitsForLocks: boolean;
 }
@@ -46,11 +45,11 @@ export async function collectGarbage(
   deps: GarbageDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  const { apiVersion, engine, mode } = deps;
+  const { apiVersion, engine } = deps;
   const { clock } = env;
   let collected: Timestamp = 0n;
   const removeVersions = async () => {
-    if (apiVersion !== "v2" && mode() === "raw") return;
+    if (!deps.hasVersions()) return;
     const allowed = await deps.placement.safePoint();
     if (allowed <= collected) return;
     const safePoint = deps.waitsForLocks ? await limitToLocks(env, deps, allowed) : allowed;

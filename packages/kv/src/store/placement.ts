@@ -2,6 +2,8 @@
 // remote.
 
 import type {
+  FactsReply,
+  FactsReport,
   Feature,
   Leading,
   Region,
@@ -18,6 +20,8 @@ export interface PlacementDriver {
   timestamp(): Promise<Timestamp>;
   /** Reports the store's time, which is read for each attempt, and returns the cluster's time. */
   exchangeTime?(storeId: StoreId, vote: () => TimeVote): Promise<TimeReport>;
+  /** Reports the store's kind of keys, and returns the cluster's. Null means that PD keeps no record. */
+  exchangeFacts?(report: FactsReport): Promise<FactsReply | null>;
   /** Returns `count` IDs that are unique in the cluster. */
   allocateIds(count: number): Promise<readonly number[]>;
   /**

@@ -15,6 +15,7 @@ import type { Handlers } from "../rpc/handlers.ts";
 import type { Admission } from "./admission.ts";
 import { type Checks, defaultChecks } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
+import type { StoreMode } from "./key-mode/store-mode.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import { regionToWire } from "./regions/region-message.ts";
 import type { StoreRegions } from "./store-regions.ts";
@@ -25,6 +26,7 @@ export interface RangeCallDeps {
   readonly regions: StoreRegions;
   readonly changes: RegionChanges;
   readonly admission: Admission;
+  readonly keyMode: StoreMode;
   readonly dispatcher: Dispatcher;
   readonly scheduler: Pick<TxnScheduler, "memoryLocks">;
 }
@@ -34,7 +36,7 @@ type Destroyed = Draft<UnsafeDestroyRangeResponse>;
 const splitChecks: Checks = { ...defaultChecks, isServedInRestore: true };
 
 export function createRangeCalls(deps: RangeCallDeps) {
-  const { engine, regions, changes, admission, dispatcher } = deps;
+  const { engine, regions, changes, admission, dispatcher, keyMode } = deps;
 
   async function split(request: SplitRegionRequest): Promise<Draft<SplitRegionResponse>> {
     const coding = regions.coding(request.isRawKv ? "raw" : "transactional");
@@ -52,7 +54,7 @@ export function createRangeCalls(deps: RangeCallDeps) {
     }
     if (Buffer.compare(startKey, endKey) > 0)
       return { error: "a range to destroy must not end before its start" };
-    const coding = regions.coding(admission.mode);
+    const coding = regions.coding(await keyMode.current());
     const bound = (key: Uint8Array) => Buffer.concat([dataPrefix, encodeRegionKey(coding, key)]);
     const batch = createWriteBatch();
     for (const family of families) {
@@ -69,13 +71,14 @@ export function createRangeCalls(deps: RangeCallDeps) {
       const reject = (message: string): Draft<SplitRegionResponse> => ({
         regionError: { message },
       });
-      const run = () => admission.admit(mode, request.context, reject, () => split(request));
+      const run = () =>
+        admission.admit({ mode, isWrite: true }, request.context, reject, () => split(request));
       return dispatcher.serve(splitChecks, request, run);
     },
     async UnsafeDestroyRange(request) {
       const reject = (error: string): Destroyed => ({ error });
-      const run = () =>
-        admission.admit(admission.mode, request.context, reject, () => destroy(request));
+      const use = { mode: await keyMode.current(), isWrite: true };
+      const run = () => admission.admit(use, request.context, reject, () => destroy(request));
       const response: Destroyed = await dispatcher.serve(defaultChecks, request, run);
       // TiDB reads only `error`. After a region error alone, it would consider the range deleted.
       return { ...response, error: response.error ?? response.regionError?.message };

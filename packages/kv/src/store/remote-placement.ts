@@ -29,6 +29,7 @@ import {
 } from "../proto/pdpb.ts";
 import type { Client } from "../rpc/client.ts";
 import { askTime } from "../timestamps/ask-time.ts";
+import { askFacts } from "./key-mode/ask-facts.ts";
 import { withLastAddress } from "./last-address.ts";
 import type { ClusterPlacement } from "./placement.ts";
 import { regionFromWire, regionToWire } from "./regions/region-message.ts";
@@ -265,6 +266,7 @@ function pdCalls<Leader extends PdLeaderConnection>(
       );
       return composeTimestamp(Number(timestamp?.physical ?? 0n), Number(timestamp?.logical ?? 0n));
     },
+    exchangeFacts: (report) => reach((leader, signal) => askFacts(leader, signal, report)),
     exchangeTime: (id, readVote) =>
       reach((leader, signal) => {
         const { earliestMs, wallMs } = readVote();

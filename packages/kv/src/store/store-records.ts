@@ -28,7 +28,7 @@ import {
 import type { Engine, EngineSnapshot, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Message } from "../proto/codec.ts";
-import { one, string, uint64, type Values } from "../proto/field.ts";
+import { bool, one, string, uint64, type Values } from "../proto/field.ts";
 import { message } from "../proto/message.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
@@ -39,9 +39,16 @@ export interface StoreRecord {
   readonly apiVersion: ApiVersion;
   /** The mode of the stored keys. It is null if none was written, or if API V2 separates both. */
   readonly mode: KeyMode | null;
+  /** True if `mode` is what PD has recorded for the cluster. */
+  readonly isModeAgreed?: boolean;
 }
 
-const storeRecord = { id: uint64(1), apiVersion: string(2), mode: string(3) };
+const storeRecord = {
+  id: uint64(1),
+  apiVersion: string(2),
+  mode: string(3),
+  isModeAgreed: bool(4),
+};
 interface WireRecord extends Values<typeof storeRecord> {}
 const WireRecord = message<WireRecord>("sampan.StoreRecord", storeRecord);
 
@@ -66,17 +73,22 @@ const safePointsEnd = Buffer.of(0x01, 0x67);
 export async function readStoreRecord(engine: Engine): Promise<StoreRecord | null> {
   const bytes = await engine.get("raft", storeKey, null);
   if (bytes === null) return null;
-  const { id, apiVersion, mode } = decoded(WireRecord, bytes);
+  const { id, apiVersion, mode, isModeAgreed } = decoded(WireRecord, bytes);
   return {
     id: Number(id),
     apiVersion: apiVersion as ApiVersion,
     mode: mode === "" ? null : (mode as KeyMode),
+    ...(isModeAgreed && { isModeAgreed }),
   };
 }
 
 export function putStoreRecord(batch: WriteBatch, record: StoreRecord): void {
-  const { id, apiVersion, mode } = record;
-  batch.put("raft", storeKey, WireRecord.encode({ id: BigInt(id), apiVersion, mode: mode ?? "" }));
+  const { id, apiVersion, mode, isModeAgreed = false } = record;
+  batch.put(
+    "raft",
+    storeKey,
+    WireRecord.encode({ id: BigInt(id), apiVersion, mode: mode ?? "", isModeAgreed }),
+  );
 }
 
 /** Returns the ID of the store's cluster, or null if it has not joined one. */

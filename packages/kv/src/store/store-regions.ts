@@ -1,11 +1,11 @@
 // Implements `RegionGuard` over the regions of this store.
 
-import { assert } from "@sampan/env";
 import {
   type ApiVersion,
   checkEpoch,
   checkKey,
   decodeRegionKey,
+  encodedEnd,
   encodeRegionKey,
   type HeldRegions,
   type KeyCoding,
@@ -37,6 +37,9 @@ export interface StoreRegionsDeps {
   readonly watch: (id: RegionId) => () => Draft<errorpb.RegionError> | null;
 }
 
+const reason = "a region boundary falls inside a key; the placement driver is merging it away";
+const badBoundary: Draft<errorpb.RegionError> = { message: reason, serverIsBusy: { reason } };
+
 export class StoreRegions implements RegionGuard {
   readonly held: HeldRegions;
   readonly growth = new RegionGrowth();
@@ -65,6 +68,7 @@ export class StoreRegions implements RegionGuard {
     const region = this.locate(context, "data");
     if ("code" in region) return regionErrorToWire(region);
     const coding = this.coding(mode);
+    if (coding !== "plain" && endsInsideKey(region)) return badBoundary;
     for (const key of keys) {
       const error = checkKey(region, encodeRegionKey(coding, key));
       if (error !== null) return regionErrorToWire(error);
@@ -84,10 +88,9 @@ export class StoreRegions implements RegionGuard {
     const isEnd = region.endKey !== null && Buffer.compare(key, region.endKey) === 0;
     const error = from.length === 0 || isEnd ? null : checkKey(region, key);
     if (error !== null) return regionErrorToWire(error);
-    return {
-      start: userKey(coding, region.startKey),
-      end: region.endKey === null ? null : userKey(coding, region.endKey),
-    };
+    const start = userKey(coding, region.startKey);
+    const end = region.endKey === null ? null : userKey(coding, region.endKey);
+    return start === undefined || end === undefined ? badBoundary : { start, end };
   }
 
   watch(context: Context | null): () => Draft<errorpb.RegionError> | null {
@@ -123,10 +126,14 @@ export class StoreRegions implements RegionGuard {
   }
 }
 
-/** Decodes a region boundary. The first region's start is empty and is not an encoded key. */
-function userKey(coding: KeyCoding, boundary: Uint8Array): Uint8Array {
+/** Returns whether some versions of the region's last key would belong to the next region. */
+function endsInsideKey({ endKey }: Region): boolean {
+  return endKey !== null && (encodedEnd(endKey, 0) ?? endKey.length) < endKey.length;
+}
+
+/** Decodes a region boundary, if it can. The first region's start is empty and is not encoded. */
+function userKey(coding: KeyCoding, boundary: Uint8Array): Uint8Array | undefined {
   if (boundary.length === 0) return boundary;
   const key = decodeRegionKey(coding, boundary);
-  assert(key.ok, "a region boundary falls inside a key");
-  return key.value;
+  return key.ok ? key.value : undefined;
 }

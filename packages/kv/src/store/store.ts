@@ -23,6 +23,7 @@ import { collectGarbage } from "./garbage.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
 import { Restorer } from "./import/restorer.ts";
+import { StoreMode } from "./key-mode/store-mode.ts";
 import { Latches } from "./latches.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import type { RangeCallDeps } from "./range-calls.ts";
@@ -189,11 +190,14 @@ export async function createStore(
     fullStore: (id) => fullDisks.blocking(held.byId(id)),
   });
   const changes = new RegionChanges({ engine, placement, regions, backend });
-  const admission = new Admission({ ...backend, engine, regions, changes }, record);
-  const kind = async () => ({ apiVersion, mode: await admission.modeOfData() });
+  const keyMode = new StoreMode({ backend, changes, engine, placement, regions }, record);
+  await keyMode.open();
+  const admission = new Admission(keyMode);
+  const kind = async () => ({ apiVersion, mode: await keyMode.current() });
   const timeSync = await openTimeSync(env.clock, parts, record);
   const rows = new RawRows(timeSync.time, engine, apiVersion);
-  const requests = new RawRequests({ admission, regions }, apiVersion);
+  const requests = new RawRequests({ admission, regions }, apiVersion, "write");
+  const reads = new RawRequests({ admission, regions }, apiVersion, "read");
   const raw = { proposer: backend.proposer, rows, requests, latches: new Latches() };
   const scheduler = new TxnScheduler(env, {
     ...backend,
@@ -226,7 +230,7 @@ export async function createStore(
     flashback: new Flashback({ backend, regions, changes, scheduler }),
     admission,
     scheduler,
-    raw: { ...createRawReads(rows, requests, responseLimits), ...createRawWrites(raw, apiVersion) },
+    raw: { ...createRawReads(rows, reads, responseLimits), ...createRawWrites(raw, apiVersion) },
     coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
       threads: options.queryThreads ?? 0,
@@ -247,17 +251,16 @@ export async function createStore(
     placement,
     isDiskFull,
   });
-  const service = { dispatcher, engine, regions, changes, admission, scheduler, stale };
+  const service = { dispatcher, engine, regions, changes, admission, keyMode, scheduler, stale };
   return {
     id: record.id,
     run: async (signal, resolveLocks, lockGraceMs) => {
-      const mode = () => admission.mode;
       const garbage = {
         ...scheduler.local,
         placement: { safePoint: () => stale.gcSafePoint() },
         applier,
         apiVersion,
-        mode,
+        hasVersions: () => keyMode.hasVersions,
         deletableMs: timeSync.deletableMs,
         waitsForLocks: resolveLocks != null,
       };
@@ -270,6 +273,7 @@ export async function createStore(
         collectGarbage(env, garbage, signal),
         splits,
         gate.run(signal),
+        keyMode.run(env.clock, signal),
         timeSync.run(signal),
         applier.run(signal),
         importer.run(signal),
@@ -296,7 +300,7 @@ export async function createStore(
     },
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,
-    tikv: createTikvService({ ...service, raw: createRawCalls(raw, apiVersion) }),
+    tikv: createTikvService({ ...service, raw: createRawCalls(raw, reads, apiVersion) }),
     backup: backup.handlers,
     importSst: importer.handlers,
     health: { Check: () => ({ status: ServingStatus.serving }) },
@@ -333,12 +337,12 @@ function openBackend(
 
 async function splitAt(
   env: Env,
-  { changes, regions, admission }: RangeCallDeps,
+  { changes, regions, keyMode }: RangeCallDeps,
   { id }: Region,
   requested: readonly Uint8Array[],
 ): Promise<void> {
   // Any PD client can request a split at arbitrary bytes.
-  const keys = requested.filter((key) => admission.isBoundary(key));
+  const keys = await keyMode.boundaries(requested);
   if (keys.length < requested.length) {
     env.log.warn("skipped a split point that falls inside a key", { region: id });
   }

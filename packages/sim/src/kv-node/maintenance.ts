@@ -1,7 +1,7 @@
 // Maintenance tasks that run alongside the clients. One splits regions; the other advances the safe
 // point, resolves older locks and runs garbage collection.
 
-import { type Timestamp, timestampMax } from "@sampan/kv/core";
+import { encodeRegionKey, type Timestamp, timestampMax } from "@sampan/kv/core";
 import type { Cluster } from "./reference-client/cluster.ts";
 import { LockResolver } from "./reference-client/lock-resolver.ts";
 import { Unanswered } from "./wire.ts";
@@ -19,6 +19,7 @@ export interface MaintenanceOptions {
 }
 
 const locksPerScan = 100;
+const splitsPerOddRequest = 3;
 const noKey = Buffer.alloc(0);
 
 export async function runSplits(
@@ -31,11 +32,24 @@ export async function runSplits(
   for (const key of splitKeys) {
     await env.clock.sleep(env.random.fraction() * pauseMsMax);
     if (signal.aborted) return;
+    if (env.random.int(splitsPerOddRequest) === 0) {
+      await sendOddRequests(cluster, key, isRawKv).catch(cluster.ifUnanswered(null));
+    }
     // The request is idempotent.
     await cluster
       .once(key, (context) => tikv.SplitRegion({ context, splitKeys: [key], isRawKv }))
       .catch(cluster.ifUnanswered(null));
   }
+}
+
+/** The cluster may serve or refuse these, but the clients must not notice either. */
+async function sendOddRequests(cluster: Cluster, key: Uint8Array, isRaw: boolean): Promise<void> {
+  const { env, tikv } = cluster;
+  const betweenVersions = Buffer.concat([encodeRegionKey("memcomparable", key), Buffer.of(0xff)]);
+  await cluster.splitAt(env.random.int(2) === 0 ? key : betweenVersions);
+  if (!isRaw) return;
+  const cf = env.random.int(2) === 0 ? "write" : "lock";
+  await cluster.once(key, (context) => tikv.RawPut({ context, cf, key, value: key }));
 }
 
 export async function runGc(

@@ -1,6 +1,7 @@
 // The operator endpoints of PD's HTTP API (PD's server/api/operator.go).
 
 import type { Region, RegionId } from "../../core/index.ts";
+import type { ClusterFacts } from "../cluster-facts.ts";
 import type { MergeScheduler } from "../merge-scheduler.ts";
 import type { Regions } from "../regions.ts";
 import type { Reply, RouteTable } from "../route-table.ts";
@@ -9,6 +10,7 @@ import { type EndedOperator, goalProblem, type OperatorRequest } from "./operato
 import { operatorParsers } from "./parse-operator.ts";
 
 export interface OperatorsApiDeps {
+  readonly facts: ClusterFacts;
   readonly regions: Regions;
   readonly scheduler: Pick<Scheduler, "operators" | "scatters" | "steps" | "storeStates">;
   readonly merges: Pick<MergeScheduler, "isReserved" | "pairs" | "request">;
@@ -84,6 +86,8 @@ function add(deps: OperatorsApiDeps, body: Readonly<Record<string, unknown>>): R
   if (!goal.ok) return [400, goal.error];
   if (merges.isReserved(region.id)) return [409, `region ${region.id} is being merged`];
   if ("keys" in goal.value) {
+    const badKey = deps.facts.splitRefusal(goal.value.keys);
+    if (badKey !== null) return [400, badKey];
     const isEmpty = deps.regions.statsOf(region).keys < 2 && goal.value.keys.length === 0;
     if (isEmpty) return [409, `region ${region.id} is not known to have enough keys to split`];
   } else {

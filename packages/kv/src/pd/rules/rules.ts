@@ -17,6 +17,7 @@ import {
 } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { ClusterFacts } from "../cluster-facts.ts";
 import { corrupt, placementRulesKey, ruleGroupsKey } from "../records.ts";
 import { parseJson } from "../route-table.ts";
 
@@ -34,9 +35,11 @@ export class Rules {
   readonly #engine: Engine;
   readonly #mutex = new Mutex();
   readonly #builtIn: PlacementRule;
+  readonly #facts: ClusterFacts;
   #current: RuleSet;
 
-  constructor(engine: Engine, builtIn: PlacementRule, rules: RuleSet) {
+  constructor(engine: Engine, builtIn: PlacementRule, rules: RuleSet, facts: ClusterFacts) {
+    this.#facts = facts;
     this.#engine = engine;
     this.#builtIn = builtIn;
     this.#current = rules;
@@ -51,9 +54,14 @@ export class Rules {
     return rules.length === 1 && rules[0] === this.#builtIn;
   }
 
+  /** Returns the rule boundaries in the range at which a region may start. */
+  splitKeys(range: Pick<Region, "startKey" | "endKey">): readonly Uint8Array[] {
+    return this.#current.splitKeys(range).filter((key) => !this.#facts.isBadBoundary(key));
+  }
+
   /** Returns whether two adjacent regions may merge: no rule starts or ends in or between them. */
   mayMerge(left: Region, right: Region): boolean {
-    return this.#current.splitKeys({ startKey: left.startKey, endKey: right.endKey }).length === 0;
+    return this.splitKeys({ startKey: left.startKey, endKey: right.endKey }).length === 0;
   }
 
   /** Applies all changes durably, or returns why the resulting rules would be invalid. */
@@ -85,7 +93,13 @@ export class Rules {
       const next = new RuleSet([...byName.values()], settings);
       // TiDB clears the group of every table that it drops.
       if (isSameSet(next, this.#current)) return ok(null);
-      const problem = next.problem();
+      // Keys that are already in use pass, so that one bad rule does not block changes to the others.
+      const added = next.ranges
+        .map(({ startKey }) => startKey)
+        .filter((key) => {
+          return this.#current.ranges.every(({ startKey }) => Buffer.compare(startKey, key) !== 0);
+        });
+      const problem = this.#facts.ruleRefusal(added) ?? next.problem();
       if (problem !== null) return err(problem);
       const record = next.rules.map((rule) =>
         rule === builtIn ? builtInMarker : ruleToJson(rule),
@@ -110,7 +124,11 @@ function isSameSet(a: RuleSet, b: RuleSet): boolean {
 }
 
 /** Fails with `corrupt` on a malformed record. */
-export async function openRules(engine: Engine, replicas: number): Promise<Rules> {
+export async function openRules(
+  engine: Engine,
+  replicas: number,
+  facts: ClusterFacts,
+): Promise<Rules> {
   const builtIn = defaultRule(replicas);
   const record = await engine.get("raft", placementRulesKey, null);
   const items = record === null ? [builtInMarker] : parseJson(record.toString());
@@ -120,7 +138,7 @@ export async function openRules(engine: Engine, replicas: number): Promise<Rules
     if (!rule.ok) throw corrupt(placementRulesKey, rule.error);
     return rule.value;
   });
-  return new Rules(engine, builtIn, new RuleSet(rules, await readGroups(engine)));
+  return new Rules(engine, builtIn, new RuleSet(rules, await readGroups(engine)), facts);
 }
 
 async function readGroups(engine: Engine): Promise<readonly RuleGroup[]> {

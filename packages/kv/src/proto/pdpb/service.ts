@@ -11,6 +11,7 @@ import {
   GetStoreRequest,
   GetStoreResponse,
 } from "./cluster.ts";
+import { FactsRequest, FactsResponse } from "./facts.ts";
 import {
   AdvanceGCSafePointRequest,
   AdvanceGCSafePointResponse,
@@ -121,5 +122,6 @@ export const PD = service("pdpb.PD", {
   // Sampan's extensions between its stores and its PD. TiKV's PD has no such calls.
   RaiseGeneration: unary(GenerationRequest, GenerationResponse),
   ExchangeTime: unary(TimeRequest, TimeResponse),
+  ExchangeFacts: unary(FactsRequest, FactsResponse),
   SyncRecovery: unary(RecoverySyncRequest, RecoverySyncResponse),
 });

@@ -16,12 +16,13 @@ import {
 import type { Rejected } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
 import { crc64 } from "./crc64.ts";
+import type { RawRequests } from "./raw-requests.ts";
 import type { RawValue } from "./raw-value.ts";
 import { type RawWriteDeps, ttlError } from "./raw-writes.ts";
 
 const refuse = (error: string): { readonly error: string } => ({ error });
 
-export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
+export function createRawCalls(deps: RawWriteDeps, reads: RawRequests, version: ApiVersion) {
   const { proposer, rows, requests, latches } = deps;
 
   /** Holds the key's latch from the read to the write, so `forCas` writers of the key wait. */
@@ -61,7 +62,7 @@ export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
     const sum = { checksum: 0n, totalKvs: 0n, totalBytes: 0n };
     for (const { startKey, endKey } of request.ranges) {
       const end = endKey.length === 0 ? null : endKey;
-      const refused = await requests.onRange<Rejected | { readonly error: string } | null>(
+      const refused = await reads.onRange<Rejected | { readonly error: string } | null>(
         { context: request.context, cf: "" },
         { range: { start: startKey, end }, from: startKey },
         refuse,
@@ -81,7 +82,7 @@ export function createRawCalls(deps: RawWriteDeps, version: ApiVersion) {
   }
 
   function keyTtl(request: RawGetKeyTTLRequest): Maybe<Draft<RawGetKeyTTLResponse>> {
-    return requests.onKeys<Draft<RawGetKeyTTLResponse>>(
+    return reads.onKeys<Draft<RawGetKeyTTLResponse>>(
       request,
       [request.key],
       refuse,

@@ -6,6 +6,7 @@ import type { Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Admission } from "../admission.ts";
 import type { Rejected } from "../commands.ts";
+import type { KeyUse } from "../key-mode/store-mode.ts";
 import type { KeyRange, RegionGuard } from "../regions/region-guard.ts";
 
 /** In API V2, clients prefix every raw key with `r`, which separates it from transactional keys. */
@@ -21,11 +22,14 @@ export class RawRequests {
   readonly #admission: Admission;
   readonly #regions: RegionGuard;
   readonly #version: ApiVersion;
+  readonly #use: KeyUse;
 
   constructor(
     parts: { readonly admission: Admission; readonly regions: RegionGuard },
     version: ApiVersion,
+    access: "read" | "write",
   ) {
+    this.#use = { mode: "raw", isWrite: access === "write" };
     this.#admission = parts.admission;
     this.#regions = parts.regions;
     this.#version = version;
@@ -87,7 +91,7 @@ export class RawRequests {
     run: (family: Family) => Maybe<Reply | Rejected>,
   ): Maybe<Reply | Rejected> {
     const family = familyOf(this.#version, cf);
-    return this.#admission.admit<Reply | Rejected>("raw", context, refuse, () => {
+    return this.#admission.admit<Reply | Rejected>(this.#use, context, refuse, () => {
       return family === null ? refuse(`unknown column family ${cf}`) : run(family);
     });
   }

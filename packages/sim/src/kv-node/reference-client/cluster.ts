@@ -95,6 +95,13 @@ export class Cluster {
     return reached;
   }
 
+  /** Asks PD for a split at any bytes. It may refuse. */
+  async splitAt(regionKey: Uint8Array): Promise<void> {
+    await this.#ask((placement, header) =>
+      placement.SplitRegions({ header, splitKeys: [regionKey] }),
+    );
+  }
+
   /** Returns the region that contains the key or, with `before`, the keys just before it. */
   async region(key: Uint8Array, before = false): Promise<Region> {
     const regionKey = encodeRegionKey(this.#options.coding, key);

@@ -1,0 +1,212 @@
+// The kind of keys that a store serves with API V1. PD decides it (pd/cluster-facts.ts), and the store
+// keeps a copy, so that only the first write and requests of the other kind have to ask.
+
+import { type Clock, IoError } from "@sampan/env";
+import { Mutex, runPeriodically } from "@sampan/env/async";
+import {
+  type ApiVersion,
+  decodeRegionKey,
+  type FactsReply,
+  type FactsReport,
+  type KeyMode,
+} from "../../core/index.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { PlacementDriver } from "../placement.ts";
+import type { RegionBackend } from "../regions/region-backend.ts";
+import type { RegionChanges } from "../regions/region-changes.ts";
+import { putStoreRecord, type StoreRecord } from "../store-records.ts";
+import type { StoreRegions } from "../store-regions.ts";
+import { sampleRows } from "./sample-rows.ts";
+
+export interface StoreModeDeps {
+  /** The local engine; its writes are not replicated. */
+  readonly engine: Engine;
+  readonly placement: Pick<PlacementDriver, "exchangeFacts">;
+  readonly regions: StoreRegions;
+  readonly changes: RegionChanges;
+  readonly backend: Pick<RegionBackend, "isReplicated" | "memoryLocks" | "untilCaughtUp">;
+}
+
+/** What a request does. Only a write decides the kind of an empty cluster. */
+export interface KeyUse {
+  readonly mode: KeyMode;
+  readonly isWrite: boolean;
+}
+
+const intervalMs = 2_000;
+const sampleRowsMax = 256;
+
+export class StoreMode {
+  /** The number of admitted requests that have not finished. */
+  inFlight = 0;
+  readonly #deps: StoreModeDeps;
+  readonly #mutex = new Mutex();
+  #record: StoreRecord;
+  /** The cluster's kind, as last heard. */
+  #known: KeyMode | null = null;
+  /** The kind that is served without asking. It is null during a vote, if the store is empty. */
+  #served: KeyMode | null = null;
+
+  constructor(deps: StoreModeDeps, record: StoreRecord) {
+    this.#deps = deps;
+    this.#record = record;
+  }
+
+  get apiVersion(): ApiVersion {
+    return this.#record.apiVersion;
+  }
+
+  /** True if PD and the store's own rows agree that they are versions, which GC may then delete. */
+  get hasVersions(): boolean {
+    return (
+      this.apiVersion === "v2" ||
+      (this.#known === "transactional" && this.#record.mode === this.#known)
+    );
+  }
+
+  serves(mode: KeyMode): boolean {
+    return this.#served === mode || this.#record.apiVersion !== "v1";
+  }
+
+  excludes(mode: KeyMode): boolean {
+    return this.#known !== null && this.#known !== mode;
+  }
+
+  /** Returns the kind by which keys are encoded. An empty cluster counts as transactional. */
+  async current(): Promise<KeyMode> {
+    if (this.apiVersion !== "v1") return this.apiVersion === "v2" ? "transactional" : "raw";
+    return this.#known ?? (await this.#stored()) ?? "transactional";
+  }
+
+  /** Returns those of the region keys at which a region may start. */
+  async boundaries(keys: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+    const encoded = keys.filter((key) => decodeRegionKey("memcomparable", key).ok);
+    if (encoded.length === keys.length) return keys;
+    // Another store may just have taken the first write.
+    if (this.#known === null) await this.#refresh(0).catch(ignoreIoError);
+    return (await this.current()) === "raw" ? keys : encoded;
+  }
+
+  /** Must be awaited before the first request. Fails with `api-version` in the wrong cluster. */
+  async open(): Promise<void> {
+    const { apiVersion } = await this.#exchange(null, 0);
+    const isNew = this.#deps.regions.held.size === 0;
+    if (!isNew || apiVersion === null || apiVersion === this.apiVersion) return;
+    const way = `start this store with --api-version ${apiVersion} and an empty data directory`;
+    throw new IoError(
+      "api-version",
+      `the cluster uses API ${apiVersion}, not ${this.apiVersion}: ${way}`,
+    );
+  }
+
+  /** Reports to PD and takes part in its votes, until the signal is aborted. */
+  run(clock: Clock, signal: AbortSignal): Promise<void> {
+    const run = async () => {
+      const { vote } = await this.#refresh(0);
+      if (vote === 0) return;
+      // A replica that looks empty may still have writes to apply.
+      if ((await this.#stored()) === null) await this.#deps.backend.untilCaughtUp(signal);
+      if (!signal.aborted) await this.#refresh(vote);
+    };
+    return runPeriodically(clock, { intervalMs, run: () => run().catch(ignoreIoError) }, signal);
+  }
+
+  /**
+   * Decides on a request of a kind that the store does not serve yet. Returns false if the cluster has
+   * the other kind. Fails with the `IoError` `busy` while that is being found out.
+   */
+  async request(use: KeyUse): Promise<boolean> {
+    const { backend, changes, regions } = this.#deps;
+    const { isWrite, mode } = use;
+    const stored = await this.#stored();
+    if (stored !== null && this.excludes(mode)) return false;
+    const isHarmless = !isWrite && !this.excludes(mode) && (stored ?? mode) === mode;
+    const mustJoin = () => !backend.isReplicated && !regions.areReadableAs(mode);
+    if (isHarmless && !mustJoin()) return true;
+    return this.#mutex.run(async () => {
+      if (this.serves(mode)) return true;
+      let reply = await this.#exchange(use, 0);
+      if (reply.vote !== 0 && !backend.isReplicated) reply = await this.#exchange(use, reply.vote);
+      if (reply.vote !== 0 || (isWrite && reply.mode === null)) {
+        throw new IoError("busy", "the stores are checking which kind of keys the cluster has");
+      }
+      if (this.excludes(mode)) return false;
+      if (mustJoin()) await changes.join();
+      return true;
+    });
+  }
+
+  #refresh(vote: number): Promise<FactsReply> {
+    return this.#mutex.run(() => this.#exchange(null, vote));
+  }
+
+  async #exchange(use: KeyUse | null, vote: number): Promise<FactsReply> {
+    const { apiVersion, id: storeId, isModeAgreed } = this.#record;
+    const wish = { wanted: use?.mode ?? null, isWrite: use?.isWrite ?? false };
+    // Without a record in PD, there is no vote, and an empty store changes its kind by itself.
+    if (vote !== 0 || (use !== null && !isModeAgreed)) await this.#releaseIfEmpty();
+    const report = { ...wish, storeId, apiVersion, vote, held: await this.#held() };
+    const reply = (await this.#deps.placement.exchangeFacts?.(report)) ?? decideAlone(report);
+    if (apiVersion === "v1") await this.#follow(reply);
+    return reply;
+  }
+
+  async #follow({ isRecorded, mode, vote }: FactsReply): Promise<void> {
+    this.#known = mode;
+    if (this.#served !== mode) this.#served = null;
+    if (mode === null || vote !== 0) return;
+    const { isModeAgreed = false, mode: before } = this.#record;
+    if (before !== mode || isModeAgreed !== isRecorded) {
+      // Rows of the other kind stay in the reports, so that PD can correct its record.
+      const stored = (await this.#stored()) ?? mode;
+      await this.#write(stored, isRecorded && stored === mode);
+    }
+    this.#served = mode;
+  }
+
+  async #held(): Promise<KeyMode | null> {
+    const { apiVersion, isModeAgreed, mode } = this.#record;
+    if (apiVersion !== "v1") return null;
+    if (isModeAgreed || (this.#served !== null && !this.#deps.backend.isReplicated)) return mode;
+    return (await this.#stored()) ?? this.#served;
+  }
+
+  async #releaseIfEmpty(): Promise<void> {
+    if (this.inFlight > 0) return;
+    const served = this.#served;
+    // Requests that arrive during the check have to ask, and so wait for its end.
+    this.#served = null;
+    if ((await this.#stored()) === null) await this.#write(null, false);
+    else this.#served = served;
+  }
+
+  /** Returns the kind of the store's rows and locks, or null if it has none. */
+  async #stored(): Promise<KeyMode | null> {
+    const { backend, engine } = this.#deps;
+    if (!backend.memoryLocks.areNone) return "transactional";
+    const { isModeAgreed, mode } = this.#record;
+    // A replica also gets rows from other stores, so a kind that it chose alone may be wrong.
+    const certain = isModeAgreed || !backend.isReplicated ? mode : null;
+    const sampled = await sampleRows(engine, certain === null ? sampleRowsMax : 1);
+    return sampled === null ? null : (certain ?? sampled);
+  }
+
+  async #write(mode: KeyMode | null, isModeAgreed: boolean): Promise<void> {
+    if (this.#record.mode === mode && (this.#record.isModeAgreed ?? false) === isModeAgreed) return;
+    const record = { ...this.#record, mode, isModeAgreed };
+    const batch = createWriteBatch();
+    putStoreRecord(batch, record);
+    await this.#deps.engine.write(batch, { sync: true });
+    this.#record = record;
+  }
+}
+
+function ignoreIoError(error: unknown): void {
+  if (!(error instanceof IoError)) throw error;
+}
+
+/** Stands in for a PD that keeps no record. */
+function decideAlone({ held, isWrite, wanted }: FactsReport): FactsReply {
+  return { apiVersion: null, mode: held ?? (isWrite ? wanted : null), isRecorded: false, vote: 0 };
+}
