@@ -36,7 +36,7 @@ interface Report {
 
 /** No timestamp has this bit. */
 const queueBit = 1n << 63n;
-/** The graphs reject an edge that closes a cycle. If it is still needed after this time, it is added again. */
+/** The graphs reject an edge that closes a cycle. Unless removed, it is added again after this time. */
 const retryMs = 50;
 
 export function newQueueId(random: Random): Timestamp {
