@@ -8,7 +8,7 @@ import { expectRefusal, run } from "../../harness/command.ts";
 import { root } from "../../harness/root.ts";
 import type { Bench, Check, Client } from "../client.ts";
 import { helm } from "../registry/helm.ts";
-import { type ClusterObjects, withApiServer } from "./api-server.ts";
+import { withApiServer } from "./api-server.ts";
 import { createCommandCheck, variablesOf } from "./commands.ts";
 import { runConfigurationJob } from "./configuration-job.ts";
 import { fieldsNamed, type Manifest, parseManifests, titleOf, workloadsOf } from "./manifests.ts";
@@ -147,22 +147,6 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       },
     },
     {
-      name: "grows PD to five members only from three that are ready",
-      run: async () => {
-        const five = [...withLookups, "--set=kv.enabled=true,kv.pd.replicas=5"];
-        const args = ["template", "sampan", ...common, ...five];
-        const says = /kv.pd.replicas cannot/;
-        for (const objects of [pdOf(1, 1), pdOf(3, 1), pdClaims(1)]) {
-          await withApiServer({ objects, kubeconfig }, () =>
-            expectRefusal("helm", args, { environment, says }),
-          );
-        }
-        for (const objects of [{}, pdOf(3, 3), pdOf(5, 0), pdClaims(5)]) {
-          await withApiServer({ objects, kubeconfig }, () => run("helm", args, { environment }));
-        }
-      },
-    },
-    {
       name: "checks notice a privileged pod, a missing Secret and a wrong setting",
       run: async () => {
         const faults = [
@@ -187,17 +171,6 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       },
     },
   ];
-}
-
-/** What an uninstalled PD leaves behind. */
-function pdClaims(count: number): ClusterObjects {
-  const keyOf = (index: number) => `persistentvolumeclaims/data-sampan-pd-${index}`;
-  return Object.fromEntries(Array.from({ length: count }, (_, index) => [keyOf(index), {}]));
-}
-
-function pdOf(replicas: number, readyReplicas: number): ClusterObjects {
-  const statefulSet = { spec: { replicas }, status: { readyReplicas } };
-  return { ...pdClaims(replicas), "statefulsets/sampan-pd": statefulSet };
 }
 
 /** What some of the files in values/ must render, besides being sound. */

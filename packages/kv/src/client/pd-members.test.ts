@@ -313,3 +313,52 @@ test("PD members: a removal that would lose the quorum is rejected", async () =>
     assert.equal(await leader.member?.remove(gone.name), true);
   });
 });
+
+const namesOf = (count: number) => Array.from({ length: count }, (_, at) => `pd-${at + 1}`);
+
+for (const [from, to] of [
+  [1, 3],
+  [1, 5],
+  [3, 7],
+] as const) {
+  test(`PD members: growing from ${from} to ${to} while the old ones are down forms no second cluster`, () =>
+    withPdCluster(1, async (cluster) => {
+      await cluster.start(namesOf(from));
+      await untilCaughtUp(cluster, cluster.members);
+      const clusterId = await cluster.leader?.member?.clusterId();
+      const initial = namesOf(to);
+      await Promise.all([
+        ...cluster.members.map((old) => cluster.losePower(old, 8_000, { initial })),
+        ...initial.slice(from).map((name) => cluster.add(name, { initial })),
+      ]);
+      await untilCaughtUp(cluster, cluster.members);
+      for (const { member } of cluster.members) assert.equal(await member?.clusterId(), clusterId);
+    }));
+
+  test(`PD members: empty members with lists of ${from} and of ${to} form one cluster`, () =>
+    withPdCluster(1, async (cluster) => {
+      const start = (name: string, at: number) =>
+        cluster.add(name, { initial: namesOf(at < from ? from : to) });
+      await Promise.all(namesOf(to).map(start));
+      await untilCaughtUp(cluster, cluster.members);
+      const ids = await Promise.all(cluster.members.map(({ member }) => member?.clusterId()));
+      assert.equal(new Set(ids).size, 1);
+    }));
+}
+
+test("PD members: a first member that lost its disk forms no cluster with new members", () =>
+  withPdCluster(1, async (cluster) => {
+    await cluster.start(names);
+    await untilCaughtUp(cluster, cluster.members);
+    await cluster.world.env.clock.sleep(2_000);
+    const clusterId = await cluster.leader?.member?.clusterId();
+    cluster.stop(cluster.members.shift() ?? assert.fail());
+    const initial = namesOf(7);
+    const members = await Promise.all([
+      ...cluster.members.map((old) => cluster.losePower(old, 8_000).then(() => old)),
+      ...initial.slice(3).map((name) => cluster.add(name, { initial })),
+      assert.rejects(cluster.add("pd-1", { initial }, "empty"), /lost its data/).then(() => []),
+    ]);
+    await untilCaughtUp(cluster, members.flat());
+    for (const { member } of members.flat()) assert.equal(await member?.clusterId(), clusterId);
+  }));

@@ -31,7 +31,14 @@ export const HasStartedRequest = message<HasStartedRequest>(
 );
 
 /** `mustJoin` is true if the group exists and the member was not among its initial members. */
-const hasStartedAnswer = { hasStarted: bool(1), mustJoin: bool(2) };
+const hasStartedAnswer = {
+  hasStarted: bool(1),
+  mustJoin: bool(2),
+  /** The group that the answering member is in, or is about to form. Older releases send 0. */
+  group: uint64(3),
+  /** True if that group exists, and has the asking member among its members. */
+  isExpected: bool(4),
+};
 export interface HasStartedAnswer extends Values<typeof hasStartedAnswer> {}
 export const HasStartedAnswer = message<HasStartedAnswer>(
   "sampan.HasStartedAnswer",

@@ -36,18 +36,18 @@ export async function openMember(
   let member: PdMember | null = null;
   const isNew = !(await hasMemberIdentity(engines.logs));
   const connect = (url: string) => connectTo(url, identity);
+  const initial = config.initialCluster.map(({ address, name }) => {
+    return { name, url: urlOf(formatAddress(address), identity) };
+  });
   const port = {
     config,
     identity,
-    answers: memberRoutes(() => member, { isNew }),
+    answers: memberRoutes(() => member, { initial, isNew }),
     ask: async (question: Parameters<typeof callMemberApi>[1]) => {
       return await callMemberApi(member, question, connect, env.clock);
     },
   };
   const { address: pd, drain, url } = await listenForPlacement(env, port, closers);
-  const initial = config.initialCluster.map(({ address, name }) => {
-    return { name, url: urlOf(formatAddress(address), identity) };
-  });
   // The member advertises its address from the initial cluster, since the other members use that
   // one.
   const own = initial.find(({ name }) => name === config.name)?.url ?? url;

@@ -90,7 +90,6 @@ export class PdCluster {
     const connect = (url: string) => transport.connect(url.replace("http://", ""));
     let opened: PdMember | null = null;
     const isNew = !(await hasMemberIdentity(logs));
-    member.routes = memberRoutes(() => opened, { isNew });
     const options = {
       name,
       url: urlOf(name),
@@ -98,6 +97,7 @@ export class PdCluster {
       placement: {},
       initial: initial.map((each) => ({ name: each, url: urlOf(each) })),
     };
+    member.routes = memberRoutes(() => opened, { isNew, initial: options.initial });
     const { signal } = new AbortController();
     opened = await PdMember.open(life.env, { data, logs, connect }, options, signal);
     member.member = opened;

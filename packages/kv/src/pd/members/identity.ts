@@ -98,10 +98,9 @@ async function begin(
     const way = "start it without initial members, and let the others join it";
     throw new IoError("other-cluster", `the data directory already contains a cluster: ${way}`);
   }
-  const sorted = [{ name, url }, ...others].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const sorted = byName([{ name, url }, ...others]);
   const memberRecords = sorted.map((each, at) => ({ ...each, id: at + 1, hasStarted: false }));
-  // Members with different initial lists get different group IDs and ignore each other.
-  const group = others.length === 0 ? drawNumber(env) : numberOf(JSON.stringify(sorted));
+  const group = others.length === 0 ? drawNumber(env) : groupOf(sorted);
   const batch = createWriteBatch();
   for (const memberRecord of memberRecords) putMember(batch, memberRecord);
   putNewGroup(batch, group, { voters: memberRecords.map(({ id }) => id), learners: [] });
@@ -116,6 +115,9 @@ async function begin(
  * Fails if this member has run before and lost its data, and with it votes that it must not cast
  * again. A majority has the record that it started, so any half of the group includes a member with
  * that record. Waits until that many have responded; an unreachable member proves nothing.
+ *
+ * To be the first in a group, it waits for all the others to respond with the same list. The list may
+ * have grown, so any one of them could hold an existing cluster, or be about to form a smaller one.
  */
 async function findGroup(
   env: Env,
@@ -124,6 +126,7 @@ async function findGroup(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const others = initial.filter((each) => each.name !== name);
+  const group = BigInt(groupOf(initial));
   const enough = Math.ceil((others.length + 1) / 2);
   for (let tries = 1; others.length > 0; tries++) {
     const told = await Promise.all(others.map(({ url }) => hasStarted(env, deps, { name, url })));
@@ -136,11 +139,17 @@ async function findGroup(
       );
     }
     if (told.some((answer) => answer?.mustJoin)) return others.map(({ url }) => url);
-    const silent = others.filter((_, at) => told[at] === null);
-    if (others.length - silent.length >= enough) break;
+    const agreeing = told.map((answer) =>
+      answer?.group === 0n || answer?.group === group ? answer : null,
+    );
+    const awaited = others.filter((_, at) => agreeing[at] === null);
+    const exists = agreeing.some((answer) => answer?.isExpected);
+    if (others.length - awaited.length >= (exists ? enough : others.length)) break;
     if (tries === triesBeforeWarning) {
-      const members = silent.map((each) => `${each.name} ${each.url}`).join(", ");
-      const why = "a member without data starts only after the others confirm that it is new";
+      const members = awaited.map((each) => `${each.name} ${each.url}`).join(", ");
+      const why =
+        "a member without data starts only after the others confirm that it is new, " +
+        "and have the same --initial-cluster";
       env.log.warn("waiting for the other members of the placement driver", { members, why });
     }
     await env.clock.sleep(retryMs, signal);
@@ -214,7 +223,13 @@ export function hasJoined({ peer }: Pick<MemberIdentity, "peer">): boolean {
   return peer >= laterPeersFrom;
 }
 
-function numberOf(text: string): number {
+function byName(members: IdentityOptions["initial"]): IdentityOptions["initial"] {
+  return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Members with different initial lists get different group IDs and ignore each other. */
+export function groupOf(initial: IdentityOptions["initial"]): GroupId {
+  const text = JSON.stringify(byName(initial));
   return createHash("sha256").update(text).digest().readUIntBE(0, numberBytes);
 }
 

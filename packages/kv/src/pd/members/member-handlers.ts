@@ -14,7 +14,7 @@ import type { Handlers } from "../../rpc/handlers.ts";
 import { type Route, routes } from "../../rpc/routes.ts";
 import { memberHandlers as etcdMemberHandlers } from "../etcd/handlers.ts";
 import { membersResponse } from "../pd-members.ts";
-import { hasJoined } from "./identity.ts";
+import { groupOf, hasJoined, type IdentityOptions } from "./identity.ts";
 import { asRejection, leaderHandlers } from "./leader-handlers.ts";
 import { forwardingHandlers } from "./leader-link.ts";
 import { handleMemberApi } from "./member-api.ts";
@@ -24,10 +24,11 @@ import type { PdMember } from "./pd-member.ts";
 /**
  * `member` returns null until the member has started; its port opens earlier so that other members
  * can reach it. `isNew` means that it had no data when the port opened (see `hasMemberIdentity`).
+ * `initial` is the list that the member is opened with.
  */
 export function memberRoutes(
   member: () => PdMember | null,
-  { isNew }: { readonly isNew: boolean },
+  { initial, isNew }: { readonly isNew: boolean; readonly initial?: IdentityOptions["initial"] },
 ): readonly Route[] {
   const present = (): PdMember => {
     const now = member();
@@ -111,12 +112,18 @@ export function memberRoutes(
       HasStarted: ({ name }) => {
         // A member without data has no records. One that is still loading may have some, so it
         // fails.
-        if (member() === null && isNew) return { hasStarted: false };
-        const { members } = present();
+        if (member() === null && isNew)
+          return { hasStarted: false, group: BigInt(initial ? groupOf(initial) : 0) };
+        const { groupId, members } = present();
         const known = members.find((each) => each.name === name);
         // A member that has just joined has no records until it receives a snapshot.
         const mustJoin = known === undefined ? members.length > 0 : hasJoined({ peer: known.id });
-        return { hasStarted: known?.hasStarted ?? false, mustJoin };
+        return {
+          hasStarted: known?.hasStarted ?? false,
+          mustJoin,
+          group: BigInt(groupId),
+          isExpected: known !== undefined,
+        };
       },
       Page: async (question) => {
         const { body, status } = await handleMemberApi(present(), question);

@@ -124,6 +124,10 @@ export class PdMember {
     return this.#opened.group.node.status.id;
   }
 
+  get groupId(): number {
+    return this.#opened.group.id;
+  }
+
   get members(): readonly MemberRecord[] {
     return this.#machine.members;
   }
