@@ -37,6 +37,7 @@ test("replicated stores: GC at the leader does not resurrect a deleted key at a 
     );
 
     const safePoint = await write(null);
+    await env.clock.sleep(3_000);
     const store = createHandlerTransport(() => leader.running?.routes ?? null).connect("leader");
     const peer = { id: BigInt(10 + leader.id), storeId: BigInt(leader.id) };
     const context = { regionId: BigInt(first.id), regionEpoch: { confVer: 1n, version: 1n }, peer };
@@ -69,6 +70,7 @@ for (const isFromSnapshot of [false, true]) {
         const startVersion = await client.timestamp();
         await write("k", null);
         const safePoint = await client.timestamp();
+        await clock.sleep(3_000);
         const send = ({ id, running }: ReplicatedStore) => ({
           tikv: createHandlerTransport(() => running?.routes ?? null)
             .connect("store")
@@ -127,3 +129,69 @@ test("a safe point in the future stops the open transactions, but not later ones
     await later.commit();
     await client.close();
   }));
+
+for (const way of ["PD's safe point", "the GC command"]) {
+  test(`${way} spares a commit record until a lock on other stores is resolved`, () =>
+    withReplicatedCluster(4, async (cluster) => {
+      cluster.network.isCalm = true;
+      const { clock } = cluster.world.env;
+      const client = await cluster.connect();
+      const pd = cluster.transport().connect("pd.test:2379").client(PD);
+      const header = { clusterId: client.clusterId };
+      const [primary, secondary] = [Buffer.from("a"), Buffer.from("z")];
+      const at = async (key: Buffer) => {
+        const { leader: peer, region } = await pd.GetRegion({ header, regionKey: key });
+        const tikv = cluster.transport().connect(`store-${peer?.storeId}.test:20160`).client(Tikv);
+        return { tikv, context: { regionId: region?.id, regionEpoch: region?.regionEpoch, peer } };
+      };
+      const overwrite = async () => {
+        const transaction = await client.begin();
+        transaction.put(primary, "other");
+        await transaction.commit();
+      };
+      await overwrite();
+      const whole = await at(primary);
+      await whole.tikv.SplitRegion({ context: whole.context, splitKeys: [Buffer.from("m")] });
+      await clock.sleep(5_000);
+      // The primary's leader gives up its replica of the secondary.
+      const { context, tikv } = await at(primary);
+      for (const type of ["hand-over", "remove"] as const) {
+        const { peer: leader, regionId } = (await at(secondary)).context;
+        const region = (await cluster.pd?.region(Number(regionId))) ?? assert.fail();
+        const { id } =
+          region.peers.find(
+            ({ storeId }) => (BigInt(storeId) === context.peer?.storeId) === (type === "remove"),
+          ) ?? assert.fail();
+        const { running } = cluster.stores[Number(leader?.storeId) - 1] ?? assert.fail();
+        await running?.store.applyOperator?.(region, { type, peer: id });
+        await clock.sleep(3_000);
+      }
+
+      const startVersion = await client.timestamp();
+      for (const key of [primary, secondary]) {
+        const to = await at(key);
+        const mutations = [{ key, value: Buffer.from("committed") }];
+        await to.tikv.KvPrewrite({
+          context: to.context,
+          mutations,
+          primaryLock: primary,
+          startVersion,
+        });
+      }
+      const commitVersion = await client.timestamp();
+      await tikv.KvCommit({ context, keys: [primary], startVersion, commitVersion });
+      await overwrite();
+      const safePoint = await client.timestamp();
+      const collect = async (forMs: number) => {
+        if (way === "PD's safe point") await pd.UpdateGCSafePoint({ header, safePoint });
+        await clock.sleep(forMs);
+        if (way === "the GC command") await tikv.KvGC({ context, safePoint });
+        const { info } = await tikv.MvccGetByKey({ context, key: primary });
+        return info?.writes.some(({ commitTs }) => commitTs === commitVersion) ? "kept" : "gone";
+      };
+      assert.equal(await collect(30_000), "kept");
+      assert.equal(await collect(100_000), "gone");
+      assert.equal(`${await (await client.begin()).get(secondary)}`, "committed");
+      await client.close();
+    }));
+}

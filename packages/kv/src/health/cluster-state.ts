@@ -64,4 +64,11 @@ export interface GcState {
   readonly unchangedMs: number;
   /** The services whose safe points the txn safe point has reached. */
   readonly holders: readonly string[];
+  readonly lagging?: LaggingRegion | null;
+}
+
+/** The region whose safe timestamp keeps the stores from collecting up to the GC safe point. */
+export interface LaggingRegion {
+  readonly id: number;
+  readonly unchangedMs: number;
 }

@@ -67,6 +67,10 @@ async function openCluster(env: Env) {
     },
     call: async (method: string, path: string, body: unknown = null) =>
       (await pd.page({ method, path: `/pd/api/v1/${path}`, body: JSON.stringify(body) })).status,
+    async reportSafeTs(rangesStoreId: bigint, safeTs: bigint) {
+      const request = { header, rangesStoreId, ranges: [{ safeTs }] };
+      return (await wire.ReportMinResolvedTS(request)).clusterSafeTs;
+    },
     hold: (id: string) =>
       wire.UpdateServiceGCSafePoint({
         header,
@@ -171,6 +175,22 @@ test("a safe point is stuck only if a client collects, and the finding names its
     await pass(2 * dayMs);
     await expect("warning kv-safe-point-stuck safe-point");
     await collect();
+    await expect();
+  }));
+
+test("a region that keeps GC below the safe point is a finding until one replica advances", () =>
+  withCluster(async ({ collect, expect, pass, pd, reportSafeTs }) => {
+    const report = async (afterMs: number, storeId: number, safeTs: bigint) => {
+      await pass(afterMs);
+      equal(await reportSafeTs(BigInt(storeId), safeTs), safeTs);
+    };
+    await collect();
+    await report(5_000, 1, 7n);
+    await expect();
+    await report(3_600_000, 1, 7n);
+    const [blocked] = await expect("warning kv-gc-blocked gc");
+    match(blocked?.message ?? "", /region 4/);
+    await report(5_000, 2, await pd.timestamp());
     await expect();
   }));
 

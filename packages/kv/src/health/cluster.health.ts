@@ -30,6 +30,7 @@ type ClusterCheck = HealthCheck<ClusterCheckDeps>;
 const recovery = "If nodes have lost their data, see `sampan kv recover --help`.";
 const dayMs = 86_400_000;
 const stallMs = dayMs;
+const blockedMs = 3_600_000;
 const freeShareMin = 0.15;
 /** A large disk with this much free space is not low, whatever its share. */
 const ampleBytes = 100 * 1024 ** 3;
@@ -258,6 +259,24 @@ const safePointStuck = stateCheck(
   },
 );
 
+const gcBlocked = stateCheck(
+  {
+    name: "kv-gc-blocked",
+    severity: "warning",
+    description: "A region that may have old locks has kept GC below its safe point for an hour.",
+    remedy: "Make the region available, and end the transaction or flashback that is open in it.",
+  },
+  (state) => {
+    const region = state.gc?.lagging ?? null;
+    if (region === null || region.unchangedMs < blockedMs) return [];
+    const message = `GC waits for region ${region.id}, which may have old locks, so old versions accumulate.`;
+    const remedy =
+      `Check with ${command(state, "kv cluster status")} that all stores are up, and finish any upgrade. ` +
+      "Then end the transaction or flashback that is open in the region. Stores resolve expired locks.";
+    return [{ object: "gc", message, remedy, sinceMs: state.nowMs - region.unchangedMs }];
+  },
+);
+
 const certificateExpiry: ClusterCheck = {
   name: "kv-certificate-expiry",
   severity: "error",
@@ -292,6 +311,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   noLeader,
   shortOfReplicas,
   safePointStuck,
+  gcBlocked,
   certificateExpiry,
 ];
 

@@ -3,6 +3,10 @@
 
 import type { Clock } from "@sampan/env";
 import { earliest, type StoreId, type Timestamp } from "../core/index.ts";
+import type { PD } from "../proto/pdpb.ts";
+import type { Handlers } from "../rpc/handlers.ts";
+import type { GcLimit } from "./gc-limit.ts";
+import type { Headers } from "./header.ts";
 import type { Stores } from "./stores.ts";
 
 /** A store that has not reported for this long does not hold the cluster's minimum back. */
@@ -40,4 +44,19 @@ export class MinResolvedTs {
       stores_min_resolved_ts: Object.fromEntries(present.map(([id, r]) => [id, r.safeTs])),
     };
   }
+}
+
+export function safeTsHandlers(
+  headers: Headers,
+  resolved: MinResolvedTs,
+  gcLimit: GcLimit,
+): Handlers<typeof PD.methods> {
+  return {
+    ReportMinResolvedTS: headers.checked(({ minResolvedTs, ranges, rangesStoreId, storeId }) => {
+      if (rangesStoreId !== 0n)
+        return { clusterSafeTs: gcLimit.exchange(Number(rangesStoreId), ranges) };
+      resolved.report(Number(storeId), minResolvedTs);
+      return {};
+    }),
+  };
 }

@@ -18,6 +18,7 @@ import {
   type Timestamp,
   type TimeVote,
 } from "../core/index.ts";
+import type { SafeRange } from "../core/safe-ranges.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
 import type { Keyspace } from "../proto/keyspacepb.ts";
@@ -33,6 +34,7 @@ import { type Etcd, openEtcd } from "./etcd/etcd.ts";
 import { externalTimestampHandlers } from "./external-timestamp.ts";
 import { Features, readEnabledFeatures } from "./features.ts";
 import { gcHandlers } from "./gc-handlers.ts";
+import { GcLimit } from "./gc-limit.ts";
 import { Headers } from "./header.ts";
 import { createHealthRoutes } from "./health/health-api.ts";
 import { type HttpApiRequest, type HttpApiResponse, handleHttpApi } from "./http-api.ts";
@@ -40,7 +42,7 @@ import { openIds } from "./ids.ts";
 import { handleKeyspaceApi } from "./keyspace-api.ts";
 import { keyspaceHandlers } from "./keyspace-handlers.ts";
 import { openKeyspaces } from "./keyspaces.ts";
-import { MinResolvedTs } from "./min-resolved-ts.ts";
+import { MinResolvedTs, safeTsHandlers } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { regionHandlers } from "./region-handlers.ts";
 import { openRegions, type Regions } from "./regions.ts";
@@ -101,6 +103,7 @@ export interface LocalPlacementDriver {
   unfinishedRestore(): Promise<string | null>;
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   reportSafeTs(storeId: StoreId, safeTs: Timestamp): Promise<void>;
+  exchangeSafeRanges?(storeId: StoreId, ranges: readonly SafeRange[]): Promise<Timestamp>;
   begin(region: Region, storeId: StoreId): Promise<boolean>;
   region(id: RegionId): Promise<Region | null>;
   regionBefore(key: Uint8Array): Promise<Region | null>;
@@ -207,10 +210,11 @@ export async function createPlacementDriver(
   const refusal = () => features.refusal("etcd");
   const etcd = await openEtcd(env, { clusterId, members, engine, refusal, safePoints, time });
   const resolved = new MinResolvedTs(env.clock, stores);
+  const gcLimit = new GcLimit(env.clock, stores);
   const recovering = { clusterId, etcd, headers, oracle, replaceRecords, scheduler };
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
   const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved, safePoints };
-  const healthRoutes = createHealthRoutes(env.clock, pages);
+  const healthRoutes = createHealthRoutes(env.clock, { ...pages, gcLimit });
   return {
     clusterId,
     timestamp: async () => {
@@ -224,6 +228,7 @@ export async function createPlacementDriver(
     unfinishedRestore: async () => backupBeingRestored(safePoints.barriers(time.passedMs())),
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
+    exchangeSafeRanges: async (storeId, ranges) => gcLimit.exchange(storeId, ranges),
     begin: (region, storeId) => regions.begin(region, storeId),
     region: async (id) => regions.byId(id),
     regionBefore: async (key) => regions.before(key),
@@ -253,10 +258,7 @@ export async function createPlacementDriver(
         ...externalTimestampHandlers({ engine, headers, oracle, refusal }),
         ...gcHandlers({ headers, safePoints, time }),
         SyncRecovery: (request) => recovery.sync(request),
-        ReportMinResolvedTS: headers.checked(({ minResolvedTs, storeId }) => {
-          resolved.report(Number(storeId), minResolvedTs);
-          return {};
-        }),
+        ...safeTsHandlers(headers, resolved, gcLimit),
         ...storeHandlers(env, { ...parts, headers, scheduler, attach, isStandalone }),
       },
       Keyspace: keyspaceHandlers(headers, keyspaces),

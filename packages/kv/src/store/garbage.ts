@@ -1,12 +1,11 @@
 // Background garbage collection of MVCC versions below the GC safe point (TiKV's GC worker) and of
-// expired raw values. Clients resolve the locks below a safe point before PD advances to it.
+// expired raw values.
 // Deletes are not synced: if a crash undoes them, the rows are garbage again.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import {
   type ApiVersion,
-  dataRange,
   earliest,
   readInvertedTimestamp,
   type Timestamp,
@@ -16,7 +15,6 @@ import type { Applier } from "./apply.ts";
 import { never } from "./garbage-index.ts";
 import type { PlacementDriver } from "./placement.ts";
 import { collectVersions, type LocalRows } from "./transactional/collect-versions.ts";
-import { walkStoredLocks } from "./transactional/stored-locks.ts";
 
 /** How often the store polls PD for the safe point, and looks for expired values. */
 const intervalMs = 10_000;
@@ -30,13 +28,13 @@ const pauseMs = 10;
 
 export interface GarbageDeps extends LocalRows {
   readonly placement: Pick<PlacementDriver, "safePoint">;
-  readonly applier: Pick<Applier, "expiry" | "locks" | "versions">;
+  readonly applier: Pick<Applier, "expiry" | "versions">;
   readonly apiVersion: ApiVersion;
   /** Raw values that have expired by this Unix time may be deleted. */
   readonly deletableMs: () => number;
   readonly hasVersions: () => boolean;
-  /** If true, GC stops at the oldest lock. Set it only if the store resolves abandoned locks. */
-  readonly waitsForLocks: boolean;
+  /** See gc-limit.ts. */
+  readonly limitToLocks: (safePoint: Timestamp) => Promise<Timestamp>;
 }
 
 /** Runs until the signal is aborted. A round that fails is retried at the next interval. */
@@ -52,7 +50,7 @@ export async function collectGarbage(
     if (!deps.hasVersions()) return;
     const allowed = await deps.placement.safePoint();
     if (allowed <= collected) return;
-    const safePoint = deps.waitsForLocks ? await limitToLocks(env, deps, allowed) : allowed;
+    const safePoint = await deps.limitToLocks(allowed);
     if (safePoint <= collected) return;
     const counts = await sweepVersions(env, deps, { safePoint, signal });
     if (!signal.aborted) collected = safePoint;
@@ -74,27 +72,8 @@ export async function collectGarbage(
 }
 
 /**
- * Lowers the safe point to the oldest lock on this store. client-go resolves only the locks of its
- * own keyspace before it advances the safe point of all, and a lock whose primary's commit record
- * has been collected would be rolled back.
- */
-async function limitToLocks(
-  { clock }: Env,
-  { applier: { locks }, engine }: GarbageDeps,
-  safePoint: Timestamp,
-): Promise<Timestamp> {
-  let oldest = safePoint;
-  const range = { ...dataRange(Buffer.alloc(0), null), snapshot: null };
-  await walkStoredLocks({ engine, clock, locks }, range, ({ lock }) => {
-    oldest = earliest(oldest, lock.startTs);
-    return true;
-  });
-  return oldest;
-}
-
-/**
- * Collects the segments that have a version which the safe point has newly passed. Elsewhere, every
- * key has at most one version below the safe point, and that one stays.
+ * Collects the segments that have a version which the safe point has newly passed. Elsewhere, the
+ * versions below the safe point all stay.
  */
 async function sweepVersions(
   env: Env,
@@ -125,7 +104,10 @@ async function sweepVersions(
       if (commitTs >= safePoint && commitTs < due) due = commitTs;
       return true;
     };
-    const options = { safePoint, signal, accept };
+    const onRetained = (until: Timestamp): void => {
+      due = earliest(due, until);
+    };
+    const options = { safePoint, signal, accept, onRetained };
     const removed = await collectVersions({ ...deps, env, pauseMs }, range, options);
     counts.examined += rows;
     counts.removed += removed;

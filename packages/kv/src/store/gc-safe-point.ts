@@ -17,6 +17,11 @@ import { shareRefresh } from "./shared-refresh.ts";
 import { deleteSafePoint, putSafePoint, readSafePoints } from "./store-records.ts";
 
 export class GcSafePoint {
+  /**
+   * The safe timestamp of all keys, which stale/stale-reads.ts advances. It is null in a standalone
+   * store, which has all locks itself.
+   */
+  clusterSafeTs: Timestamp | null = null;
   readonly #engine: Engine;
   readonly #placement: Pick<PlacementDriver, "safePoint" | "timestamp">;
   #value: Timestamp = 0n;

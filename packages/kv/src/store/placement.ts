@@ -13,6 +13,7 @@ import type {
   Timestamp,
   TimeVote,
 } from "../core/index.ts";
+import type { SafeRange } from "../core/safe-ranges.ts";
 
 export interface PlacementDriver {
   readonly clusterId: bigint;
@@ -25,7 +26,7 @@ export interface PlacementDriver {
   /** Returns `count` IDs that are unique in the cluster. */
   allocateIds(count: number): Promise<readonly number[]>;
   /**
-   * Returns the GC safe point. No read and no lock is older, so GC may remove the versions that
+   * Returns the GC safe point. No read is older, so GC may remove the versions that
    * only an older read would see.
    */
   safePoint(): Promise<Timestamp>;
@@ -35,6 +36,8 @@ export interface PlacementDriver {
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   /** Reports the least safe timestamp of the store's replicas. */
   reportSafeTs?(storeId: StoreId, safeTs: Timestamp): Promise<void>;
+  /** Reports the safe timestamp of each replica. Returns that of all keys, or 0 if it is unknown. */
+  exchangeSafeRanges?(storeId: StoreId, ranges: readonly SafeRange[]): Promise<Timestamp>;
   /** Stops repeating the reports of a region that is no longer on the store. */
   forget?(id: RegionId): void;
 }

@@ -290,11 +290,7 @@ function pdCalls<Leader extends PdLeaderConnection>(
       const [mark] = restoreMarksOf((gcState?.gcBarriers ?? []).map(({ barrierId }) => barrierId));
       return mark?.backupId ?? null;
     },
-    async reportSafeTs(id, minResolvedTs) {
-      await reach(({ header, pd }, signal) => {
-        return pd.ReportMinResolvedTS({ header, storeId: BigInt(id), minResolvedTs }, { signal });
-      });
-    },
+    ...safeTsCalls(reach),
     async allocateIds(count) {
       const ids: number[] = [];
       while (ids.length < count) {
@@ -370,6 +366,24 @@ function pdCalls<Leader extends PdLeaderConnection>(
         throw new IoError("refused", refusal.message);
       }
       isRegistered = true;
+    },
+  };
+}
+
+function safeTsCalls<Leader extends PdLeaderConnection>(
+  reach: PdCalls<Leader>["reach"],
+): Pick<RemotePlacement, "exchangeSafeRanges" | "reportSafeTs"> {
+  return {
+    async reportSafeTs(id, minResolvedTs) {
+      await reach(({ header, pd }, signal) => {
+        return pd.ReportMinResolvedTS({ header, storeId: BigInt(id), minResolvedTs }, { signal });
+      });
+    },
+    async exchangeSafeRanges(id, ranges) {
+      const answer = await reach(({ header, pd }, signal) => {
+        return pd.ReportMinResolvedTS({ header, rangesStoreId: BigInt(id), ranges }, { signal });
+      });
+      return answer.clusterSafeTs;
     },
   };
 }

@@ -20,6 +20,7 @@ import { createCoprocessorCommand } from "./coprocessor/command.ts";
 import { Dispatcher } from "./dispatch.ts";
 import { Flashback } from "./flashback/flashback.ts";
 import { collectGarbage } from "./garbage.ts";
+import { limitToLocks } from "./gc-limit.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
 import { Restorer } from "./import/restorer.ts";
@@ -114,7 +115,7 @@ export interface Store {
   readonly id: StoreId;
   /**
    * Runs the background work until the signal is aborted. May fail with the `IoError` `stale-disk`.
-   * Without `resolveLocks`, an abandoned lock holds the safe timestamp back until a client meets it.
+   * Without `resolveLocks`, an abandoned lock holds stale reads and GC back until a client meets it.
    * `lockGraceMs` overrides how long the store waits before it resolves an expired lock.
    */
   run(signal: AbortSignal, resolveLocks?: ResolveLocks, lockGraceMs?: number): Promise<void>;
@@ -262,7 +263,7 @@ export async function createStore(
         apiVersion,
         hasVersions: () => keyMode.hasVersions,
         deletableMs: timeSync.deletableMs,
-        waitsForLocks: resolveLocks != null,
+        limitToLocks: (safePoint: bigint) => limitToLocks(scheduler, safePoint),
       };
       const splits =
         limits === undefined

@@ -3,16 +3,36 @@
 // is removed. A delete record only hides older versions, so it is removed last. Lock and rollback
 // records are removed, except for a rollback exactly at the safe point. The caller feeds in the write
 // CF's rows in ascending order, and periodically writes the result of `take()`, in order.
+//
+// An imported put keeps the version beneath it for a week longer. Importers do not hold the safe point
+// back, and find the violations of a unique index afterwards, as keys with several versions.
 
 import type { Modify } from "../modify.ts";
 import { isNewer, RowKey } from "../row-key.ts";
-import { encodeInvertedTimestamp, type Timestamp, timestampBytes } from "../timestamp.ts";
+import {
+  composeTimestamp,
+  earliest,
+  encodeInvertedTimestamp,
+  readInvertedTimestamp,
+  type Timestamp,
+  timestampBytes,
+  timestampMax,
+} from "../timestamp.ts";
 import { decodeWrite, writeTypeBytes } from "../write-record.ts";
 import { WriteRow } from "../write-row.ts";
 
 export type GcStep = "kept" | "removed" | "malformed";
 
+const importRetention = composeTimestamp(7 * 86_400_000, 0);
+
+/** Returns the safe point from which GC removes the versions beneath a put. */
+export function coversFrom(startTs: Timestamp, commitTs: Timestamp): Timestamp {
+  // A transaction commits after it starts, so only an import writes equal timestamps.
+  return startTs === commitTs ? commitTs + importRetention : commitTs;
+}
+
 export class GcScan {
+  readonly #safePoint: Timestamp;
   readonly #invertedSafePoint: Buffer;
   readonly #key = new RowKey();
   readonly #record = new WriteRow();
@@ -26,15 +46,24 @@ export class GcScan {
    */
   #isBroken = false;
   #coveringDelete: Buffer | null = null;
+  /** The `coversFrom` of the key's previous put. */
+  #coveredFrom = timestampMax;
+  #retainedUntil = timestampMax;
   #modifies: Modify[] = [];
 
   constructor(safePoint: Timestamp) {
+    this.#safePoint = safePoint;
     this.#invertedSafePoint = encodeInvertedTimestamp(safePoint);
   }
 
   /** The number of changes that `take` would return. */
   get pending(): number {
     return this.#modifies.length;
+  }
+
+  /** The first safe point that frees a version which was kept beneath an imported put. */
+  get retainedUntil(): Timestamp {
+    return this.#retainedUntil;
   }
 
   step(version: Buffer, record: Buffer): GcStep {
@@ -56,8 +85,7 @@ export class GcScan {
     }
     switch (this.#record.type) {
       case writeTypeBytes.put:
-        this.#isCovered = true;
-        return "kept";
+        return this.#keepPut(version);
       case writeTypeBytes.delete:
         this.#isCovered = true;
         this.#coveringDelete = Buffer.from(version);
@@ -74,6 +102,7 @@ export class GcScan {
     }
     this.#coveringDelete = null;
     this.#isCovered = false;
+    this.#coveredFrom = timestampMax;
     this.#isBroken = false;
     this.#key.clear();
   }
@@ -83,6 +112,14 @@ export class GcScan {
     const taken = this.#modifies;
     this.#modifies = [];
     return taken;
+  }
+
+  #keepPut(version: Buffer): GcStep {
+    this.#retainedUntil = earliest(this.#retainedUntil, this.#coveredFrom);
+    const commitTs = readInvertedTimestamp(version, version.length - timestampBytes);
+    this.#coveredFrom = coversFrom(this.#record.startTs, commitTs);
+    this.#isCovered = this.#coveredFrom <= this.#safePoint;
+    return "kept";
   }
 
   /** A transaction that started exactly at the safe point may still send a prewrite. */

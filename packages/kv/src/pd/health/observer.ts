@@ -13,6 +13,7 @@ import {
 import type {
   ClusterState,
   GcState,
+  LaggingRegion,
   MemberState,
   RegionSample,
   StoreState,
@@ -20,6 +21,7 @@ import type {
 import { isSlowScore } from "../../multiraft/slow-score.ts";
 import type { ClockVotes } from "../clock-votes.ts";
 import type { GcApiDeps } from "../gc-api.ts";
+import type { GcLimit } from "../gc-limit.ts";
 import type { PdMembers } from "../pd-members.ts";
 import type { RegionsApiDeps } from "../regions-api.ts";
 import { silentMs } from "../scheduler.ts";
@@ -27,6 +29,7 @@ import type { StoreMessage } from "../stores.ts";
 
 export interface ObserverDeps extends GcApiDeps, RegionsApiDeps {
   readonly nowMs: () => number;
+  readonly gcLimit: GcLimit;
   readonly votes: ClockVotes;
   readonly members: () => PdMembers;
 }
@@ -51,7 +54,16 @@ export function createObserver(
       safePointMs: physicalMs(txn),
       unchangedMs: Math.round(clock.monotonic() - seen.atMs),
       holders: barriers.filter(({ timestamp }) => timestamp <= txn).map(({ id }) => id),
+      lagging: laggingRegion(),
     };
+  }
+
+  function laggingRegion(): LaggingRegion | null {
+    const limit = deps.gcLimit.current;
+    if (limit === null || limit.safeTs >= safePoints.gc || !deps.regions.isBootstrapped)
+      return null;
+    const { id } = deps.regions.byKey(limit.laggingKey);
+    return { id, unchangedMs: Math.round(limit.atMs - limit.advancedAtMs) };
   }
 
   return () => {

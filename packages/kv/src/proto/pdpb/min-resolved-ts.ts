@@ -1,17 +1,32 @@
 // A store's report of the least safe timestamp of its replicas.
 
-import { one, uint64, type Values } from "../field.ts";
+import { bytes, many, one, uint64, type Values } from "../field.ts";
 import { message } from "../message.ts";
 import { RequestHeader, ResponseHeader } from "./header.ts";
 
-const request = { header: one(1, RequestHeader), storeId: uint64(2), minResolvedTs: uint64(3) };
+const safeRange = { startKey: bytes(1), endKey: bytes(2), safeTs: uint64(3) };
+interface SafeRange extends Values<typeof safeRange> {}
+const SafeRange = message<SafeRange>("sampan.SafeRange", safeRange);
+
+const request = {
+  header: one(1, RequestHeader),
+  storeId: uint64(2),
+  minResolvedTs: uint64(3),
+  // Sampan's extensions (see pd/gc-limit.ts). They come without `storeId`, so an older PD ignores the call.
+  rangesStoreId: uint64(1000),
+  ranges: many(1001, SafeRange),
+};
 export interface ReportMinResolvedTsRequest extends Values<typeof request> {}
 export const ReportMinResolvedTsRequest = message<ReportMinResolvedTsRequest>(
   "pdpb.ReportMinResolvedTsRequest",
   request,
 );
 
-const response = { header: one(1, ResponseHeader) };
+const response = {
+  header: one(1, ResponseHeader),
+  /** A Sampan extension. */
+  clusterSafeTs: uint64(1000),
+};
 export interface ReportMinResolvedTsResponse extends Values<typeof response> {}
 export const ReportMinResolvedTsResponse = message<ReportMinResolvedTsResponse>(
   "pdpb.ReportMinResolvedTsResponse",

@@ -1,14 +1,18 @@
 // Finds the keys that an import wrote more than once, or wrote over an existing value. TiDB fills a
 // unique index in several batches, each with its own timestamp, and relies on this to find violations.
+// GC keeps these versions for a week (core/actions/gc.ts). After that, the check fails.
 
 import type { Clock } from "@sampan/env";
 import {
+  coversFrom,
   dataRange,
   decodeVersionKey,
   decodeWrite,
+  earliest,
   type Key,
   type Timestamp,
   timestampBytes,
+  timestampMax,
   versionKey,
   type Write,
 } from "../../core/index.ts";
@@ -19,6 +23,7 @@ import type {
   DuplicateDetectResponse,
   KvPair,
 } from "../../proto/import-sstpb.ts";
+import type { GcSafePoint } from "../gc-safe-point.ts";
 import { clipRange, type RegionGuard } from "../regions/region-guard.ts";
 import { walkRows } from "../transactional/row-walk.ts";
 import { malformed } from "../transactional/stored-rows.ts";
@@ -27,6 +32,7 @@ export interface DuplicatesDeps {
   readonly engine: EngineReader;
   readonly clock: Clock;
   readonly regions: RegionGuard;
+  readonly safePoint: Pick<GcSafePoint, "value">;
 }
 
 export interface DuplicatesPage extends Draft<DuplicateDetectResponse> {
@@ -40,6 +46,13 @@ interface Version {
   readonly write: Write;
 }
 
+interface Scanned {
+  readonly versions: readonly Version[];
+  readonly next: Key | null;
+  /** The safe point from which GC may have removed a duplicate of an imported row. */
+  readonly lostFrom: Timestamp;
+}
+
 /** A page ends with the key at which it has read this many rows, or found this many versions. */
 const rowsPerPage = 50_000;
 const versionsPerPage = 256;
@@ -48,6 +61,9 @@ const versionsPerKeyMax = 10_000;
 const pageBytesMax = 64 * 1024 * 1024;
 
 const indexBuildSource = "internal_lightning_ddl";
+const collectedError =
+  "cannot check for duplicates: rows were imported over a week before the GC safe point; " +
+  "cancel the import or index build, and start it again";
 
 /** Returns the first page of duplicates from `startKey` on: by key, and then newest first. */
 export async function findDuplicates(
@@ -62,7 +78,12 @@ export async function findDuplicates(
   const snapshot = deps.engine.snapshot();
   try {
     const rows = { ...dataRange(range.start, range.end), snapshot };
-    const { next, versions } = await scanVersions(deps, rows, request.minCommitTs);
+    const { lostFrom, next, versions } = await scanVersions(deps, rows, request.minCommitTs);
+    const isIndexBuild = context?.requestSource === indexBuildSource;
+    // Lightning gives no start time, so old rows may be those of earlier imports. It compares checksums.
+    const areOwnRows = isIndexBuild || request.minCommitTs > 0n;
+    if (areOwnRows && lostFrom <= deps.safePoint.value)
+      return { keyError: { message: collectedError } };
     if (versions.length > versionsPerPage + versionsPerKeyMax) {
       return { keyError: { message: `a key has more than ${versionsPerKeyMax} versions` } };
     }
@@ -80,8 +101,10 @@ export async function findDuplicates(
       }
       pairs.push({ key, value, commitTs });
     }
-    const isIndexBuild = context?.requestSource === indexBuildSource && !keyOnly;
-    return { pairs: isIndexBuild ? withoutRewrites(pairs) : pairs, ...(next !== null && { next }) };
+    return {
+      pairs: isIndexBuild && !keyOnly ? withoutRewrites(pairs) : pairs,
+      ...(next !== null && { next }),
+    };
   } finally {
     snapshot.release();
   }
@@ -110,11 +133,12 @@ async function scanVersions(
   deps: DuplicatesDeps,
   range: { readonly lower: Buffer; readonly upper: Buffer; readonly snapshot: EngineSnapshot },
   minCommitTs: Timestamp,
-): Promise<{ readonly versions: readonly Version[]; readonly next: Key | null }> {
+): Promise<Scanned> {
   const versions: Version[] = [];
   let own: Version[] = [];
   let name = "";
   let isPast = false;
+  let lostFrom = timestampMax;
   let rows = 0;
   let next: Key | null = null;
   const endKey = (): void => {
@@ -134,13 +158,15 @@ async function scanVersions(
       name = rowName;
       if (rows > rowsPerPage || versions.length >= versionsPerPage) next = Buffer.from(key);
     }
-    const { type } = write.value;
+    const { startTs, type } = write.value;
     if (next === null && !isPast && (type === "put" || type === "delete")) {
       isPast = commitTs <= minCommitTs;
+      if (!isPast && startTs === commitTs)
+        lostFrom = earliest(lostFrom, coversFrom(startTs, commitTs));
       if (type === "put") own.push({ key: Buffer.from(key), commitTs, write: write.value });
     }
     return next === null && own.length <= versionsPerPage + versionsPerKeyMax;
   });
   endKey();
-  return { versions, next };
+  return { versions, next, lostFrom };
 }

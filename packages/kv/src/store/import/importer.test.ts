@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Region } from "../../core/index.ts";
+import { composeTimestamp, type Region } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Draft, Message } from "../../proto/codec.ts";
 import {
@@ -58,9 +58,10 @@ async function duplicates(world: StoreWorld, requestSource: string): Promise<rea
     yield copied(DuplicateDetectRequest, request);
   }
   const found: string[] = [];
-  for await (const { pairs = [] } of world.store.importSst.DuplicateDetect?.(requests(), {
+  for await (const { keyError, pairs = [] } of world.store.importSst.DuplicateDetect?.(requests(), {
     signal,
   }) ?? []) {
+    if (keyError) throw new Error(keyError.message);
     found.push(...pairs.map(({ commitTs, key, value }) => `${key}@${commitTs}=${value}`));
   }
   return found;
@@ -318,3 +319,32 @@ test("a damaged import is served or refused, and leaves the store readable", () 
       assert.deepEqual([error, regionError], [null, null]);
     }),
   ));
+
+test("GC keeps an import's duplicates for a week, after which an index build's check fails", async () => {
+  const day = composeTimestamp(86_400_000, 0);
+  await withStore({ timestamp: () => 30n * day }, async (before) => {
+    await commit(before, 5n, "over", "garbage");
+    await commit(before, 8n, "over", "0");
+    await ingest(before, await write(before, 12n, [pair("over", "1"), pair("twice", "1")]));
+    await ingest(before, await write(before, 13n, [pair("twice", "2")]));
+    await ingest(before, await write(before, 14n, [pair("twice", "2")]));
+    await collect(before, day);
+    const world = await before.restart((engine) => engine);
+    const stop = new AbortController();
+    const running = world.store.run(stop.signal);
+    const check = async (safePoint: bigint) => {
+      world.moveSafePoint(safePoint);
+      await world.world.env.clock.sleep(30_000);
+      return await duplicates(world, "internal_lightning_ddl");
+    };
+    const found = ["over@12=1", "over@8=0", "twice@14=2", "twice@13=2", "twice@12=1"];
+    assert.deepEqual(await check(7n * day + 11n), found);
+    assert.deepEqual(await versions(world, "over"), [12n, 8n]);
+    await assert.rejects(check(7n * day + 12n), /cannot check for duplicates/);
+    assert.deepEqual(await versions(world, "over"), [12n]);
+    await assert.rejects(check(8n * day), /cannot check for duplicates/);
+    assert.deepEqual(await versions(world, "twice"), [14n]);
+    stop.abort();
+    await running;
+  });
+});

@@ -75,7 +75,8 @@ export class Importer {
     this.#env = env;
     this.#deps = deps;
     this.#files = new StagedFiles(env.clock, deps.engine, stagingLimitsDefault);
-    const reader = { engine: deps.engine, clock: env.clock, regions: deps.scheduler.regions };
+    const { regions, safePoint } = deps.scheduler;
+    const reader = { engine: deps.engine, clock: env.clock, regions, safePoint };
     const { dispatcher, restorer } = deps;
     const write = (requests: AsyncIterable<WriteRequest>) => this.#write(requests);
     this.handlers = {

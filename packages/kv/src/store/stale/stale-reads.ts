@@ -8,12 +8,14 @@ import {
   collectedMessage,
   earliest,
   encodeRegionKey,
+  latest,
   type Region,
   type RegionId,
   SafeTimestamps,
   type StoreId,
   type Timestamp,
 } from "../../core/index.ts";
+import { safeEverywhere } from "../../core/safe-ranges.ts";
 import type { Maybe } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { type Context, IsolationLevel, type KeyRange } from "../../proto/kvrpcpb.ts";
@@ -58,6 +60,9 @@ const standaloneIntervalMs = 10_000;
 /** After a long scan of locks, the next round waits this many times as long. */
 const scanPauseFactor = 10;
 const scanPauseMsMax = 60_000;
+/** How often the store sends PD the safe timestamp of each replica. */
+const rangesIntervalMs = 5_000;
+const noKey = Buffer.alloc(0);
 
 export class StaleReads {
   readonly pipelined = new PipelinedTxns();
@@ -74,10 +79,12 @@ export class StaleReads {
    */
   readonly #gcRequests = { started: 0, answered: 0 };
   readonly #rounds = new SingleFlight<null, Round>();
+  #rangesDueMs = 0;
 
   constructor(env: Env, deps: StaleReadsDeps) {
     this.#env = env;
     this.#deps = deps;
+    if (deps.backend.isReplicated) deps.scheduler.safePoint.clusterSafeTs = 0n;
     const { safeTsPeers: peers } = deps.backend;
     peers.onResolved = (resolved) => {
       this.#current.add(resolved, peers.readable(resolved.regionId)?.visibleIndex ?? -1);
@@ -138,6 +145,7 @@ export class StaleReads {
         let least = round.timestamp;
         for (const { id } of backend.held.all) least = earliest(least, this.#safeTs(id));
         if (least > 0n) await placement.reportSafeTs?.(storeId, least);
+        await this.#advanceClusterSafeTs();
       } catch (error) {
         if (signal.aborted) return;
         ignoreIoError(error);
@@ -147,6 +155,22 @@ export class StaleReads {
     const everyMs = backend.isReplicated ? intervalMs : standaloneIntervalMs;
     await runPeriodically(clock, { intervalMs: everyMs, delayMs: intervalMs, run }, signal);
     await abandoned?.idle();
+  }
+
+  /** Learns the safe timestamp of all keys from PD, or sooner from the store's own replicas. */
+  async #advanceClusterSafeTs(): Promise<void> {
+    const { backend, placement, scheduler, storeId } = this.#deps;
+    const ranges = backend.held.all.map(({ endKey, id, startKey }) => {
+      return { startKey, endKey: endKey ?? noKey, safeTs: this.#safeTs(id) };
+    });
+    let { safeTs } = safeEverywhere(ranges);
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs >= this.#rangesDueMs) {
+      this.#rangesDueMs = nowMs + rangesIntervalMs;
+      safeTs = latest(safeTs, (await placement.exchangeSafeRanges?.(storeId, ranges)) ?? 0n);
+    }
+    const known = scheduler.safePoint.clusterSafeTs;
+    if (known !== null && safeTs > known) scheduler.safePoint.clusterSafeTs = safeTs;
   }
 
   /** Runs a round, or joins the one in progress. */

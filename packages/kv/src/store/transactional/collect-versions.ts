@@ -39,6 +39,8 @@ export interface CollectOptions {
    * returns false, which it may only for a key's newest record, collection ends there.
    */
   readonly accept?: (recordKey: Buffer) => boolean;
+  /** Called with a later safe point at which versions that were kept for an import become garbage. */
+  readonly onRetained?: (until: Timestamp) => void;
 }
 
 /**
@@ -49,7 +51,7 @@ export interface CollectOptions {
 export async function collectVersions(
   { env, engine, ingested = () => 0, pauseMs }: Collecting,
   { lower, upper }: DataRange,
-  { safePoint, signal, accept }: CollectOptions,
+  { safePoint, signal, accept, onRetained }: CollectOptions,
 ): Promise<number> {
   let scan = new GcScan(safePoint);
   let ingestedBefore = ingested();
@@ -79,6 +81,7 @@ export async function collectVersions(
       ingestedBefore = ingested();
       continue;
     }
+    onRetained?.(scan.retainedUntil);
     if (from === null) scan.end();
     removed += scan.pending;
     if (scan.pending > 0) await remove(engine, scan.take());
