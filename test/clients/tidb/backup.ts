@@ -1,5 +1,5 @@
 // Backs up a store that TiDB runs on, and starts TiDB on the restored copy, with TLS between all parts.
-// Before that, the GC safe point overtakes an index build.
+// Before that, the GC safe point overtakes two index builds.
 
 import assert from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
@@ -8,9 +8,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createGrpcTransport } from "@sampan/kv/client";
 import { pdpb } from "@sampan/kv/proto";
 import { run, tryRun } from "../../harness/command.ts";
-import { waitFor } from "../../harness/wait.ts";
+import { eventually, waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
+import { ingestEntry } from "./ingest.ts";
 import { openSession, type Site, startNode, startTidb } from "./servers.ts";
 import type { Session } from "./sql.ts";
 
@@ -48,6 +49,10 @@ export async function backupChecks(site: Site): Promise<Check[]> {
       run: () => buildLate(pd, session, observer),
     },
     {
+      name: "finds a duplicate that the GC safe point has overtaken",
+      run: () => buildWithDuplicate(pd, session, observer),
+    },
+    {
       name: "runs on a restored backup, with TLS",
       run: () => restoreAndUse(pd, session, site),
     },
@@ -57,29 +62,8 @@ export async function backupChecks(site: Site): Promise<Check[]> {
 async function buildLate(pd: string, session: Session, observer: Session): Promise<void> {
   // At this speed, sending the entries takes about a minute.
   await session.rows(`set global tidb_ddl_reorg_max_write_speed = ${rowCount / 2}`);
-  const overtake = async (): Promise<bigint> => {
-    const building = `select count(*) from information_schema.ddl_jobs
-      where db_name = 'shop' and schema_state = 'write reorganization'`;
-    const isBuilding = async () => (await observer.value(building)) !== "0";
-    await waitFor("the index build to start", isBuilding, { timeoutMs: 300_000, pollMs: 500 });
-    // The build takes its timestamp a moment later.
-    await sleep(10_000);
-    const safePoint = BigInt((await observer.value("begin; select @@tidb_current_ts")) ?? "");
-    await observer.rows("rollback");
-    // TiDB's own GC worker also spares running transactions.
-    await sleep(15_000);
-    const connection = createGrpcTransport().connect(pd);
-    try {
-      const client = connection.client(pdpb.PD);
-      const { header } = await client.GetMembers({});
-      await client.UpdateGCSafePoint({ header: { clusterId: header?.clusterId }, safePoint });
-    } finally {
-      connection.close();
-    }
-    return safePoint;
-  };
   const [safePoint] = await Promise.all([
-    overtake(),
+    overtake(pd, observer),
     session.rows("alter table items add unique index name (name(20))"),
   ]);
   await session.rows("set global tidb_ddl_reorg_max_write_speed = 0; admin check table items");
@@ -89,6 +73,64 @@ async function buildLate(pd: string, session: Session, observer: Session): Promi
     BigInt(/"commit_ts": ?(\d+)/.exec(versions)?.[1] ?? 0) > safePoint,
     `${safePoint}: ${versions}`,
   );
+}
+
+/** TiDB ingests a small index in one batch, so the test sends the two batches that conflict. */
+async function buildWithDuplicate(pd: string, session: Session, observer: Session): Promise<void> {
+  await session.rows(`create table codes (id int primary key, code int);
+    insert into codes select id, id from items;
+    set global tidb_ddl_reorg_max_write_speed = ${rowCount / 2}`);
+  const table = await session.value(`select tidb_table_id from information_schema.tables
+    where table_schema = 'shop' and table_name = 'codes'`);
+  const ingestTwice = async () => {
+    for (const rowId of [1n, 2n]) {
+      const entry = {
+        tableId: BigInt(table ?? ""),
+        indexed: 0n,
+        rowId,
+        commitTs: await timestampOf(observer),
+      };
+      await eventually("the ingest to succeed", () => ingestEntry(pd, entry));
+    }
+  };
+  await Promise.all([
+    overtake(pd, observer, ingestTwice),
+    assert.rejects(session.rows("alter table codes add unique index (code)"), /Duplicate entry/),
+  ]);
+  await session.rows("set global tidb_ddl_reorg_max_write_speed = 0");
+}
+
+/** Waits for an index build, runs `meanwhile`, and moves the safe point past both. */
+async function overtake(
+  pd: string,
+  observer: Session,
+  meanwhile?: () => Promise<void>,
+): Promise<bigint> {
+  const building = `select count(*) from information_schema.ddl_jobs
+      where db_name = 'shop' and schema_state = 'write reorganization'`;
+  const isBuilding = async () => (await observer.value(building)) !== "0";
+  await waitFor("the index build to start", isBuilding, { timeoutMs: 300_000, pollMs: 500 });
+  // The build takes its timestamp a moment later.
+  await sleep(10_000);
+  await meanwhile?.();
+  const safePoint = await timestampOf(observer);
+  // TiDB's own GC worker also spares running transactions.
+  await sleep(15_000);
+  const connection = createGrpcTransport().connect(pd);
+  try {
+    const client = connection.client(pdpb.PD);
+    const { header } = await client.GetMembers({});
+    await client.UpdateGCSafePoint({ header: { clusterId: header?.clusterId }, safePoint });
+  } finally {
+    connection.close();
+  }
+  return safePoint;
+}
+
+async function timestampOf(session: Session): Promise<bigint> {
+  const timestamp = await session.value("begin; select @@tidb_current_ts");
+  await session.rows("rollback");
+  return BigInt(timestamp ?? "");
 }
 
 async function restoreAndUse(sourcePd: string, source: Session, outer: Site): Promise<void> {

@@ -1,4 +1,4 @@
-// The timestamp up to which stores may collect, whoever has moved the GC safe point: the safe timestamp
+// The timestamp up to which stores may collect, however far the GC safe point is: the safe timestamp
 // of all keys (core/safe-ranges.ts). Stores repeat their reports, so it is kept only in memory.
 
 import type { Clock } from "@sampan/env";
