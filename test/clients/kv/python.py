@@ -1,5 +1,6 @@
 """Runs one check with TiKV's Python client: python.py CHECK PD_ADDRESS"""
 
+import os
 import sys
 
 from tikv_client import RawClient, TransactionClient
@@ -69,3 +70,5 @@ def refusals():
 
 
 {"raw": raw, "transactions": transactions, "refusals": refusals}[check]()
+# The threads of the client can crash while the interpreter shuts down.
+os._exit(0)

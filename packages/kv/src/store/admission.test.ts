@@ -49,9 +49,7 @@ test("a store of API V1 keeps the kind of data that came first, over a restart t
     assert.equal(await prewrite(world), "");
     assert.match(await rawPut(world), /keeps transactional data/);
     const scan: Draft<RawScanRequest> = { context: contextIn(world), limit: 1 };
-    const { kvs, regionError } = await call(world.store, "RawScan", scan);
-    assert.deepEqual(kvs, []);
-    assert.match(regionError?.message ?? "", /keeps transactional data/);
+    await assert.rejects(call(world.store, "RawScan", scan), /keeps transactional data/);
   });
 });
 

@@ -1,7 +1,7 @@
 // The handlers of the `tikvpb.Tikv` gRPC service.
 
 import type { CommandRequest, Tikv } from "../proto/tikvpb.ts";
-import type { Call, Handlers } from "../rpc/handlers.ts";
+import { type Call, CallRefused, type Handlers } from "../rpc/handlers.ts";
 import { batchCommands } from "./batch-commands.ts";
 import { type Command, commandTable, defaultChecks, txnChecks } from "./commands.ts";
 import { createRangeCalls, type RangeCallDeps } from "./range-calls.ts";
@@ -37,6 +37,18 @@ export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)
         const { streamPages } = await import("./coprocessor/stream.ts");
         return yield* streamPages(coprocessor, request, call);
       }
+    },
+    // The Python client takes a raw scan with any region error for an empty one, so a refusal fails
+    // the call. Routing errors must stay in the response, where the other clients look for them.
+    async RawScan(value, call) {
+      const response = await dispatcher.dispatch({ type: "rawScan", value }, call);
+      const error = response.regionError;
+      const message = error?.message ?? "";
+      if (error?.raftEntryTooLarge) throw new CallRefused("failed-precondition", message);
+      if (error?.serverIsBusy || error?.recoveryInProgress || error?.undeterminedResult) {
+        throw new CallRefused("unavailable", message);
+      }
+      return response;
     },
     RawGetKeyTTL: (request) => dispatcher.serve(defaultChecks, request, () => raw.keyTtl(request)),
     RawCompareAndSwap: (request) =>
