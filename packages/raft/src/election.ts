@@ -106,7 +106,8 @@ export function countVote(raft: Raft, answer: Message): void {
 /** Advances the election timer of a non-leader, and campaigns when it expires. */
 export function tickElection(raft: Raft): void {
   raft.electionElapsed += 1;
-  if (!raft.isPromotable || raft.electionElapsed < raft.electionTimeout) return;
+  if (!raft.isPromotable || raft.electionElapsed < raft.electionTimeout * raft.backoff.factor)
+    return;
   raft.electionElapsed = 0;
   startElection(raft);
 }

@@ -11,9 +11,9 @@ import type { Message } from "./message.ts";
 import type { Raft } from "./raft.ts";
 import { commit, sendAppend, sendAppendToAll, sendHeartbeats } from "./replication.ts";
 
-export function tickLeader(raft: Raft): void {
+export function tickLeader(raft: Raft, missedTicks: number): void {
   const { settings } = raft;
-  raft.heartbeatElapsed += 1;
+  raft.heartbeatElapsed += 1 + missedTicks;
   raft.electionElapsed += 1;
   if (raft.electionElapsed >= settings.electionTicks) {
     raft.electionElapsed = 0;
@@ -28,6 +28,9 @@ export function tickLeader(raft: Raft): void {
 
 /** Steps down without an active quorum: the other peers may have elected a new leader. */
 function checkQuorum(raft: Raft): void {
+  raft.uncheckedTimeouts += 1;
+  if (raft.uncheckedTimeouts < raft.backoff.factor) return;
+  raft.uncheckedTimeouts = 0;
   if (!raft.members.isQuorumActive) {
     raft.emit({ type: "quorum-lost" });
     raft.becomeFollower(raft.term, noPeer);

@@ -11,6 +11,8 @@ import { noPeer } from "./members/peer-id.ts";
 export interface RaftSettings {
   /** A follower campaigns after a random timeout of one to two times this many ticks. */
   readonly electionTicks: number;
+  /** While elections keep failing, the timeouts double up to this factor. With 1 they are fixed. */
+  readonly electionBackoffMax: number;
   readonly heartbeatTicks: number;
   /** Limits the entries in one append. A single entry may exceed this and the following limits. */
   readonly appendBytesMax: number;
@@ -47,6 +49,7 @@ export interface RaftOptions extends Partial<RaftSettings> {
 
 const defaults: RaftSettings = {
   electionTicks: 10,
+  electionBackoffMax: 1,
   heartbeatTicks: 2,
   appendBytesMax: 1024 * 1024,
   applyingBytesMax: 1024 * 1024,
@@ -70,5 +73,9 @@ export function settingsOf(options: RaftOptions): RaftSettings {
   assert(inflight.messagesMax > 0, "raft: the in-flight message limit must be at least 1");
   assert(settings.applyingBytesMax > 0, "raft: applyingBytesMax must be at least 1");
   assert(checksQuorum || !readsByLease, "raft: readsByLease requires checksQuorum");
+  assert(
+    settings.electionBackoffMax === 1 || !readsByLease,
+    "raft: readsByLease requires a fixed election timeout",
+  );
   return settings;
 }

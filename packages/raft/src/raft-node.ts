@@ -90,10 +90,20 @@ export class RaftNode {
     };
   }
 
-  /** Advances the logical clock by one tick. The caller chooses the length of a tick. */
-  tick(): void {
-    if (this.#raft.role === "leader") tickLeader(this.#raft);
+  /**
+   * Advances the logical clock by one tick. The caller chooses the length of a tick. The ticks that a
+   * busy caller has missed count towards the next heartbeat, which the other peers expect on time. They
+   * count towards no timeout, because the messages of that time may still be unread.
+   */
+  tick(missedTicks = 0): void {
+    this.#raft.backoff.tick(this.#raft.leader !== noPeer);
+    if (this.#raft.role === "leader") tickLeader(this.#raft, missedTicks);
     else tickElection(this.#raft);
+  }
+
+  /** Restores the usual timeouts. Call it before the ticks of a healthy group stop. */
+  resetBackoff(): void {
+    this.#raft.backoff.reset();
   }
 
   campaign(): void {

@@ -11,6 +11,7 @@
 // run.
 
 import { assert } from "@sampan/env";
+import { ElectionBackoff } from "./election-backoff.ts";
 import {
   type Entry,
   emptyProposal,
@@ -47,6 +48,7 @@ export class Raft {
   readonly settings: RaftSettings;
   readonly log: RaftLog;
   readonly members: Members;
+  readonly backoff: ElectionBackoff;
   readonly emit: EmitEvent;
   readonly #random: RaftOptions["random"];
 
@@ -62,6 +64,8 @@ export class Raft {
   #vote = noPeer;
   electionElapsed = 0;
   heartbeatElapsed = 0;
+  /** The election timeouts since a leader last checked its quorum. */
+  uncheckedTimeouts = 0;
   /** In ticks. Randomized on each role change, so that peers rarely campaign at the same time. */
   electionTimeout = 0;
 
@@ -79,6 +83,7 @@ export class Raft {
   constructor(options: RaftOptions) {
     this.id = options.id;
     this.settings = settingsOf(options);
+    this.backoff = new ElectionBackoff(this.settings);
     this.emit = options.emit ?? (() => undefined);
     this.#random = options.random;
     this.log = new RaftLog(options.storage, this.emit, this.settings.applyingBytesMax);
@@ -211,12 +216,14 @@ export class Raft {
 
   #reset(term: Term): void {
     if (term !== this.#term) {
+      if (this.leader === noPeer) this.backoff.countElection();
       this.#term = term;
       this.#vote = noPeer;
     }
     this.leader = noPeer;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
+    this.uncheckedTimeouts = 0;
     const { electionTicks } = this.settings;
     this.electionTimeout = electionTicks + this.#random.int(electionTicks);
     this.transferee = noPeer;

@@ -15,7 +15,7 @@ export interface WaitingRead {
 
 export class ReadRounds {
   readonly #acked = new Map<PeerId, number>();
-  #waiting: readonly WaitingRead[] = [];
+  #waiting: WaitingRead[] = [];
   #confirmed = 0;
 
   /** The number to send in heartbeats; 0 if no read is waiting. */
@@ -24,7 +24,7 @@ export class ReadRounds {
   }
 
   add(read: WaitingRead): void {
-    this.#waiting = [...this.#waiting, read];
+    this.#waiting.push(read);
   }
 
   ack(peer: PeerId, round: number): void {

@@ -43,6 +43,8 @@ export interface ReplicationOptions extends LogLimits {
 
 /** A follower campaigns after one to two times this many ticks without a message from a leader. */
 const electionTicks = 10;
+/** While elections keep failing, that timeout grows by up to this factor. */
+const electionBackoffMax = 4;
 /** The heartbeat interval. Two heartbeats may be lost without causing an election. */
 const heartbeatTicks = 3;
 /**
@@ -115,7 +117,13 @@ export class Groups {
 
   async open(options: GroupOptions): Promise<Group> {
     const room = this.#snapshotBudget;
-    const settings = { leaseMs: this.#leaseMs, room, electionTicks, heartbeatTicks };
+    const settings = {
+      leaseMs: this.#leaseMs,
+      room,
+      electionTicks,
+      electionBackoffMax,
+      heartbeatTicks,
+    };
     const group = await Group.open(this.#env, this.#deps, options, settings);
     this.#groups.set(options.id, group);
     this.wake(group);
@@ -315,16 +323,22 @@ export class Groups {
    */
   async run(signal: AbortSignal): Promise<void> {
     const { hibernateAfterMs = Infinity, tickMs } = this.#options;
+    const { clock } = this.#env;
+    let tickedMs = clock.monotonic();
     while (!signal.aborted && this.#engines.failure === null) {
-      if (!(await sleepUnlessAborted(this.#env.clock, tickMs, signal))) break;
+      if (!(await sleepUnlessAborted(clock, tickMs, signal))) break;
+      const missedTicks = Math.max(0, Math.round((clock.monotonic() - tickedMs) / tickMs) - 1);
+      tickedMs = clock.monotonic();
       this.#checkDisk();
       this.#stepDown.tick(this.#health);
       for (const group of this.#groups.values()) {
         group.look();
         if (group.isHibernating) continue;
         // A campaign would add to the backlog.
-        if (!this.#isBacklogFull || group.node.status.role === "leader") group.node.tick();
+        if (!this.#isBacklogFull || group.node.status.role === "leader")
+          group.node.tick(missedTicks);
         group.reads.retry();
+        group.reads.renewLease();
         this.wake(group);
         // A heartbeat of this tick would arrive after the hibernation message and wake the
         // follower.

@@ -49,7 +49,7 @@ export class Hibernation {
     const peers = [...progress];
     if (!peers.every(([, { match, state }]) => match === lastIndex && state === "replicate"))
       return [];
-    this.isHibernating = true;
+    this.#hibernate();
     return peers
       .filter(([peer]) => peer !== id)
       .map(([to]) => ({ ...hibernateHeartbeat, from: id, to, term, commit }));
@@ -59,6 +59,11 @@ export class Hibernation {
   hibernateWith({ commit, from, term }: Message): void {
     const { applied, commit: own, lastIndex, leader, term: now } = this.#node.status;
     const hasAll = own === commit && lastIndex === commit && applied === commit;
-    if (leader === from && now === term && hasAll) this.isHibernating = true;
+    if (leader === from && now === term && hasAll) this.#hibernate();
+  }
+
+  #hibernate(): void {
+    this.isHibernating = true;
+    this.#node.resetBackoff();
   }
 }

@@ -1,5 +1,9 @@
 // The pending linearizable reads (ReadIndex) of one Raft group, and the leader lease that they
 // renew.
+//
+// A read index is also valid for all reads that began earlier, so only the newest read asks for one. Each
+// request costs a round of heartbeats: if their number grew with the pending reads, a slow quorum would
+// get more work the further it fell behind.
 
 import { type Clock, IoError } from "@sampan/env";
 import type { Index, RaftNode, ReadState, Term } from "@sampan/raft";
@@ -28,6 +32,8 @@ interface WaitingRead {
 
 /** The read timeout: several election timeouts. */
 const readMsMax = 3_000;
+/** After this many unanswered requests, new reads wait for the next response or tick. */
+const unansweredMax = 8;
 /** The limit of pending reads. More are rejected as `busy`. */
 const waitingMax = 65_536;
 
@@ -39,6 +45,10 @@ export class Reads {
   readonly #onAccepted: () => void;
   readonly #reads = new Map<number, WaitingRead>();
   #readCount = 0;
+  /** The newest read that needs a read index, and the newest that has asked for one. */
+  #newest = 0;
+  #asked = 0;
+  #unanswered = 0;
   /** The monotonic end of the lease. Until then no follower votes for another peer. */
   #leasedUntilMs = 0;
   /**
@@ -91,14 +101,28 @@ export class Reads {
       const leaderTerm = role === "leader" && index === null ? term : 0;
       const askedMs = this.#clock.monotonic();
       this.#reads.set(context, { askedMs, leaderTerm, index, resolve, reject });
-      if (index === null) this.#node.readIndex(context);
+      if (index !== null) return;
+      this.#newest = context;
+      if (this.#unanswered < unansweredMax) this.#ask();
     });
+  }
+
+  #ask(): void {
+    if (this.#reads.get(this.#newest)?.index !== null) return;
+    this.#asked = this.#newest;
+    this.#unanswered += 1;
+    this.#node.readIndex(this.#newest);
   }
 
   confirm(states: readonly ReadState[]): void {
     for (const { context, index } of states) {
-      const read = this.#reads.get(context);
-      if (read !== undefined) read.index = index;
+      if (this.#reads.get(context)?.index !== null) continue;
+      for (const [earlier, read] of this.#reads) {
+        if (earlier > context) break;
+        read.index ??= index;
+      }
+      this.#unanswered = context === this.#asked ? 0 : Math.max(0, this.#unanswered - 1);
+      if (this.#asked < this.#newest) this.#ask();
     }
   }
 
@@ -117,17 +141,24 @@ export class Reads {
     }
   }
 
-  /** Resends reads, which a leader change may have dropped. They time out if there is no quorum. */
+  /** Repeats the request, which a leader change may have dropped. Reads time out without a quorum. */
   retry(): void {
     const since = this.#clock.monotonic() - readMsMax;
-    for (const [context, { askedMs, index, reject }] of this.#reads) {
-      if (askedMs >= since) {
-        if (index === null) this.#node.readIndex(context);
-        continue;
-      }
+    for (const [context, { askedMs, reject }] of this.#reads) {
+      if (askedMs >= since) break;
       this.#reads.delete(context);
       reject(new IoError("no-quorum", `Raft group ${this.#id} has no quorum`));
     }
+    this.#unanswered = 0;
+    this.#ask();
+  }
+
+  /** Renews the lease of a leader with writes in flight before it ends, so that new requests need not wait. */
+  renewLease(): void {
+    if (this.hasPending || this.leaderTerm === null) return;
+    const { applied, lastIndex } = this.#node.status;
+    const leftMs = this.#leasedUntilMs - this.#clock.monotonic();
+    if (applied < lastIndex && leftMs < this.#leaseMs / 2) this.read().catch(() => undefined);
   }
 
   /** Rejects all pending reads. */

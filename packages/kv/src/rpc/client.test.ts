@@ -10,7 +10,12 @@ import { runInNewContext } from "node:vm";
 import { Replication } from "../proto/replicationpb.ts";
 import { connectRpc } from "./client.ts";
 
-async function deliver(t: TestContext, server: Http2Server, sizes: readonly number[]) {
+async function deliver(
+  t: TestContext,
+  server: Http2Server,
+  sizes: readonly number[],
+  onTake?: (index: number) => Promise<void>,
+) {
   let sent = 0;
   const encode = () => Buffer.alloc(sizes[sent++] ?? 0);
   const { Deliver } = Replication.methods;
@@ -25,7 +30,10 @@ async function deliver(t: TestContext, server: Http2Server, sizes: readonly numb
     server.close();
   });
   async function* frames() {
-    for (const _ of sizes) yield {};
+    for (const index of sizes.keys()) {
+      await onTake?.(index);
+      yield {};
+    }
   }
   const padded = { ...Replication, methods } as unknown as typeof Replication;
   for await (const _ of connection.client(padded).Deliver(frames()));
@@ -65,4 +73,22 @@ test("messages beyond the retry buffer arrive although the server does not respo
     received,
     sizes.reduce((sum, bytes) => sum + prefixBytes + bytes, 0),
   );
+});
+
+test("a stream takes messages no faster than it sends them, so that its source can batch", async (t) => {
+  const sizes = Array.from({ length: 500 }, () => 20);
+  let received = 0;
+  let aheadMax = 0;
+  const server = createServer().on("stream", (stream) => {
+    stream.on("data", (chunk: Buffer) => {
+      received += chunk.length / 25;
+    });
+    stream.on("end", () => stream.respond({ "grpc-status": 0 }, { endStream: true }));
+  });
+  await deliver(t, server, sizes, async (taken) => {
+    // The first message waits for the connection.
+    if (taken === 1) await once(server, "stream");
+    aheadMax = Math.max(aheadMax, taken - received);
+  });
+  assert.ok(aheadMax < 100, `${aheadMax} messages were queued`);
 });

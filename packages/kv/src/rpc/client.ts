@@ -1,5 +1,6 @@
 // The gRPC client. It is generated from the same service tables as the server.
 
+import { setImmediate } from "node:timers/promises";
 import {
   type ChannelCredentials,
   type ClientDuplexStream,
@@ -198,6 +199,9 @@ async function send(
     for await (const request of requests) {
       if (stream.destroyed) return;
       if (!stream.write(request)) await drained(stream);
+      // grpc-js sends one message in each turn of the event loop, and queues the others. In a busy process
+      // that queue would delay Raft's heartbeats by seconds. If they wait at their source, they share a frame.
+      await setImmediate();
     }
     stream.end();
   } catch {

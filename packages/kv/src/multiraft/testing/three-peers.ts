@@ -31,6 +31,7 @@ export class ThreePeers {
   deaf = 0;
   /** How long a snapshot takes to arrive. */
   snapshotMs = 1;
+  messageMs = 1;
   /** The number of snapshots sent. */
   snapshots = 0;
   /** The number of other messages sent. Tests may reset it. */
@@ -57,6 +58,11 @@ export class ThreePeers {
   leader(not: number): Peer | null {
     const others = [...this.#running.values()].filter(({ peer }) => peer !== not);
     return others.find(({ group }) => group.node.status.role === "leader") ?? null;
+  }
+
+  /** Stops the peer's ticks and disk. */
+  pause(peer: number, forMs: number): void {
+    this.#nodes.get(peer)?.life.pause(forMs);
   }
 
   async losePower(peer: number, awayMs: number): Promise<void> {
@@ -87,7 +93,7 @@ export class ThreePeers {
       if (this.mute === peer || this.deaf === message.to) return;
       if (message.snapshot === null) this.messages += 1;
       else this.snapshots += 1;
-      const ms = message.snapshot === null ? 1 : this.snapshotMs;
+      const ms = message.snapshot === null ? this.messageMs : this.snapshotMs;
       this.#world.env.clock.timer(ms, () => {
         this.#running.get(message.to)?.groups.receive(id, message);
       });
