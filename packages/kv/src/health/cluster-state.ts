@@ -40,6 +40,8 @@ export interface StoreState {
   readonly isLeaving: boolean;
   /** True if other stores report that it runs but cannot reach PD. */
   readonly isCutFromPd?: boolean;
+  /** True if it has refused requests in the last seconds. */
+  readonly isOverloaded?: boolean;
   readonly isSlow: boolean;
   /** How far its clock is ahead of `nowMs`, if it has reported that. */
   readonly skewMs?: number | null;

@@ -105,6 +105,16 @@ test("a store that others report as cut from PD is not reported as down", () =>
     await expect();
   }));
 
+test("a store is reported as overloaded while its heartbeats say so", () =>
+  withCluster(async ({ expect, pass, pd }) => {
+    const disk = { capacity: 2n ** 40n, available: 2n ** 39n };
+    await pass(0);
+    await pd.beat(2, { ...disk, isBusy: true });
+    await expect("warning kv-store-overloaded store-2");
+    await pd.beat(2, disk);
+    await expect();
+  }));
+
 test("stores that are down leave regions short of replicas, and then without a leader", () =>
   withCluster(async ({ call, expect, pass, pd }) => {
     await pass(10_000, [1, 2]);

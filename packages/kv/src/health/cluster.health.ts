@@ -120,6 +120,24 @@ const storeCutFromPd = stateCheck(
   },
 );
 
+const storeOverloaded = stateCheck(
+  {
+    name: "kv-store-overloaded",
+    severity: "warning",
+    description: "A store has kept refusing requests with ServerIsBusy for a minute.",
+    remedy: "Reduce the load, give the store more CPU time or a faster disk, or add stores.",
+    forMs: 60_000,
+  },
+  ({ stores }) =>
+    stores
+      .filter(({ downMs, isOverloaded }) => downMs === null && isOverloaded)
+      .map((store) => ({
+        object: objectOf(store),
+        message: `${titleOf(store)} gets more requests than it can serve, and refuses the excess.`,
+        remedy: "Reduce the load, give the store more CPU time or a faster disk, or add stores.",
+      })),
+);
+
 const diskSlow = stateCheck(
   {
     name: "kv-disk-slow",
@@ -305,6 +323,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   memberDown,
   storeDown,
   storeCutFromPd,
+  storeOverloaded,
   diskSlow,
   clockSkew,
   storeSpace,

@@ -42,6 +42,8 @@ export interface DiskUsage {
   readonly available: bigint;
   /** The store is in its reserve, and accepts no new values. */
   readonly isFull?: boolean;
+  /** The store refuses requests because its CPU or disk cannot keep up. */
+  readonly isBusy?: boolean;
 }
 
 export class Stores {
@@ -82,8 +84,9 @@ export class Stores {
   }
 
   /** Records the disk usage from a heartbeat. A store that does not measure it sends 0. */
-  reportDisk(id: bigint, { available, capacity, isFull = false }: DiskUsage): void {
-    if (capacity > 0n && this.#byId.has(id)) this.#disks.set(id, { capacity, available, isFull });
+  reportDisk(id: bigint, { available, capacity, isBusy = false, isFull = false }: DiskUsage): void {
+    if (capacity > 0n && this.#byId.has(id))
+      this.#disks.set(id, { capacity, available, isBusy, isFull });
   }
 
   diskOf(id: bigint): DiskUsage | null {

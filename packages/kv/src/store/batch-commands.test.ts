@@ -33,7 +33,8 @@ async function* answers(
   const call = { signal: new AbortController().signal };
   const dispatch = ({ type, value }: CommandRequest) =>
     commands[type]?.(value as never, call) as never;
-  for await (const draft of batchCommands({ dispatch }, requests(), call)) {
+  const queue = { pauseReading: () => null };
+  for await (const draft of batchCommands({ dispatch, queue }, requests(), call)) {
     const { responses, requestIds } = copied<BatchCommandsResponse>(BatchCommandsResponse, draft);
     const words = responses.map((response, index) => {
       const isGet = response?.type === "rawGet";

@@ -12,6 +12,7 @@ import type {
   CommandResponse,
 } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
+import type { RequestQueue } from "../rpc/request-queue.ts";
 import { commandTable } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
 import { responseBytes } from "./response-size.ts";
@@ -29,8 +30,10 @@ const largeOpenMax = 16;
 /** A frame ends with the response that reaches this size, because clients limit a message's size. */
 const frameBytesMax = 2 * 1024 * 1024;
 
+type Target = Pick<Dispatcher, "dispatch"> & { readonly queue: Pick<RequestQueue, "pauseReading"> };
+
 export function batchCommands(
-  dispatcher: Pick<Dispatcher, "dispatch">,
+  dispatcher: Target,
   frames: AsyncIterable<BatchCommandsRequest>,
   call: Call,
 ): AsyncIterable<Draft<BatchCommandsResponse>> {
@@ -40,7 +43,7 @@ export function batchCommands(
 }
 
 class BatchStream {
-  readonly #dispatcher: Pick<Dispatcher, "dispatch">;
+  readonly #dispatcher: Target;
   readonly #call: Call;
   #responses: Draft<CommandResponse | null>[] = [];
   #requestIds: bigint[] = [];
@@ -55,7 +58,7 @@ class BatchStream {
   /** Wakes the reader and the sender. It is null if neither is waiting. */
   #change: { readonly happened: Promise<void>; readonly notify: () => void } | null = null;
 
-  constructor(dispatcher: Pick<Dispatcher, "dispatch">, call: Call) {
+  constructor(dispatcher: Target, call: Call) {
     this.#dispatcher = dispatcher;
     this.#call = call;
   }
@@ -67,6 +70,8 @@ class BatchStream {
           while (this.#isFull()) await this.#changed();
           this.#handle(requestIds[index] ?? 0n, requests[index] ?? null);
         }
+        const pause = this.#dispatcher.queue.pauseReading();
+        if (pause !== null) await pause;
       }
     } catch (cause) {
       this.#failure ??= { cause };

@@ -52,6 +52,11 @@ export interface Checks {
    * queue, so that long queries do not hold up the other requests of their stream.
    */
   readonly mayBeLarge: boolean;
+  /**
+   * How an overloaded store treats it (queued-work.ts). Finishing commands release or keep up locks, or
+   * show that the store is alive. Writes wait only for their region's Raft group, never for a lock.
+   */
+  readonly queuesAs: "finishing" | "write" | "other";
 }
 
 /** Every row starts from this one, so that all have the same shape. */
@@ -63,6 +68,7 @@ export const defaultChecks: Checks = {
   inFlashback: "rejected",
   mayCommit: false,
   mayBeLarge: false,
+  queuesAs: "other",
 };
 
 /** Returns the checks of a transactional request that has no special treatment. */
@@ -74,7 +80,7 @@ export function txnChecks(reject: Checks["reject"]): Checks {
 const txn = txnChecks((abort) => ({ error: { abort } }));
 const abortInList = (abort: string) => ({ errors: [{ abort }] });
 const multiKey = txnChecks(abortInList);
-const resolving: Checks = { ...txn, isServedInRestore: true };
+const resolving: Checks = { ...txn, isServedInRestore: true, queuesAs: "finishing" };
 const read: Checks = { ...txn, inFlashback: "old-reads" };
 /** Older clients look for the error only in the pairs, and would otherwise see an empty result. */
 const abortInPairs = (abort: string) => ({ error: { abort }, pairs: [{ error: { abort } }] });
@@ -86,18 +92,24 @@ const transactionalCommands = {
   get: { ...read, method: "KvGet" },
   batchGet: { ...read, method: "KvBatchGet", reject: abortInPairs, mayBeLarge: true },
   scan: { ...read, method: "KvScan", reject: abortInPairs, mayBeLarge: true },
-  prewrite: { ...multiKey, method: "KvPrewrite", mayCommit: true, isSentByRestore: true },
+  prewrite: {
+    ...multiKey,
+    method: "KvPrewrite",
+    queuesAs: "write",
+    mayCommit: true,
+    isSentByRestore: true,
+  },
   commit: { ...resolving, method: "KvCommit", mayCommit: true },
-  flush: { ...multiKey, method: "KvFlush" },
+  flush: { ...multiKey, method: "KvFlush", queuesAs: "write" },
   bufferBatchGet: { ...txn, method: "KvBufferBatchGet", mayBeLarge: true },
   batchRollback: { ...resolving, method: "KvBatchRollback" },
-  txnHeartBeat: { ...txn, method: "KvTxnHeartBeat" },
+  txnHeartBeat: { ...txn, method: "KvTxnHeartBeat", queuesAs: "finishing" },
   pessimisticLock: { ...multiKey, method: "KvPessimisticLock" },
   pessimisticRollback: { ...resolving, method: "KVPessimisticRollback", reject: abortInList },
   checkTxnStatus: { ...resolving, method: "KvCheckTxnStatus" },
   checkSecondaryLocks: { ...resolving, method: "KvCheckSecondaryLocks" },
   cleanup: { ...resolving, method: "KvCleanup" },
-  scanLock: { ...resolving, method: "KvScanLock", mayBeLarge: true },
+  scanLock: { ...resolving, method: "KvScanLock", queuesAs: "other", mayBeLarge: true },
   resolveLock: { ...resolving, method: "KvResolveLock" },
   gc: { ...txn, method: "KvGC" },
   deleteRange: { ...txn, method: "KvDeleteRange", reject: (error) => ({ error }) },
@@ -173,19 +185,20 @@ export const commandTable: { readonly [Name in CommandName]: Checks } = {
   rawBatchGet: { ...raw, method: "RawBatchGet", mayBeLarge: true },
   rawScan: { ...raw, method: "RawScan", mayBeLarge: true },
   rawBatchScan: { ...raw, method: "RawBatchScan", mayBeLarge: true },
-  rawPut: { ...raw, method: "RawPut", isSentByRestore: true },
-  rawBatchPut: { ...raw, method: "RawBatchPut", isSentByRestore: true },
-  rawDelete: { ...raw, method: "RawDelete" },
-  rawBatchDelete: { ...raw, method: "RawBatchDelete" },
+  rawPut: { ...raw, method: "RawPut", queuesAs: "write", isSentByRestore: true },
+  rawBatchPut: { ...raw, method: "RawBatchPut", queuesAs: "write", isSentByRestore: true },
+  rawDelete: { ...raw, method: "RawDelete", queuesAs: "write" },
+  rawBatchDelete: { ...raw, method: "RawBatchDelete", queuesAs: "write" },
   rawDeleteRange: { ...raw, method: "RawDeleteRange" },
 
   getHealthFeedback: {
     ...defaultChecks,
     method: "GetHealthFeedback",
+    queuesAs: "finishing",
     isServedInRestore: true,
     isSentByRestore: true,
   },
-  empty: { ...defaultChecks, isServedInRestore: true },
+  empty: { ...defaultChecks, queuesAs: "finishing", isServedInRestore: true },
 
   broadcastTxnStatus: { ...defaultChecks, method: "BroadcastTxnStatus" },
   prepareFlashbackToVersion: { ...flashback, method: "KvPrepareFlashbackToVersion" },

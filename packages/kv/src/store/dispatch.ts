@@ -2,7 +2,7 @@
 // The path of every request to its handler. The methods follow it from top to bottom, and the table in
 // commands.ts says how each check treats a command:
 //
-//   count → stale read? → leader check or follower read → restore gate → flashback state →
+//   count → queue → stale read? → leader check or follower read → restore gate → flashback state →
 //   admission → handler
 //
 // A request that is served from memory passes without a promise.
@@ -14,6 +14,7 @@ import type { Draft } from "../proto/codec.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
 import type { CommandRequest } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
+import { RequestQueue } from "../rpc/request-queue.ts";
 import type { Admission } from "./admission.ts";
 import { CommandCounts } from "./command-counts.ts";
 import {
@@ -26,6 +27,7 @@ import {
 import { runWithTasks } from "./coprocessor/tasks.ts";
 import type { Flashback } from "./flashback/flashback.ts";
 import { checkFlashback, type RegionRequest } from "./flashback/flashback-errors.ts";
+import { isIdleRollback, type QueuedRequest, workOf } from "./queued-work.ts";
 import type { createRawReads } from "./raw/raw-reads.ts";
 import type { createRawWrites } from "./raw/raw-writes.ts";
 import { regionIdOf } from "./regions/propose.ts";
@@ -63,10 +65,12 @@ const noCoprocessor = "Sampan does not support the raw coprocessor: use gets and
 
 export class Dispatcher {
   readonly counts: CommandCounts;
+  readonly queue: RequestQueue;
   readonly #deps: DispatcherDeps;
 
   constructor(env: Env, deps: DispatcherDeps) {
     this.counts = new CommandCounts(env);
+    this.queue = new RequestQueue(env);
     this.#deps = deps;
   }
 
@@ -77,14 +81,25 @@ export class Dispatcher {
   ): Maybe<Draft<ResponseOf<Sent["type"]>>>;
   dispatch(command: CommandRequest, call: Call): Maybe<object> {
     const end = this.counts.begin(command.type);
+    const isDeferred =
+      isIdleRollback(this.#deps.scheduler, command) && this.queue.meter.isOverloaded;
+    const queuesAs = isDeferred ? "deferred" : commandTable[command.type].queuesAs;
+    const start = () => this.#start(command, call);
+    const response = this.queue.submit(
+      workOf(queuesAs, command.value as QueuedRequest, call, start),
+    );
+    if (end === null) return response;
+    if (response instanceof Promise) response.then(end, end);
+    else end();
+    return response;
+  }
+
+  #start(command: CommandRequest, call: Call): Maybe<object> {
     const response =
       command.type === "coprocessor"
         ? runWithTasks(command.value, call, (value) => this.#route({ ...command, value }, call))
         : this.#route(command, call);
     this.#deps.sampler.observe(command, response);
-    if (end === null) return response;
-    if (response instanceof Promise) response.then(end, end);
-    else end();
     return response;
   }
 

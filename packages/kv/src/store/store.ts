@@ -125,6 +125,8 @@ export interface Store {
   slowScore(): number;
   /** Returns true if other stores reach PD and this one does not. It is false while PD is down. */
   isCutFromPd?(): boolean;
+  /** Returns true if the store has refused requests for overload in the last seconds. */
+  isOverloaded?(): boolean;
   /**
    * Writes the store's in-memory locks and transfers its leaders to other stores before it stops, within
    * a few seconds. The store must be running, and accepts no leaders afterwards.
@@ -292,6 +294,7 @@ export async function createStore(
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
     slowScore: backend.slowScore,
     isCutFromPd: backend.isCutFromPd,
+    isOverloaded: () => dispatcher.queue.meter.isOverloaded,
     resign: backend.resign,
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: createMetricsRefresh(env, service),

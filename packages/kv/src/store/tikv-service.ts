@@ -1,9 +1,11 @@
 // The handlers of the `tikvpb.Tikv` gRPC service.
 
+import type { Maybe } from "../engine/engine.ts";
 import type { CommandRequest, Tikv } from "../proto/tikvpb.ts";
 import { type Call, CallRefused, type Handlers } from "../rpc/handlers.ts";
 import { batchCommands } from "./batch-commands.ts";
-import { type Command, commandTable, defaultChecks, txnChecks } from "./commands.ts";
+import { type Checks, type Command, commandTable, defaultChecks, txnChecks } from "./commands.ts";
+import { type QueuedRequest, workOf } from "./queued-work.ts";
 import { createRangeCalls, type RangeCallDeps } from "./range-calls.ts";
 import type { createRawCalls } from "./raw/raw-calls.ts";
 import type { StaleReads } from "./stale/stale-reads.ts";
@@ -28,6 +30,15 @@ export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)
   });
   const coprocessor: Command<"coprocessor"> = (value, call) =>
     dispatcher.dispatch({ type: "coprocessor", value }, call);
+  const rawCall =
+    <Request extends QueuedRequest, Reply>(
+      queuesAs: Checks["queuesAs"],
+      run: (request: Request) => Maybe<Reply>,
+    ) =>
+    (request: Request, call: Call) => {
+      const serve = () => dispatcher.serve(defaultChecks, request, () => run(request));
+      return dispatcher.queue.submit(workOf<Reply>(queuesAs, request, call, serve));
+    };
   return {
     ...(Object.fromEntries(unaryCommands) as object),
     BatchCommands: (frames, call) => batchCommands(dispatcher, frames, call),
@@ -50,10 +61,9 @@ export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)
       }
       return response;
     },
-    RawGetKeyTTL: (request) => dispatcher.serve(defaultChecks, request, () => raw.keyTtl(request)),
-    RawCompareAndSwap: (request) =>
-      dispatcher.serve(defaultChecks, request, () => raw.compareAndSwap(request)),
-    RawChecksum: (request) => dispatcher.serve(defaultChecks, request, () => raw.checksum(request)),
+    RawGetKeyTTL: rawCall("other", raw.keyTtl),
+    RawCompareAndSwap: rawCall("write", raw.compareAndSwap),
+    RawChecksum: rawCall("other", raw.checksum),
     ...createRangeCalls(deps),
     MvccGetByKey: (request) =>
       dispatcher.serveLocally(mvccChecks, request, () => mvccGetByKey(scheduler, request)),

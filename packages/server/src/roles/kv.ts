@@ -250,7 +250,7 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
     closers.add("Raft log engine", () => logs.close());
     const connect = (id: number) => connectStore(cluster, id, identity);
     const beat: typeof cluster.beat = (id, _disk, ...health) =>
-      cluster.beat(id, diskSpace.usage(), ...health);
+      cluster.beat(id, usageOf(diskSpace, store), ...health);
     others = { placement: { ...cluster, beat }, logs, connect };
   }
   const parts = {
@@ -379,7 +379,7 @@ async function openPd(
         background.start("health checks", (until) => runPdHealth(env, health, until));
         if (store.applyOperator === null) {
           // A standalone store sends no heartbeats of its own.
-          const run = () => pd.beat(store.id, parts.diskSpace.usage());
+          const run = () => pd.beat(store.id, usageOf(parts.diskSpace, store));
           background.start("disk usage report", (until) =>
             runPeriodically(env.clock, { intervalMs: diskReportMs, run }, until),
           );
@@ -510,4 +510,10 @@ async function serveMember(
   env.log.info("stopping");
   // A failed member exits, so that the operator checks its disk. The other members continue.
   return member.failure === null ? ok(null) : err(member.failure);
+}
+
+/** Returns what a store's heartbeat reports about its disk and its load. */
+function usageOf(diskSpace: DiskSpaceMonitor, store: Store) {
+  const disk = diskSpace.usage();
+  return disk && { ...disk, isBusy: store.isOverloaded?.() ?? false };
 }

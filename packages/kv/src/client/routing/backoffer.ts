@@ -15,6 +15,7 @@ const backoffRangesMs = {
   "the region has no leader": [5, 200],
   "the store is busy": [250, 5_000],
   "the store cannot be reached": [20, 250],
+  "the placement driver is busy": [250, 5_000],
   "the placement driver cannot be reached": [20, 1_000],
   "the cluster has no store yet": [20, 1_000],
   "the key is locked": [2, 1_000],

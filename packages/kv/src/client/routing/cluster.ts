@@ -44,6 +44,8 @@ export type StoreCall<Response> = (
 
 /** The timeout of a follower read. After it, the read goes to the leader. */
 const followerMsMax = 1_000;
+/** The timeout that is sent to the store if the operation has no deadline. */
+const executionMsMax = 2 ** 31 - 1;
 
 export class Cluster {
   readonly regions: Regions;
@@ -85,17 +87,15 @@ export class Cluster {
   ): Promise<ResponseOf<Name> | null> {
     const send = async (peer: metapb.Peer, signal = backoffer.signal, replicaRead = false) => {
       const context = contextOf(space, region, { peer, backoffer });
+      const timeoutMs = requestTimeoutMs(command.type, backoffer);
+      const maxExecutionDurationMs = BigInt(Math.ceil(Math.min(timeoutMs, executionMsMax)));
       // Spreads would give each request its own hidden class, which slows the encoder.
-      Object.assign(context, command.extras, { replicaRead });
+      Object.assign(context, command.extras, { replicaRead, maxExecutionDurationMs });
       const value = Object.assign({}, command.value, { context });
       const request = { type: command.type, value } as unknown as Draft<CommandRequest>;
       const stream = await this.#stores.stream(peer.storeId, backoffer);
       if (replicaRead) signal?.throwIfAborted();
-      const response = await stream.send(
-        request,
-        signal,
-        requestTimeoutMs(command.type, backoffer),
-      );
+      const response = await stream.send(request, signal, timeoutMs);
       if (response !== null) return response.value as ResponseOf<Name> & Answered;
       throw new IoError("unsupported", `the store does not support the command ${command.type}`);
     };

@@ -36,6 +36,8 @@ const checkMs = 500;
 const membersMsMax = 60_000;
 /** gRPC's FAILED_PRECONDITION: the request was meant for another cluster. */
 const failedPrecondition = 9;
+/** gRPC's RESOURCE_EXHAUSTED: PD is overloaded. */
+const resourceExhausted = 8;
 /** gRPC's CANCELLED, which the timeout causes. */
 const cancelled = 1;
 
@@ -89,8 +91,11 @@ export class Placement {
       } catch (error) {
         if (error instanceof IoError || statusOf(error) === unimplemented) throw error;
         if (statusOf(error) === failedPrecondition) throw otherCluster(errorMessage(error));
-        this.lose(leader);
-        await backoffer.backoff("the placement driver cannot be reached", { cause: error });
+        // Dropping the connection to a busy leader would also fail the requests for timestamps.
+        const isBusy = statusOf(error) === resourceExhausted;
+        if (!isBusy) this.lose(leader);
+        const reason = isBusy ? "is busy" : "cannot be reached";
+        await backoffer.backoff(`the placement driver ${reason}`, { cause: error });
       }
     }
   }

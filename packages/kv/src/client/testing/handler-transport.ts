@@ -4,6 +4,7 @@
 import { setMaxListeners } from "node:events";
 import type { Draft, Message } from "../../proto/codec.ts";
 import type { Service } from "../../proto/service.ts";
+import { CallRefused, statusCodes } from "../../rpc/handlers.ts";
 import { methodsOf, type Route } from "../../rpc/routes.ts";
 import type { CallOptions, Client, Transport } from "../transport.ts";
 
@@ -54,7 +55,14 @@ function callOne(find: () => Route) {
     const route = find();
     if (route.streams) throw new CallFailed(unimplemented, "the method streams");
     const call = { signal: signal ?? new AbortController().signal };
-    const answer = await route.answer(throughBytes(route.request, draft), call);
+    let answer: object;
+    try {
+      answer = await route.answer(throughBytes(route.request, draft), call);
+    } catch (error) {
+      // Like gRPC's client, give the error the number of its status.
+      if (error instanceof CallRefused) Object.assign(error, { code: statusCodes[error.status] });
+      throw error;
+    }
     checkSame(route, find);
     return throughBytes(route.response, answer);
   };

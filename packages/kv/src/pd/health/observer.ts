@@ -101,6 +101,7 @@ function storeState(
     downMs: silenceMs < downMsMin ? null : silenceMs,
     isLeaving: stores.isLeaving(id),
     isSlow: isSlowScore(stores.slowScoreOf(store.id)),
+    isOverloaded: disk?.isBusy ?? false,
     isCutFromPd: stores
       .witnessesOfCut(store.id)
       .some((witness) => scheduler.silenceMs(Number(witness)) < silentMs),

@@ -20,6 +20,7 @@ import { forwardingHandlers } from "./leader-link.ts";
 import { handleMemberApi } from "./member-api.ts";
 import { notLeader, type PdLeader } from "./pd-leader.ts";
 import type { PdMember } from "./pd-member.ts";
+import { withQueuedLookups } from "./queued-lookups.ts";
 
 /**
  * `member` returns null until the member has started; its port opens earlier so that other members
@@ -60,7 +61,10 @@ export function memberRoutes(
   };
   return [
     ...routes(PD, {
-      ...pdLeader(PD, ({ driver }) => driver.handlers.PD),
+      ...withQueuedLookups(
+        pdLeader(PD, ({ driver }) => driver.handlers.PD),
+        () => present().lookups,
+      ),
       GetMembers: async () => {
         const { clusterId, members } = await ofCluster();
         return { header: { clusterId }, ...membersResponse(members()) };

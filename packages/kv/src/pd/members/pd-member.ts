@@ -15,6 +15,7 @@ import { StoreLinks } from "../../multiraft/store-links.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { JoinAnswer, JoinRequest } from "../../proto/driverpb.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
+import { RequestQueue } from "../../rpc/request-queue.ts";
 import type { PlacementDriverOptions } from "../pd.ts";
 import type { PdMembers } from "../pd-members.ts";
 import { hasJoined, type IdentityOptions, openIdentity } from "./identity.ts";
@@ -54,6 +55,7 @@ const leaderlessMsMax = 10_000;
 
 export class PdMember {
   readonly leaderLink: LeaderLink;
+  readonly lookups: RequestQueue;
   readonly #env: Env;
   readonly #deps: PdMemberDeps;
   readonly #options: PdMemberOptions;
@@ -70,6 +72,7 @@ export class PdMember {
     { machine, ...options }: PdMemberOptions & { readonly machine: PdStateMachine },
   ) {
     const { data, logs } = deps;
+    this.lookups = new RequestQueue(env);
     this.#env = env;
     this.#deps = deps;
     this.#options = options;

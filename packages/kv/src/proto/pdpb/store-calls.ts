@@ -66,6 +66,7 @@ const storeStats = {
   storeId: uint64(1),
   capacity: uint64(2),
   available: uint64(3),
+  isBusy: bool(9),
   slowScore: uint64(22),
   /** A Sampan extension. */
   isFull: bool(1000),

@@ -1,0 +1,83 @@
+// hot path
+// The waiting requests of one lane of the request queue, and the limit on its requests in flight.
+
+import { assert } from "@sampan/env";
+
+/**
+ * A Raft group may have as many writes in flight as it has completed in this time. More would only wait
+ * inside Raft, ahead of commits, where they can no longer be refused.
+ */
+const periodMs = 500;
+const inFlightMin = 256;
+
+export class RequestLane<Item> {
+  readonly group: number | null;
+  /** The limit of a lane without a group. */
+  readonly #inFlightMax: number;
+  /** The items before `#head` have been taken. */
+  #items: (Item | null)[] = [];
+  #head = 0;
+  #inFlight = 0;
+  #period = 0;
+  #completed = 0;
+  #completedBefore = 0;
+
+  constructor(group: number | null, inFlightMax = Number.POSITIVE_INFINITY) {
+    this.#inFlightMax = inFlightMax;
+    this.group = group;
+  }
+
+  get length(): number {
+    return this.#items.length - this.#head;
+  }
+
+  get oldest(): Item | null {
+    return this.#items[this.#head] ?? null;
+  }
+
+  get isIdle(): boolean {
+    return this.#inFlight === 0 && this.length === 0;
+  }
+
+  get hasRoom(): boolean {
+    if (this.group === null) return this.#inFlight < this.#inFlightMax;
+    return this.#inFlight < Math.max(inFlightMin, this.#completed, this.#completedBefore);
+  }
+
+  push(item: Item): void {
+    this.#items.push(item);
+  }
+
+  takeOldest(): Item {
+    const item = this.oldest;
+    assert(item !== null, "the request lane is empty");
+    this.#items[this.#head] = null;
+    this.#head += 1;
+    if (this.#head >= this.length) {
+      this.#items = this.#items.slice(this.#head);
+      this.#head = 0;
+    }
+    return item;
+  }
+
+  takeNewest(): Item {
+    const item = this.#items.pop() ?? null;
+    assert(item !== null, "the request lane is empty");
+    return item;
+  }
+
+  begin(): void {
+    this.#inFlight += 1;
+  }
+
+  end(nowMs: number): void {
+    const period = Math.floor(nowMs / periodMs);
+    if (period !== this.#period) {
+      this.#completedBefore = period === this.#period + 1 ? this.#completed : 0;
+      this.#completed = 0;
+      this.#period = period;
+    }
+    this.#inFlight -= 1;
+    this.#completed += 1;
+  }
+}

@@ -1,0 +1,132 @@
+// The request queue on a simulated process in which requests cost CPU time.
+
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { createSimulatedWorld } from "@sampan/env/simulated";
+import { RequestQueue, type Work } from "./request-queue.ts";
+
+function createScene() {
+  const world = createSimulatedWorld(1);
+  const node = world.process("node");
+  const { clock } = world.env;
+  let busyUntilMs = 0;
+  const monotonic = () => Math.max(clock.monotonic(), busyUntilMs);
+  const { now, sleep, timer } = node.env.clock;
+  const queue = new RequestQueue({ ...node.env, clock: { monotonic, now, sleep, timer } });
+  /** Blocks the process's event loop. */
+  const spend = (ms: number) => {
+    busyUntilMs = monotonic() + ms;
+    node.pause(busyUntilMs - clock.monotonic());
+    return "served";
+  };
+  const defaults: Work<string> = {
+    stage: "new",
+    group: null,
+    bytes: 0,
+    timeoutMs: 0,
+    call: new AbortController(),
+    run: () => spend(4),
+    refuse: (refusal) => refusal,
+  };
+  const submit = (work: Partial<Work<string>> = {}) => queue.submit({ ...defaults, ...work });
+  const burst = (length: number, work: Partial<Work<string>> = {}) =>
+    Promise.all(Array.from({ length }, () => submit(work)));
+  const taking = (ms: number) => () => clock.sleep(ms).then(() => "served");
+  return { world, node, clock, queue, spend, submit, burst, taking };
+}
+
+function queueTest(name: string, body: (scene: ReturnType<typeof createScene>) => Promise<void>) {
+  test(`request queue: ${name}`, () => {
+    const scene = createScene();
+    return scene.world.drive(body(scene));
+  });
+}
+
+const kinds = (replies: readonly string[]) => [...new Set(replies)].sort();
+
+queueTest("other events run in the middle of a burst", async ({ burst, clock, node, submit }) => {
+  equal(submit(), "served");
+  const replies = burst(400);
+  await node.env.clock.sleep(100);
+  ok(clock.monotonic() < 150);
+  deepEqual(kinds(await replies), ["served"]);
+});
+
+queueTest("five times the capacity is served at the full rate, and promptly", async (scene) => {
+  const { clock, node, queue, submit } = scene;
+  let prompt = 0;
+  let refused = 0;
+  const request = async () => {
+    const startMs = clock.monotonic();
+    if ((await submit()) === "wait") refused += 1;
+    else if (clock.monotonic() - startMs < 1_100) prompt += 1;
+  };
+  for (; clock.monotonic() < 6_000; await clock.sleep(4)) {
+    for (let count = 0; count < 5; count++) void request();
+  }
+  ok(prompt > 1_450, `${prompt} of 1,500`);
+  ok(queue.meter.isOverloaded);
+  await clock.sleep(4_100);
+  equal(submit(), "served");
+  equal(node.metrics.value("sampan_kv_refused_requests_total", { reason: "wait" }), refused);
+  await clock.sleep(10_000);
+  ok(!queue.meter.isOverloaded);
+});
+
+queueTest(
+  "commits go before new work, however long they wait",
+  async ({ burst, spend, submit }) => {
+    submit({ run: () => spend(20) });
+    const [fresh, commits] = await Promise.all([burst(10), burst(1_200, { stage: "finishing" })]);
+    deepEqual([kinds(fresh), kinds(commits)], [["wait"], ["served"]]);
+  },
+);
+
+queueTest("after a pause, only expired and cancelled requests are dropped", async (scene) => {
+  const { burst, node, queue, submit } = scene;
+  const call = new AbortController();
+  const patient = burst(100);
+  const others = [{ timeoutMs: 5_000 }, { call }, { call, stage: "finishing" } as const].map(
+    submit,
+  );
+  call.abort();
+  node.pause(30_000);
+  deepEqual(kinds(await patient), ["served"]);
+  deepEqual(await Promise.all(others), ["expired", "cancelled", "served"]);
+  ok(!queue.meter.isOverloaded);
+});
+
+queueTest("a stuck group holds up no other work", async ({ burst, submit, taking }) => {
+  const stuck = burst(1_000, { group: 1, run: taking(60_000) });
+  deepEqual([submit({ group: 2 }), submit()], ["served", "served"]);
+  equal((await stuck).filter((reply) => reply === "served").length, 256);
+});
+
+queueTest("a distant quorum gets more writes in flight", async ({ burst, taking }) => {
+  deepEqual(kinds(await burst(8_000, { group: 1, run: taking(100) })), ["served"]);
+});
+
+queueTest("the memory limit spares commits, and failures free memory", async (scene) => {
+  const { burst, clock, submit } = scene;
+  const run = () => clock.sleep(100).then(() => Promise.reject(new Error("failed")));
+  const large = burst(13, { bytes: 8 * 2 ** 20, run }).catch(() => clock.sleep(1));
+  const replies = (["new", "continuing", "finishing"] as const).map((stage) => submit({ stage }));
+  deepEqual(replies, ["memory", "memory", "served"]);
+  await large;
+  equal(submit(), "served");
+});
+
+queueTest("deferred work takes little from new work", async ({ burst, clock, spend, taking }) => {
+  const run = () => taking(100)().then(() => spend(4));
+  const deferred = burst(500, { stage: "deferred", run });
+  await burst(100, { group: 1, run });
+  ok(clock.monotonic() < 600);
+  deepEqual(kinds(await deferred), ["served"]);
+});
+
+queueTest("streams stop reading in a long turn", async ({ queue, spend, submit }) => {
+  submit();
+  equal(queue.pauseReading(), null);
+  spend(300);
+  ok(queue.pauseReading() !== null);
+});

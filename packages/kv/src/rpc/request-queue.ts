@@ -1,0 +1,215 @@
+// hot path
+// Decides when a client's request starts, so that overload slows a node and does not stop it (ADR 0054).
+//
+// Requests start in slices of time. Between two slices the event loop turns, which runs Raft's
+// messages, ticks and finished writes. A request that cannot start waits in a lane, and the lanes take
+// turns. A request is refused only before it has started, so a refusal always means that nothing happened.
+
+import type { Clock, Env } from "@sampan/env";
+import type { Call } from "./handlers.ts";
+import { OverloadMeter, type Refusal } from "./overload-meter.ts";
+import { RequestLane } from "./request-lane.ts";
+
+export interface Work<Reply> {
+  /**
+   * - `finishing` work releases what others wait for. It starts first, and is never refused.
+   * - `continuing` work also starts first, but must fit in the memory limit.
+   * - `new` work is also refused if it waits for too long.
+   * - `deferred` work holds up no other request. Little of it runs at a time, and it waits longer.
+   */
+  readonly stage: "finishing" | "continuing" | "new" | "deferred";
+  /** The Raft group that new work writes to, or null. Work that may wait for a client must name none. */
+  readonly group: number | null;
+  readonly bytes: number;
+  /** How long the client waits for the response, or 0 if that is unknown. */
+  readonly timeoutMs: number | bigint;
+  readonly call: Call;
+  readonly run: () => Reply | Promise<Reply>;
+  readonly refuse: (refusal: Refusal) => Reply | Promise<Reply>;
+}
+
+interface Waiting {
+  readonly work: Work<unknown>;
+  readonly resolve: (reply: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  /** The arrival on the monotonic clock, and on `#runningMs`. */
+  readonly arrivedMs: number;
+  readonly queuedMs: number;
+}
+
+type Lane = RequestLane<Waiting>;
+
+const sliceMs = 10;
+/** Much of a request's work runs in microtasks. They get a turn after this many starts, and so are timed. */
+const startsPerYield = 32;
+/** A longer turn of the event loop counts as this long, because the process may have been paused. */
+const turnMsMax = 500;
+/** A lane that is this far behind serves its newest requests first, whose clients still wait. */
+const behindMs = 1_000;
+/** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
+const waitMsMax = 4_000;
+const deferred = { inFlightMax: 8, waitMsMax: 15_000, lengthMax: 8_192 };
+/** Streams stop reading when a turn of the event loop has taken this long, because decoding takes time too. */
+const readingMsMax = 200;
+/** Limits the requests that wait or run, like TiKV's scheduler-pending-write-threshold. */
+const heldBytesMax = 100 * 2 ** 20;
+/** The memory of a request apart from its keys and values. */
+const overheadBytes = 4096;
+
+export class RequestQueue {
+  readonly meter: OverloadMeter;
+  readonly #clock: Clock;
+  readonly #urgent: Lane = new RequestLane(null);
+  readonly #shared: Lane = new RequestLane(null);
+  readonly #deferred: Lane = new RequestLane(null, deferred.inFlightMax);
+  /** Each group has a lane while it has writes, so that a slow group does not hold up the others. */
+  readonly #groups = new Map<number, Lane>();
+  /** The lanes in which new work waits, in the order of their turns. */
+  readonly #backlog = new Set<Lane>();
+  #heldBytes = 0;
+  /** The monotonic start of the current slice, or null if there is none. */
+  #sliceStartMs: number | null = null;
+  /** A clock that leaves out pauses of the process. It runs while requests wait. */
+  #runningMs = 0;
+  #isDraining = false;
+
+  constructor(env: Env) {
+    this.meter = new OverloadMeter(env);
+    this.#clock = env.clock;
+  }
+
+  /** Runs the work now or later, or refuses it. Work that starts at once needs no promise. */
+  submit<Reply>(work: Work<Reply>): Reply | Promise<Reply> {
+    if (this.#heldBytes >= heldBytesMax && work.stage !== "finishing") {
+      return this.#refuse(work, "memory");
+    }
+    const lane = this.#laneOf(work);
+    if (lane === this.#deferred && lane.length >= deferred.lengthMax)
+      return this.#refuse(work, "memory");
+    if (this.#hasTime() && lane.length === 0 && lane.hasRoom) return this.#start(lane, work);
+    this.#heldBytes += work.bytes + overheadBytes;
+    if (lane !== this.#urgent) this.#backlog.add(lane);
+    return new Promise<unknown>((resolve, reject) => {
+      const arrivedMs = this.#clock.monotonic();
+      lane.push({ work, resolve, reject, arrivedMs, queuedMs: this.#runningMs });
+    }) as Promise<Reply>;
+  }
+
+  /** Returns null if a stream may read on, and otherwise a promise for the next turn of the event loop. */
+  pauseReading(): Promise<void> | null {
+    const startMs = this.#sliceStartMs;
+    if (startMs === null || this.#clock.monotonic() - startMs < readingMsMax) return null;
+    return this.#clock.sleep(0);
+  }
+
+  #laneOf({ group, stage }: Work<unknown>): Lane {
+    if (stage === "deferred") return this.#deferred;
+    if (stage !== "new") return this.#urgent;
+    if (group === null) return this.#shared;
+    let lane = this.#groups.get(group);
+    if (lane === undefined) {
+      lane = new RequestLane(group);
+      this.#groups.set(group, lane);
+    }
+    return lane;
+  }
+
+  /** Begins a slice if there is none. Only its timer ends it, which proves that the loop has turned. */
+  #hasTime(): boolean {
+    const nowMs = this.#clock.monotonic();
+    if (this.#sliceStartMs === null) {
+      this.#sliceStartMs = nowMs;
+      this.#clock.timer(sliceMs, () => this.#endSlice(nowMs));
+    }
+    return nowMs - this.#sliceStartMs <= sliceMs;
+  }
+
+  #endSlice(startMs: number): void {
+    this.#sliceStartMs = null;
+    this.#runningMs += Math.min(this.#clock.monotonic() - startMs, turnMsMax);
+    for (const lane of this.#backlog) {
+      const msMax = lane === this.#deferred ? deferred.waitMsMax : waitMsMax;
+      while (this.#delayMs(lane) > msMax) this.#settle(lane, lane.takeOldest(), "wait");
+      if (lane.length === 0) this.#backlog.delete(lane);
+    }
+    if (this.#urgent.length > 0 || this.#backlog.size > 0) void this.#drain();
+  }
+
+  #delayMs({ oldest }: Lane): number {
+    return oldest === null ? 0 : this.#runningMs - oldest.queuedMs;
+  }
+
+  async #drain(): Promise<void> {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    for (let starts = 0; ; starts += 1) {
+      if (starts % startsPerYield === 0) await null;
+      if (!this.#hasTime() || !this.#startNext()) break;
+    }
+    this.#isDraining = false;
+  }
+
+  /** Returns false if no request can start. */
+  #startNext(): boolean {
+    if (this.#urgent.length > 0) {
+      const waiting = this.#urgent.takeOldest();
+      this.#settle(this.#urgent, waiting, this.#whyUnwanted(waiting));
+      return true;
+    }
+    for (const lane of this.#backlog) {
+      if (!lane.hasRoom) continue;
+      const waiting = this.#delayMs(lane) > behindMs ? lane.takeNewest() : lane.takeOldest();
+      if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
+      if (lane.length > 0) this.#backlog.add(lane);
+      this.#settle(lane, waiting, this.#whyUnwanted(waiting));
+      return true;
+    }
+    return false;
+  }
+
+  #whyUnwanted({ arrivedMs, work }: Waiting): Refusal | null {
+    if (work.stage === "finishing") return null;
+    if (work.call.signal.aborted) return "cancelled";
+    const timeoutMs = Number(work.timeoutMs);
+    return timeoutMs > 0 && this.#clock.monotonic() - arrivedMs > timeoutMs ? "expired" : null;
+  }
+
+  /** Starts or refuses a request that has left its lane. */
+  #settle(lane: Lane, { reject, resolve, work }: Waiting, refusal: Refusal | null): void {
+    this.#heldBytes -= work.bytes + overheadBytes;
+    try {
+      resolve(refusal === null ? this.#start(lane, work) : this.#refuse(work, refusal));
+    } catch (error) {
+      reject(error);
+    }
+    this.#forgetIfIdle(lane);
+  }
+
+  #refuse<Reply>(work: Work<Reply>, refusal: Refusal): Reply | Promise<Reply> {
+    this.meter.count(refusal);
+    return work.refuse(refusal);
+  }
+
+  #start<Reply>(lane: Lane, work: Work<Reply>): Reply | Promise<Reply> {
+    const reply = work.run();
+    if (!(reply instanceof Promise)) {
+      this.#forgetIfIdle(lane);
+      return reply;
+    }
+    const bytes = work.bytes + overheadBytes;
+    this.#heldBytes += bytes;
+    lane.begin();
+    const end = () => {
+      this.#heldBytes -= bytes;
+      lane.end(this.#runningMs);
+      if (lane.length > 0) void this.#drain();
+      else this.#forgetIfIdle(lane);
+    };
+    reply.then(end, end);
+    return reply;
+  }
+
+  #forgetIfIdle(lane: Lane): void {
+    if (lane.group !== null && lane.isIdle) this.#groups.delete(lane.group);
+  }
+}
