@@ -19,6 +19,7 @@ import { rocksdbVersion } from "./harness/rocksdb-version.ts";
 import { createWarmUp, warmUpSecondsDefault } from "./harness/warm-up.ts";
 import { benchKvCluster } from "./kv/cluster.ts";
 import { benchKv } from "./kv/kv.ts";
+import { benchKvOverload } from "./kv/overload.ts";
 import { benchKvProfile } from "./kv/profile.ts";
 import { benchKvRestart } from "./kv/restart.ts";
 import { benchRocksdb } from "./kv/rocksdb.ts";
@@ -62,6 +63,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "harbor-import": benchHarborImport,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
+  "kv-overload": benchKvOverload,
   "kv-profile": benchKvProfile,
   "kv-restart": benchKvRestart,
   "kv-size": benchKvSize,
@@ -112,6 +114,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0
   kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0
+  kv-overload    that cluster at a tenth of a core a store, offered five times its capacity (needs root
+                 and cgroup v1); peers: 0.4.0
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
   kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
   kv-size        startup time and memory of a store, idle and with 1,000 regions
@@ -159,7 +163,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault};
                production: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
-               rocksdb, tidb, tidb-hot-row, trust and undo
+               kv-overload, rocksdb, tidb, tidb-hot-row, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
                kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
                portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb accept
@@ -177,7 +181,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
 
 Benchmarks run on the release's Node and RocksDB, which micromamba installs on first use. Without
 micromamba, or with SAMPAN_RUNTIME=local, they use this machine's. The results name both versions.
-kv, kv-cluster and tidb limit each process of the store to ${storeMegabytesMax} MB, which needs root.`;
+kv, kv-cluster, kv-overload and tidb limit each store process to ${storeMegabytesMax} MB, which needs root.`;
 
 function readArguments() {
   try {

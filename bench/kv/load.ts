@@ -8,7 +8,7 @@ import { root } from "#harness/root";
 import type { Served } from "../harness/process-group.ts";
 
 export interface KvLoad {
-  readonly work: "put" | "read-modify-write" | "get" | "scan";
+  readonly work: "put" | "two-phase put" | "read-modify-write" | "get" | "scan";
   /** The number of concurrent callers. Each sends its next request as soon as it has a response. */
   readonly inFlight: number;
   readonly seconds: number;
@@ -29,10 +29,22 @@ export interface KvTimes {
   readonly cpuSeconds: number;
 }
 
+/** An open loop: operations begin at a fixed rate, and each fails after 5 s. */
+export interface KvOffer extends Omit<KvLoad, "inFlight"> {
+  readonly perSecond: number;
+}
+
+export interface KvOffered {
+  readonly begun: number;
+  /** The operations that succeeded in each second. */
+  readonly succeeded: readonly number[];
+}
+
 export interface KvLoadProgram {
   /** Writes every key. */
   fill(server: Served): Promise<void>;
   load(server: Served, load: KvLoad): Promise<KvTimes>;
+  offer(server: Served, offer: KvOffer): Promise<KvOffered>;
 }
 
 /** More concurrency does not fill the store faster. */
@@ -54,5 +66,7 @@ export async function kvLoadProgram(): Promise<KvLoadProgram> {
     fill: async (server) => void (await ask(server, "fill", fillersInFlight, 1)),
     load: async (server, { work, inFlight, seconds }) =>
       JSON.parse(await ask(server, work, inFlight, seconds)) as KvTimes,
+    offer: async (server, { work, perSecond, seconds }) =>
+      JSON.parse(await ask(server, work, `${perSecond}/s`, seconds)) as KvOffered,
   };
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -72,10 +73,11 @@ func main() {
 
 func run(words []string) error {
 	if len(words) != 5 {
-		return fmt.Errorf("usage: kv-load STORE ADDRESS WORK IN-FLIGHT SECONDS")
+		return fmt.Errorf("usage: kv-load STORE ADDRESS WORK IN-FLIGHT|RATE/s SECONDS")
 	}
 	open := stores[words[0]]
-	inFlight, _ := strconv.Atoi(words[3])
+	amount, isRate := strings.CutSuffix(words[3], "/s")
+	inFlight, _ := strconv.Atoi(amount)
 	seconds, _ := strconv.ParseFloat(words[4], 64)
 	if open == nil || inFlight < 1 || seconds <= 0 {
 		return fmt.Errorf("there is no such load: %v", words)
@@ -90,6 +92,11 @@ func run(words []string) error {
 	work := works[words[2]]
 	if work == nil {
 		return fmt.Errorf("%s has no work %s", words[0], words[2])
+	}
+	if isRate {
+		// The library logs each operation that times out.
+		log.SetLevel(zap.FatalLevel)
+		return json.NewEncoder(os.Stdout).Encode(offer(work, inFlight, int(seconds)))
 	}
 	measured, err := measure(work, inFlight, time.Duration(seconds*float64(time.Second)))
 	if err != nil {

@@ -14,18 +14,22 @@ func openTransactional(address string, _ int) (works, error) {
 	if err != nil {
 		return nil, err
 	}
-	return works{
-		"put": func(ctx context.Context, key []byte) error {
+	put := func(isOnePhase bool) operation {
+		return func(ctx context.Context, key []byte) error {
 			txn, err := client.Begin()
 			if err != nil {
 				return err
 			}
-			txn.SetEnable1PC(true)
+			txn.SetEnable1PC(isOnePhase)
 			if err := txn.Set(key, value); err != nil {
 				return err
 			}
 			return txn.Commit(ctx)
-		},
+		}
+	}
+	return works{
+		"put":           put(true),
+		"two-phase put": put(false),
 		"read-modify-write": func(ctx context.Context, key []byte) error {
 			return incrementInSampan(ctx, client, key)
 		},

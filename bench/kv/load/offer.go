@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// An offered operation fails if it takes longer than this, including the client's retries.
+const patience = 5 * time.Second
+
+type offered struct {
+	// The operations that began while the load lasted.
+	Begun int64 `json:"begun"`
+	// The operations that succeeded in each second of the load.
+	Succeeded []int64 `json:"succeeded"`
+}
+
+// offer is an open loop: it starts operations at a fixed rate, however many are in flight. It returns
+// when the last one has ended.
+func offer(work operation, perSecond int, seconds int) offered {
+	result := offered{Succeeded: make([]int64, seconds)}
+	start := time.Now()
+	second := func() int { return int(time.Since(start).Seconds()) }
+	var group sync.WaitGroup
+	for next := 0; second() < seconds; time.Sleep(5 * time.Millisecond) {
+		for due := int(time.Since(start).Seconds() * float64(perSecond)); next < due; next++ {
+			key := keyAt(next % keyCount)
+			group.Go(func() {
+				if second() >= seconds {
+					return
+				}
+				atomic.AddInt64(&result.Begun, 1)
+				ctx, cancel := context.WithTimeout(context.Background(), patience)
+				defer cancel()
+				err := work(ctx, key)
+				if at := second(); err == nil && at < seconds {
+					atomic.AddInt64(&result.Succeeded[at], 1)
+				}
+			})
+		}
+	}
+	group.Wait()
+	return result
+}
