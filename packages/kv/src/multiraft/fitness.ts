@@ -24,6 +24,8 @@ export type PdLink = "up" | "silent" | "cut" | "probation";
 export interface NodeHealth {
   readonly slowScore: number;
   readonly isStopping: boolean;
+  /** See starvation.ts. It does not make a node unfit, because the load follows the leaders. */
+  readonly isStarved?: boolean;
   /** PD's own members, and stores of a release before 0.5.0, have none. */
   readonly pdLink?: PdLink | undefined;
 }

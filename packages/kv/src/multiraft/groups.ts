@@ -17,6 +17,7 @@ import { Rounds } from "./rounds.ts";
 import { isHungScore, isSlowScore } from "./slow-score.ts";
 import { SnapshotBudget } from "./snapshot-budget.ts";
 import { provesStaleLog, staleMark } from "./stale-log.ts";
+import { Starvation } from "./starvation.ts";
 import { StepDown } from "./step-down.ts";
 
 export interface ReplicationDeps {
@@ -69,6 +70,7 @@ export class Groups {
   readonly #engines: GroupEngines;
   readonly #rounds: Rounds;
   readonly #stepDown: StepDown;
+  readonly #starvation = new Starvation((group, peer) => this.#healthOf(group, peer));
   #health = healthyNode;
   #isBacklogFull = false;
   #isStale = false;
@@ -329,14 +331,15 @@ export class Groups {
       if (!(await sleepUnlessAborted(clock, tickMs, signal))) break;
       const missedTicks = Math.max(0, Math.round((clock.monotonic() - tickedMs) / tickMs) - 1);
       tickedMs = clock.monotonic();
+      this.#checkCpu(missedTicks);
       this.#checkDisk();
       this.#stepDown.tick(this.#health);
       for (const group of this.#groups.values()) {
         group.look();
         if (group.isHibernating) continue;
         // A campaign would add to the backlog.
-        if (!this.#isBacklogFull || group.node.status.role === "leader")
-          group.node.tick(missedTicks);
+        const mayTick = !this.#isBacklogFull || group.node.status.role === "leader";
+        if (mayTick && !this.#starvation.skipsTick(group)) group.node.tick(missedTicks);
         group.reads.retry();
         group.reads.renewLease();
         this.wake(group);
@@ -367,6 +370,13 @@ export class Groups {
     }
     if (slowScore !== this.#health.slowScore) this.#health = { ...this.#health, slowScore };
     this.#isBacklogFull = isSlow && this.#measureBacklogBytes() > backlogBytesMax;
+  }
+
+  #checkCpu(missedTicks: number): void {
+    this.#starvation.tick(missedTicks);
+    const { isStarved } = this.#starvation;
+    if (isStarved !== (this.#health.isStarved ?? false))
+      this.#health = { ...this.#health, isStarved };
   }
 
   #measureBacklogBytes(): number {

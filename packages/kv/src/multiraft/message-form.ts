@@ -81,6 +81,7 @@ export function messageToWire({
     zone,
     slowScore: health?.slowScore ?? 0,
     isStopping: health?.isStopping ?? false,
+    isStarved: health?.isStarved ?? false,
     pdLink: pdLinks.indexOf(health?.pdLink),
     rests,
     read: read ?? null,
@@ -94,7 +95,7 @@ export function messageToWire({
 export function messageFromWire(message: wire.GroupMessage): Envelope | null {
   const type = types[message.type];
   if (type === undefined) return null;
-  const { entries, isStopping, reject, slowScore, snapshot } = message;
+  const { entries, isStarved, isStopping, reject, slowScore, snapshot } = message;
   const plain: Envelope = {
     group: Number(message.group),
     about: message.about,
@@ -118,7 +119,7 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
   };
   const pdLink = pdLinks[message.pdLink];
   const envelope =
-    slowScore === 0 ? plain : { ...plain, health: { slowScore, isStopping, pdLink } };
+    slowScore === 0 ? plain : { ...plain, health: { slowScore, isStarved, isStopping, pdLink } };
   if (message.features.length > 0) {
     return { ...envelope, features: message.features, zone: message.zone };
   }

@@ -26,12 +26,15 @@ interface WaitingRead {
    */
   readonly askedMs: number;
   readonly leaderTerm: Term;
+  readonly askedTick: number;
   /** The read index, or null until the leader has returned it. */
   index: Index | null;
 }
 
 /** The read timeout: several election timeouts. */
 const readMsMax = 3_000;
+/** A read also gets this many ticks, so that a busy node does not take its own delay for a lost quorum. */
+const readTicksMin = 20;
 /** After this many unanswered requests, new reads wait for the next response or tick. */
 const unansweredMax = 8;
 /** The limit of pending reads. More are rejected as `busy`. */
@@ -45,6 +48,7 @@ export class Reads {
   readonly #onAccepted: () => void;
   readonly #reads = new Map<number, WaitingRead>();
   #readCount = 0;
+  #ticks = 0;
   /** The newest read that needs a read index, and the newest that has asked for one. */
   #newest = 0;
   #asked = 0;
@@ -100,7 +104,14 @@ export class Reads {
       const { role, term } = this.#node.status;
       const leaderTerm = role === "leader" && index === null ? term : 0;
       const askedMs = this.#clock.monotonic();
-      this.#reads.set(context, { askedMs, leaderTerm, index, resolve, reject });
+      this.#reads.set(context, {
+        askedMs,
+        askedTick: this.#ticks,
+        leaderTerm,
+        index,
+        resolve,
+        reject,
+      });
       if (index !== null) return;
       this.#newest = context;
       if (this.#unanswered < unansweredMax) this.#ask();
@@ -143,9 +154,10 @@ export class Reads {
 
   /** Repeats the request, which a leader change may have dropped. Reads time out without a quorum. */
   retry(): void {
+    this.#ticks += 1;
     const since = this.#clock.monotonic() - readMsMax;
-    for (const [context, { askedMs, reject }] of this.#reads) {
-      if (askedMs >= since) break;
+    for (const [context, { askedMs, askedTick, reject }] of this.#reads) {
+      if (askedMs >= since || this.#ticks - askedTick < readTicksMin) break;
       this.#reads.delete(context);
       reject(new IoError("no-quorum", `Raft group ${this.#id} has no quorum`));
     }

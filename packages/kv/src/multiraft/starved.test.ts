@@ -92,3 +92,20 @@ groupTest(
     equal(leader.group.leaderTerm, null);
   },
 );
+
+groupTest(
+  "followers wait longer for a starved leader, but still replace it",
+  async (peers, leader, clock) => {
+    peers.sharesHealth = true;
+    const { term } = leader.group.node.status;
+    for (const [turn, ms] of [600, 600, 600, 600, 2_500, 2_500].entries()) {
+      peers.pause(leader.peer, ms);
+      await clock.sleep(ms + 10);
+      equal(leader.groups.health.isStarved ?? false, turn >= 2);
+    }
+    equal(leader.group.node.status.term, term);
+    peers.mute = leader.peer;
+    await clock.sleep(4_200);
+    ok(peers.leader(leader.peer) !== null);
+  },
+);

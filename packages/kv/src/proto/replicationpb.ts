@@ -105,6 +105,7 @@ const groupMessage = {
   isStopping: bool(51),
   /** The values are in multiraft/message-form.ts. */
   pdLink: enumeration(52),
+  isStarved: bool(53),
 };
 export interface GroupMessage extends Values<typeof groupMessage> {}
 export const GroupMessage = message<GroupMessage>("sampan.GroupMessage", groupMessage);

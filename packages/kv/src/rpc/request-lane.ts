@@ -8,7 +8,9 @@ import { assert } from "@sampan/env";
  * inside Raft, ahead of commits, where they can no longer be refused.
  */
 const periodMs = 500;
+/** A slow disk or network needs large batches. A slow CPU does not, and they would block its event loop. */
 const inFlightMin = 256;
+const starvedInFlightMin = 32;
 
 export class RequestLane<Item> {
   readonly group: number | null;
@@ -39,9 +41,10 @@ export class RequestLane<Item> {
     return this.#inFlight === 0 && this.length === 0;
   }
 
-  get hasRoom(): boolean {
+  hasRoom(isStarved: boolean): boolean {
     if (this.group === null) return this.#inFlight < this.#inFlightMax;
-    return this.#inFlight < Math.max(inFlightMin, this.#completed, this.#completedBefore);
+    const least = isStarved ? starvedInFlightMin : inFlightMin;
+    return this.#inFlight < Math.max(least, this.#completed, this.#completedBefore);
   }
 
   push(item: Item): void {

@@ -130,3 +130,18 @@ queueTest("streams stop reading in a long turn", async ({ queue, spend, submit }
   spend(300);
   ok(queue.pauseReading() !== null);
 });
+
+queueTest(
+  "a starved process has few writes in flight",
+  async ({ burst, clock, spend, submit, taking }) => {
+    submit({ run: () => spend(100) });
+    let started = 0;
+    const run = () => {
+      started += 1;
+      return taking(1_000)();
+    };
+    void burst(100, { group: 1, run });
+    await clock.sleep(300);
+    equal(started, 32);
+  },
+);

@@ -44,6 +44,8 @@ const sliceMs = 10;
 const startsPerYield = 32;
 /** A longer turn of the event loop counts as this long, because the process may have been paused. */
 const turnMsMax = 500;
+/** After a turn of this length, the process counts as short of CPU time for a while. */
+const starved = { turnMs: 70, forMs: 500 };
 /** A lane that is this far behind serves its newest requests first, whose clients still wait. */
 const behindMs = 1_000;
 /** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
@@ -71,11 +73,22 @@ export class RequestQueue {
   #sliceStartMs: number | null = null;
   /** A clock that leaves out pauses of the process. It runs while requests wait. */
   #runningMs = 0;
+  #starvedUntilMs = 0;
+  #isBehind = false;
   #isDraining = false;
 
   constructor(env: Env) {
     this.meter = new OverloadMeter(env);
     this.#clock = env.clock;
+  }
+
+  /** True if new work waits long or is being refused. */
+  get isCongested(): boolean {
+    return this.#isBehind || this.meter.isOverloaded;
+  }
+
+  get #isStarved(): boolean {
+    return this.#runningMs < this.#starvedUntilMs;
   }
 
   /** Runs the work now or later, or refuses it. Work that starts at once needs no promise. */
@@ -86,7 +99,8 @@ export class RequestQueue {
     const lane = this.#laneOf(work);
     if (lane === this.#deferred && lane.length >= deferred.lengthMax)
       return this.#refuse(work, "memory");
-    if (this.#hasTime() && lane.length === 0 && lane.hasRoom) return this.#start(lane, work);
+    if (this.#hasTime() && lane.length === 0 && lane.hasRoom(this.#isStarved))
+      return this.#start(lane, work);
     this.#heldBytes += work.bytes + overheadBytes;
     if (lane !== this.#urgent) this.#backlog.add(lane);
     return new Promise<unknown>((resolve, reject) => {
@@ -126,8 +140,12 @@ export class RequestQueue {
 
   #endSlice(startMs: number): void {
     this.#sliceStartMs = null;
-    this.#runningMs += Math.min(this.#clock.monotonic() - startMs, turnMsMax);
+    const turnMs = this.#clock.monotonic() - startMs;
+    this.#runningMs += Math.min(turnMs, turnMsMax);
+    if (turnMs >= starved.turnMs) this.#starvedUntilMs = this.#runningMs + starved.forMs;
+    this.#isBehind = false;
     for (const lane of this.#backlog) {
+      this.#isBehind ||= lane !== this.#deferred && this.#delayMs(lane) > behindMs;
       const msMax = lane === this.#deferred ? deferred.waitMsMax : waitMsMax;
       while (this.#delayMs(lane) > msMax) this.#settle(lane, lane.takeOldest(), "wait");
       if (lane.length === 0) this.#backlog.delete(lane);
@@ -157,7 +175,7 @@ export class RequestQueue {
       return true;
     }
     for (const lane of this.#backlog) {
-      if (!lane.hasRoom) continue;
+      if (!lane.hasRoom(this.#isStarved)) continue;
       const waiting = this.#delayMs(lane) > behindMs ? lane.takeNewest() : lane.takeOldest();
       if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);

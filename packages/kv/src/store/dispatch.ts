@@ -81,8 +81,7 @@ export class Dispatcher {
   ): Maybe<Draft<ResponseOf<Sent["type"]>>>;
   dispatch(command: CommandRequest, call: Call): Maybe<object> {
     const end = this.counts.begin(command.type);
-    const isDeferred =
-      isIdleRollback(this.#deps.scheduler, command) && this.queue.meter.isOverloaded;
+    const isDeferred = isIdleRollback(this.#deps.scheduler, command) && this.queue.isCongested;
     const queuesAs = isDeferred ? "deferred" : commandTable[command.type].queuesAs;
     const start = () => this.#start(command, call);
     const response = this.queue.submit(

@@ -32,6 +32,7 @@ export class ThreePeers {
   /** How long a snapshot takes to arrive. */
   snapshotMs = 1;
   messageMs = 1;
+  sharesHealth = false;
   /** The number of snapshots sent. */
   snapshots = 0;
   /** The number of other messages sent. Tests may reset it. */
@@ -98,7 +99,11 @@ export class ThreePeers {
         this.#running.get(message.to)?.groups.receive(id, message);
       });
     };
-    const groups = new Groups(life.env, { logs: dying, data, send }, this.#options);
+    const healthOf = (_: number, other: number) =>
+      this.sharesHealth && this.mute !== other
+        ? (this.#running.get(other)?.groups.health ?? null)
+        : null;
+    const groups = new Groups(life.env, { logs: dying, data, send, healthOf }, this.#options);
     if (isNew) await groups.create(id, peers);
     const group = await groups.open({ id, peer, machine: createPlainStateMachine(range) });
     this.#running.set(peer, { peer, groups, group });
