@@ -114,8 +114,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0
   kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0
-  kv-overload    that cluster at a tenth of a core a store, offered five times its capacity (needs root
-                 and cgroup v1); peers: 0.4.0
+  kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
+                 and cgroup v1); peers: 0.4.0 (--only "0.25 core" or "0.1 core")
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
   kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
   kv-size        startup time and memory of a store, idle and with 1,000 regions

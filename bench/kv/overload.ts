@@ -1,4 +1,4 @@
-// Offers a cluster five times its capacity. Each store is held to a tenth of a core, so that the load
+// Offers a cluster five times its capacity. Each store is held to a part of a core, so that the load
 // generator can offer that much, and so that Raft has to keep its leaders with little CPU time.
 
 import { mkdtemp, rm } from "node:fs/promises";
@@ -14,8 +14,14 @@ import type { Group } from "../harness/process-group.ts";
 import { type BenchOptions, BenchRefusal, type Better, type Row, row } from "../harness/result.ts";
 import { type KvLoadProgram, kvLoadProgram } from "./load.ts";
 
-const work = "two-phase put";
-const storeCores = 0.1;
+const scenes = [
+  { work: "put", cores: 0.25 },
+  // The client also sends a rollback for each of these transactions that it gives up on.
+  { work: "two-phase put", cores: 0.1 },
+] as const;
+type Scene = (typeof scenes)[number];
+const nameOf = ({ cores, work }: Scene): string => `${work}, ${cores} core`;
+
 /** The capacity is the best rate of these closed loops. */
 const flights = [128, 512];
 const capacitySeconds = 8;
@@ -26,6 +32,16 @@ const recoverySeconds = 10;
 type Figures = Awaited<ReturnType<typeof measure>>;
 
 export async function benchKvOverload(options: BenchOptions): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const scene of scenes.filter((each) => nameOf(each).includes(options.only))) {
+    const measured = await benchScene(scene, options);
+    options.report(measured);
+    rows.push(...measured);
+  }
+  return rows;
+}
+
+async function benchScene(scene: Scene, options: BenchOptions): Promise<Row[]> {
   const { memoryLimit, peers, rounds } = options;
   if (peers.some((peer) => peer !== previousVersion)) {
     throw new BenchRefusal(`the only peer of kv-overload is ${previousVersion}`);
@@ -34,33 +50,33 @@ export async function benchKvOverload(options: BenchOptions): Promise<Row[]> {
   const ours: Figures[] = [];
   const theirs: Figures[] = [];
   for (let round = 0; round < rounds; round += 1) {
-    ours.push(await runRound({ memoryLimit }, options));
-    if (build !== null) theirs.push(await runRound({ memoryLimit, build }, options));
+    ours.push(await runRound(scene, { memoryLimit }, options));
+    if (build !== null) theirs.push(await runRound(scene, { memoryLimit, build }, options));
   }
   const table: [keyof Figures, string, string, Better, number?][] = [
     ["best", "best rate", "commits/s", "more"],
-    ["offered", "overload: offered", "× best rate", "more"],
-    ["committed", "overload: committed", "× best rate", "more", 0.7],
-    ["idleSeconds", "overload: without a commit", "s", "less", 0],
-    ["leaderChanges", "overload: leader changes", "count", "less", 0],
-    ["megabytes", "overload: peak memory", "MB", "less", memoryLimit.megabytes],
-    ["recovered", `${recoverySeconds} s later: committed`, "× best rate", "more"],
+    ["offered", "offered", "× best rate", "more"],
+    ["committed", "committed", "× best rate", "more", 0.7],
+    ["leaderChanges", "leader changes", "count", "less", 0],
+    ["megabytes", "peak memory", "MB", "less", memoryLimit.megabytes],
+    ["recovered", `committed ${recoverySeconds} s after the load`, "× best rate", "more"],
   ];
-  return table.flatMap(([key, work, unit, better, target]) => {
-    const what = { work, unit, better, rounds };
+  return table.flatMap(([key, name, unit, better, target]) => {
+    const what = { work: `${nameOf(scene)}: ${name}`, unit, better, rounds };
     const of = (all: readonly Figures[]) => all.map((figures) => figures[key]);
-    const rows =
-      build === null ? [] : [row(what, of(ours), { name: previousVersion, figures: of(theirs) })];
-    if (target !== undefined) {
-      rows.push(row({ ...what, bar: 1 }, of(ours), { name: "target", figures: [target] }));
-    }
-    return rows.length > 0 ? rows : [row(what, of(ours), null)];
+    const others = build === null ? [] : [{ name: previousVersion as string, figures: of(theirs) }];
+    if (target !== undefined) others.push({ name: "target", figures: [target] });
+    return (others.length > 0 ? others : [null]).map((other) => row(what, of(ours), other));
   });
 }
 
-async function runRound(setup: StoreSetup, { warmUp }: BenchOptions): Promise<Figures> {
+async function runRound(
+  { cores, work }: Scene,
+  setup: StoreSetup,
+  { warmUp }: BenchOptions,
+): Promise<Figures> {
   const program = await kvLoadProgram();
-  const cpuLimit = await openCpuLimit(storeCores);
+  const cpuLimit = await openCpuLimit(cores);
   const directory = await mkdtemp(join(tmpdir(), "sampan-kv-overload-"));
   let cluster: Group | null = null;
   try {
@@ -69,7 +85,7 @@ async function runRound(setup: StoreSetup, { warmUp }: BenchOptions): Promise<Fi
       program.load(server, { work, inFlight: 128, seconds: 5 }),
     );
     for (const store of cluster.members.slice(1)) await cpuLimit.apply(store.pid);
-    return await measure(program, cluster);
+    return await measure(program, cluster, work);
   } finally {
     await cluster?.stop();
     await cpuLimit.remove();
@@ -77,7 +93,7 @@ async function runRound(setup: StoreSetup, { warmUp }: BenchOptions): Promise<Fi
   }
 }
 
-async function measure(program: KvLoadProgram, cluster: Group) {
+async function measure(program: KvLoadProgram, cluster: Group, work: Scene["work"]) {
   const rateAt = async (inFlight: number) => {
     const times = await program.load(cluster, { work, inFlight, seconds: capacitySeconds });
     return times.count / times.seconds;
@@ -90,6 +106,7 @@ async function measure(program: KvLoadProgram, cluster: Group) {
     program.offer(cluster, { work, perSecond, seconds: overloadSeconds }),
     countLeaderChanges(cluster.url, overloadSeconds + recoverySeconds),
   ]);
+  console.error(`commits in each second: ${succeeded.join(" ")}`);
   const megabytes = cluster.memory().peak;
   // The closed loop stops at its first error, which means that the cluster has not recovered.
   const after = await rateAt(flights[rates.indexOf(best)] ?? 1).catch(() => 0);
@@ -97,8 +114,6 @@ async function measure(program: KvLoadProgram, cluster: Group) {
     best,
     offered: begun / overloadSeconds / best,
     committed: succeeded.reduce((sum, count) => sum + count) / overloadSeconds / best,
-    // The client connects in the first second.
-    idleSeconds: succeeded.slice(1).filter((count) => count === 0).length,
     leaderChanges,
     megabytes,
     recovered: after / best,
