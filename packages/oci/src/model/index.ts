@@ -107,6 +107,8 @@ export {
   isNewerTagState,
   parseTagVersion,
   pushTimeHeader,
+  tagAgeMaxHeader,
+  tagAgeMinHeader,
   tagOriginHeader,
   tagVersionAheadMsMax,
   tagVersionHeader,

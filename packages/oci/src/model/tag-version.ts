@@ -4,6 +4,8 @@ import type { Digest } from "./digest.ts";
 
 export const tagVersionHeader = "sampan-tag-version";
 export const tagOriginHeader = "sampan-tag-origin";
+export const tagAgeMinHeader = "sampan-tag-age-min";
+export const tagAgeMaxHeader = "sampan-tag-age-max";
 export const pushTimeHeader = "sampan-push-time";
 export const causeHeader = "sampan-cause";
 export const copyOfHeader = "sampan-copy-of";

@@ -29,6 +29,15 @@
 //                         replica lists and retains artifacts in the order of its source. Only an account
 //                         that may delete in the repository moves a stored time back.
 //
+// Two more, which 0.4.0 does not send, bound the milliseconds since the tag's write where that is known:
+//
+//   Sampan-Tag-Age-Min    A PUT carries it on, so it stays a lower bound at every site.
+//   Sampan-Tag-Age-Max    Only for the push of a user of that registry.
+//
+// If the clocks disagree, a user's push that is surely younger wins whatever the versions. Its registry
+// answers the other's PUT with 412 and raises its own version above it, and overrides a target that has the
+// other. Only the younger of two writes can do so, so they never take turns.
+//
 // If the name is `TAG-esgz` and no stored tag, that response has no version. It has `Sampan-Copy-Of`, with
 // the digest of the image whose eStargz copy it is (distribution/conversion.ts).
 //
@@ -56,6 +65,8 @@ export interface WriteState {
   readonly tagVersion?: number;
   readonly tagOrigin?: "local" | "replicated";
   readonly pushedMs?: number;
+  readonly ageMsMin?: number | undefined;
+  readonly ageMsMax?: number | undefined;
   /** Set if the name stands for the eStargz copy of this manifest, and is no stored tag. */
   readonly copyOf?: Digest;
 }
@@ -65,6 +76,8 @@ export interface TagWriteOptions {
   readonly tagVersion?: number | undefined;
   /** When the tag or digest was pushed at the source. */
   readonly pushedMs?: number | undefined;
+  /** How long ago the tag was written, at least. */
+  readonly ageMsMin?: number | undefined;
   /** The value of the `Sampan-Cause` header. */
   readonly cause?: string | undefined;
 }

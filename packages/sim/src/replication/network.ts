@@ -23,6 +23,8 @@ const outageStretch = 4;
 export class Network {
   /** The number of requests that replication has sent. */
   requests = 0;
+  /** While it is set, every request is lost. */
+  isCut = false;
   readonly #env: Env;
   readonly #onWrite: (site: Site) => Promise<void>;
   readonly #blocks = new Map<Block, { readonly untilMs: number }>();
@@ -100,6 +102,7 @@ export class Network {
   /** Returns how long a message is held, or null if it is lost. */
   #delayMs(from: string, to: string): number | null {
     const { clock, random } = this.#env;
+    if (this.isCut) return null;
     let heldMs = 0;
     for (const [{ directions, drops }, { untilMs }] of this.#blocks) {
       if (!directions.some((each) => each[0] === from && each[1] === to)) continue;

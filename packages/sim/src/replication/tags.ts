@@ -74,6 +74,13 @@ export class Tags {
     this.#last = history;
   }
 
+  /** Deletes the tag of `writeLast`. */
+  deleteLast(site: Site): Promise<void> {
+    this.#last?.attempt(null);
+    this.#last?.acknowledge();
+    return this.#deleteTag(site, this.#tags[0] as WrittenTag);
+  }
+
   /** Checks that no tag of the site is incomplete or has gone back. */
   async inspect(site: Site): Promise<void> {
     const observers = this.#tags.map(({ owner }) => owner?.history.observe(site.name));

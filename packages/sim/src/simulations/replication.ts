@@ -128,7 +128,36 @@ async function run(
     await tags.writeLast(writers[random.int(writers.length)] as Site);
     await settle();
   }
+  if (problems.size === 0 && writers.length > 1) {
+    await pushApart(world, { network, tags, writers }, settle);
+  }
   return { operations: tags.operations.tally, problems: [...problems] };
+}
+
+/** Sites with different clocks push one tag while they are cut off. The last push must win. */
+async function pushApart(
+  { env: { clock, random } }: SimulatedWorld,
+  { network, tags, writers }: { network: Network; tags: Tags; writers: readonly Site[] },
+  settle: () => Promise<void>,
+): Promise<void> {
+  const first = random.int(writers.length);
+  const order = [...writers.slice(first), ...writers.slice(0, first)];
+  const errorsMinutes = [-20, -20, 15, 15, 30];
+  for (const { machine } of order) {
+    const [minutes = 0] = errorsMinutes.splice(random.int(errorsMinutes.length), 1);
+    machine.setClockError(minutes * 60_000);
+  }
+  network.isCut = true;
+  const last = order.pop() as Site;
+  for (const site of order.slice(random.int(2))) {
+    await clock.sleep(3_000);
+    await tags.writeLast(site);
+    if (random.int(4) === 0) await tags.deleteLast(site);
+  }
+  await clock.sleep(3_000);
+  await tags.writeLast(last);
+  network.isCut = false;
+  await settle();
 }
 
 function planSiteFaults({ env: { random } }: SimulatedWorld, durationMs: number): PlannedFault[] {

@@ -20,6 +20,8 @@ import {
   pulledAgoHeader,
   pushTimeHeader,
   type Reference,
+  tagAgeMaxHeader,
+  tagAgeMinHeader,
   tagOriginHeader,
   tagVersionHeader,
   verifyDigest,
@@ -187,10 +189,16 @@ function digestHeader(response: HttpResponse): Digest | null {
   throw new IoError("protocol", `the registry returned an invalid digest: ${header}`);
 }
 
-function versionHeaders({ tagVersion, pushedMs, cause }: TagWriteOptions): Record<string, string> {
+function versionHeaders({
+  tagVersion,
+  pushedMs,
+  ageMsMin,
+  cause,
+}: TagWriteOptions): Record<string, string> {
   return {
     ...(tagVersion === undefined ? {} : { [tagVersionHeader]: String(tagVersion) }),
     ...(pushedMs === undefined ? {} : { [pushTimeHeader]: String(pushedMs) }),
+    ...(ageMsMin === undefined ? {} : { [tagAgeMinHeader]: String(ageMsMin) }),
     ...(cause === undefined ? {} : { [causeHeader]: cause }),
   };
 }
@@ -198,12 +206,16 @@ function versionHeaders({ tagVersion, pushedMs, cause }: TagWriteOptions): Recor
 function writeStateOf(response: HttpResponse): WriteState {
   const tagVersion = parseTagVersion(response.header(tagVersionHeader) ?? "");
   const pushedMs = parseTagVersion(response.header(pushTimeHeader) ?? "");
+  const ageMsMin = parseTagVersion(response.header(tagAgeMinHeader) ?? "");
+  const ageMsMax = parseTagVersion(response.header(tagAgeMaxHeader) ?? "");
   const tagOrigin = response.header(tagOriginHeader);
   const copyOf = parseDigest(response.header(copyOfHeader) ?? "");
   return {
     ...(copyOf.ok ? { copyOf: copyOf.value } : {}),
     ...(tagVersion === null ? {} : { tagVersion }),
     ...(pushedMs === null ? {} : { pushedMs }),
+    ...(ageMsMin === null ? {} : { ageMsMin }),
+    ...(ageMsMax === null ? {} : { ageMsMax }),
     ...(tagOrigin === "local" || tagOrigin === "replicated" ? { tagOrigin } : {}),
   };
 }

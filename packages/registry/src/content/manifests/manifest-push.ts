@@ -70,8 +70,10 @@ import {
   isEchoOfCopy,
   isPushSuperseded,
   moveTags,
+  raiseLaterTags,
   type TagChanges,
 } from "../tags/push-tags.ts";
+import type { WriteStamp } from "../tags/tag-ages.core.ts";
 import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
 import { isListed, unlistChildren } from "./artifact-visibility.ts";
 import type { ManifestContent, Outline } from "./content-records.ts";
@@ -127,6 +129,7 @@ export interface ManifestPush {
   readonly cause?: Cause | undefined;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
+  readonly stamp?: WriteStamp | undefined;
 }
 
 /** The maximum number of tags in one push (the `tag` parameters of a PUT by digest). */
@@ -170,9 +173,7 @@ export async function putManifest(
   const pushed = await withReleasedQuota(store, push.repository, () =>
     commitPush(store, plan.value),
   );
-  if (!pushed.ok && pushed.error.code === "quota-exceeded") {
-    await noteRefusal(store, push);
-  }
+  if (!pushed.ok && pushed.error.code === "quota-exceeded") await noteRefusal(store, push);
   return pushed;
 }
 
@@ -182,8 +183,14 @@ export async function putManifestIn(
   push: ManifestPush,
 ): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
   const plan = planPush(push);
-  return plan.ok ? runPush(transaction, plan.value, { mayBeDone: false }) : plan;
+  const pushed = plan.ok ? await runPush(transaction, plan.value, { mayBeDone: false }) : plan;
+  return pushed.ok ? resultOf(pushed.value) : pushed;
 }
+
+/** A push that loses to a later one is refused, but the winner's new version must be committed. */
+type Committed = PushedManifest | TagSuperseded;
+
+const resultOf = (done: Committed) => ("code" in done ? err(done) : ok(done));
 
 function planPush(push: ManifestPush): Result<Plan, ManifestPushFailure> {
   assert(push.tags.length <= pushTagsMax, "the caller bounds the tags of a push");
@@ -231,7 +238,7 @@ async function commitPush(
       body: async (transaction, attempt) =>
         unlessDone(await runPush(transaction, plan, attempt), attempt),
     });
-    if (pushed.ok) return pushed;
+    if (pushed.ok) return resultOf(pushed.value);
     if (pushed.error.code !== "being-deleted") return err(pushed.error);
     const finished = await finishDeletion(store, plan.push.repository);
     if (!finished.ok) return err({ code: "contended" });
@@ -264,7 +271,7 @@ async function runPush(
   transaction: Transaction,
   planned: Plan,
   attempt: Pick<Attempt, "mayBeDone">,
-): Promise<Result<PushedManifest, ManifestPushFailure | AttemptFailure>> {
+): Promise<Result<Committed, ManifestPushFailure | AttemptFailure>> {
   const plan = await withOptionalBlobs(transaction, planned);
   const { push, outline } = plan;
   const read = await getGroups(transaction, keysOfPush(push, plan.project, outline));
@@ -286,6 +293,11 @@ async function runPush(
     (await isEchoOfCopy(transaction, push, originIn(seen.origin[0])))
   ) {
     return err({ code: "tag-superseded" });
+  }
+  const later = await raiseLaterTags(transaction, push, seen);
+  if (later.length > 0) {
+    addEvents(transaction, plan, { isNew: false, moved: [], raised: later });
+    return attempt.mayBeDone ? err({ code: "undetermined" }) : ok({ code: "tag-superseded" });
   }
   const kept = await immutableAmong(transaction, push, seen.tags, seen.rules);
   if (kept !== null) return err(kept);

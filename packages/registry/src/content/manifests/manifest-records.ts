@@ -10,6 +10,7 @@
 
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
+import type { WriteStamp } from "../tags/tag-ages.core.ts";
 
 const plainTagVersion = 1;
 const versionedTagVersion = 2;
@@ -30,6 +31,8 @@ export interface TagRecord {
   readonly tagVersion: number;
   /** True if replication wrote it, or if its version had to be ahead of the clock. */
   readonly isReplicated?: boolean;
+  /** Follows the other fields, where 0.4.0 ignores it. */
+  readonly stamp?: WriteStamp | undefined;
 }
 
 export interface ManifestRecord {
@@ -54,6 +57,8 @@ export function encodeTag(record: TagRecord): Uint8Array {
   writer.varint(record.bytes);
   writer.varint(record.pushedMs);
   if (!isPlain) writer.varint(record.tagVersion);
+  const { stamp } = record;
+  for (const ms of stamp ? [stamp.latestMs, stamp.ownMs, stamp.correctedMs] : []) writer.varint(ms);
   return writer.finish();
 }
 
@@ -66,7 +71,9 @@ export function decodeTag(bytes: Uint8Array): TagRecord {
   const pushedMs = reader.varint();
   const isReplicated = reader.version !== plainTagVersion;
   const tagVersion = isReplicated ? reader.varint() : pushedMs;
-  return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated };
+  if (reader.done) return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated };
+  const stamp = { latestMs: reader.varint(), ownMs: reader.varint(), correctedMs: reader.varint() };
+  return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated, stamp };
 }
 
 export function encodeTagTime({ pushedMs }: Pick<TagRecord, "pushedMs">): Uint8Array {

@@ -4,6 +4,7 @@ import { IoError } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName, Tag } from "@sampan/oci/model";
 import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
+import type { WriteStamp } from "../tags/tag-ages.core.ts";
 import { decodeContent, type ManifestContent } from "./content-records.ts";
 import { type CopyOrigin, originIn, originKey } from "./lazy-copies.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
@@ -22,6 +23,7 @@ export interface ManifestStat {
   /** These are set if the manifest was looked up by tag. */
   readonly tagVersion?: number;
   readonly isReplicated?: boolean;
+  readonly stamp?: WriteStamp | undefined;
   /** Set if the manifest was looked up by the name `TAG-esgz`. */
   readonly lazyTag?: { readonly base: Tag; readonly original: Digest };
   /** Set if an eStargz copy was looked up by digest. Its original may be gone. */
@@ -63,9 +65,8 @@ export async function findManifest(
   if (reference.type === "digest") return findByDigest(reader, repository, reference.digest);
   const value = await reader.get(tagKey(repository, reference.tag));
   if (value === null) return null;
-  const { digest, mediaType, bytes, pushedMs, tagVersion, isReplicated = false } = decodeTag(value);
-  const content = contentOf(digest, await reader.get(contentKey(digest)));
-  return { digest, mediaType, bytes, content, pushedMs, tagVersion, isReplicated };
+  const tag = decodeTag(value);
+  return { ...tag, content: contentOf(tag.digest, await reader.get(contentKey(tag.digest))) };
 }
 
 async function findByDigest(

@@ -11,14 +11,16 @@ import {
 import { decodeProject } from "../../features/projects/projects.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import type { Values } from "../../meta/groups.ts";
-import { manifestTagKey } from "../../meta/keys.ts";
+import { manifestTagKey, outlineKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { noteTagRemoval } from "../manifests/artifact-visibility.ts";
+import { decodeOutline } from "../manifests/content-records.ts";
 import type { CopyOrigin } from "../manifests/lazy-copies.ts";
 import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
 import { type CarriedTag, carriedTagOf, type WithOrigin } from "../manifests/push-origin.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
 import { baseTagOf, resolveLazyTag } from "./lazy-tags.ts";
+import { mergeStamps, type WriteStamp } from "./tag-ages.core.ts";
 import { deleteTagRow } from "./tag-rows.ts";
 import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
 import {
@@ -41,6 +43,7 @@ export interface TagsPush extends WithOrigin {
   readonly actor: string;
   readonly cause?: Cause | undefined;
   readonly nowMs: number;
+  readonly stamp?: WriteStamp | undefined;
 }
 
 /** The stored values of the push's tags, in the order of `tags`. */
@@ -64,6 +67,30 @@ export function isPushSuperseded(push: TagsPush, stored: StoredTags): boolean {
     if (state?.digest === null && state.version > push.nowMs + tagVersionAheadMsMax) return false;
     return state?.digest !== digest && !isNewerTagState({ version, digest }, state);
   });
+}
+
+/**
+ * Returns the tags that a user pushed later than the write that is being replicated. It raises their
+ * versions above that write's, so that they win at every other site too.
+ */
+export async function raiseLaterTags(
+  transaction: Transaction,
+  { repository, tags, digest, origin }: TagsPush,
+  stored: StoredTags,
+): Promise<Tag[]> {
+  if (origin?.type !== "replication") return [];
+  const raised: Tag[] = [];
+  for (const [index, tag] of tags.entries()) {
+    const own = readable(stored.tags[index] ?? null, decodeTag);
+    if (own === null || own.digest === digest || origin.losesTo?.(own) !== true) continue;
+    const tagVersion = Math.max(own.tagVersion, origin.tagVersion ?? 0) + 1;
+    const outline = readable(await transaction.get(outlineKey(own.digest)), decodeOutline);
+    const name = { repository, tag };
+    await deleteTagRow(transaction, name, own);
+    await rewriteTag(transaction, name, { ...own, tagVersion }, outline?.isAccessory === true);
+    raised.push(tag);
+  }
+  return raised;
 }
 
 /**
@@ -140,14 +167,22 @@ export async function moveTags(
     const carried = carriedTagOf(push, index, before);
     const tagVersion = carried.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
     const { pushedMs = push.nowMs, isReplicated = false } = carried;
-    const record = { digest, mediaType, bytes: push.bytes, pushedMs, isReplicated };
+    const record = {
+      digest,
+      mediaType,
+      bytes: push.bytes,
+      pushedMs,
+      isReplicated,
+      stamp: push.stamp,
+    };
     if (before?.digest === digest) {
       // A user's repeated push must replace a lost one at the replicas, so it gets a new version.
       const isRenewed =
         (carried.tagVersion ?? carried.pushedMs) === undefined &&
         (await mayBeBehindReplica(transaction, before.tagVersion));
       if (!isRenewed && !updatesTag(carried, before)) continue;
-      const rewritten = { ...(isRenewed ? before : record), tagVersion };
+      const stamp = mergeStamps(before.stamp, push.stamp);
+      const rewritten = { ...(isRenewed ? before : record), tagVersion, stamp };
       await deleteTagRow(transaction, { repository, tag }, before);
       await rewriteTag(transaction, { repository, tag }, rewritten, isAccessory);
       raised.push(tag);

@@ -2,7 +2,7 @@
 // digest. One transaction then links the manifest, sets its tags and adds it to its subject's
 // referrers.
 
-import { IoError } from "@sampan/env";
+import { IoError, trustedTime } from "@sampan/env";
 import {
   computeDigest,
   type Digest,
@@ -22,6 +22,7 @@ import {
   putManifest as putManifestRecord,
 } from "../../content/manifests/manifest-push.ts";
 import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
+import { agesOf, newStamp, winsByAge } from "../../content/tags/tag-ages.core.ts";
 import { quotaAdvice } from "../../features/lazy-pull/explanations.ts";
 import { authFailure, callerOf } from "../authorization.ts";
 import type { DistributionContext } from "../context.ts";
@@ -38,7 +39,12 @@ import {
 } from "../reply.ts";
 import { type Call, headerOf, queryOf, type RequestBody } from "../request.ts";
 import { repairManifest } from "../uploads/repair.ts";
-import { carriedCauseOf, carriedPushTimeOf, carriedVersionOf } from "./tag-versions.ts";
+import {
+  carriedAgeOf,
+  carriedCauseOf,
+  carriedPushTimeOf,
+  carriedVersionOf,
+} from "./tag-versions.ts";
 
 /** What the path and query request: the tags to set, and the digest that the body must have. */
 interface Target {
@@ -145,6 +151,9 @@ async function push(
   if (typeof tagVersion === "object") return tagVersion;
   const pushedMs = carriedPushTimeOf(call, context.env.clock.now());
   if (typeof pushedMs === "object") return pushedMs;
+  const ageMsMin = carriedAgeOf(call);
+  if (typeof ageMsMin === "object") return ageMsMin;
+  const time = trustedTime(context.env.clock);
   const carriedMs = pushedMs ?? tagVersion;
   const origin: ManifestPush["origin"] =
     carriedMs === undefined
@@ -154,6 +163,11 @@ async function push(
           tagVersion,
           pushedMs: carriedMs,
           mayBackdate: await mayDelete(context, call),
+          losesTo: (own) =>
+            winsByAge(
+              { ...own, ...agesOf(own, time) },
+              { tagVersion, pushedMs: carriedMs, ageMsMin },
+            ),
         };
   const content = await storeContent(context, bytes);
   const record: ManifestPush = {
@@ -168,6 +182,7 @@ async function push(
     cause: carriedCauseOf(context, call),
     nowMs: context.env.clock.now(),
     origin,
+    stamp: newStamp(time.history(), origin === undefined ? null : (ageMsMin ?? 0)),
   };
   const result = await putManifestRecord(context.store, record);
   if (result.ok) {

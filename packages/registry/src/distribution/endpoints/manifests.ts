@@ -3,6 +3,7 @@
 // digest. Hot path.
 
 import type { Result } from "@sampan/env";
+import { trustedTime } from "@sampan/env";
 import {
   cacheHeader,
   parseCacheIdentity,
@@ -89,7 +90,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
           { digest, bytes, location: content.location },
           { start: 0, end: bytes },
         );
-  return manifestReply(call, found, body);
+  return manifestReply(context, call, found, body);
 }
 
 /** The CLI, which caches nothing, adds a comment to this. */
@@ -163,7 +164,7 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
     notePull(context, call, found, { actor: null, tag, agoMs });
     await context.pulls.open?.();
   }
-  const reply = manifestReply(call, found, null);
+  const reply = manifestReply(context, call, found, null);
   // A container runtime may have the image already, and checks each blob when it pushes.
   if (!found.mayLackParts || runtimeUserAgent.test(headerOf(call.request, "user-agent") ?? ""))
     return reply;
@@ -186,10 +187,15 @@ export async function pulledAgoMs(
 
 const runtimeUserAgent = /^(?:containerd|docker)\//;
 
-export function manifestReply(call: Call, found: ManifestStat, body: Reply["body"]): Reply {
+export function manifestReply(
+  context: DistributionContext,
+  call: Call,
+  found: ManifestStat,
+  body: Reply["body"],
+): Reply {
   const headers = ["Docker-Content-Digest", found.digest, "ETag", etagOf(found.digest)];
   if (headerOf(call.request, tagVersionHeader) !== null) {
-    headers.push(...versionHeadersOf(found));
+    headers.push(...versionHeadersOf(found, trustedTime(context.env.clock)));
   }
   if (headerOf(call.request, pulledAgoHeader) !== null) headers.push(pulledAgoHeader, "0");
   if (isKnownToClient(headerOf(call.request, "if-none-match"), found.digest)) {

@@ -1,15 +1,19 @@
 // The Sampan-* headers of manifest requests (@sampan/oci, remote/tag-versions.ts).
 
+import type { TrustedTime } from "@sampan/env";
 import {
   causeHeader,
   copyOfHeader,
   parseTagVersion,
   pushTimeHeader,
+  tagAgeMaxHeader,
+  tagAgeMinHeader,
   tagOriginHeader,
   tagVersionAheadMsMax,
   tagVersionHeader,
 } from "@sampan/oci/model";
 import type { ManifestStat } from "../../content/manifests/manifests.ts";
+import { agesOf } from "../../content/tags/tag-ages.core.ts";
 import type { Cause } from "../../core/cause.ts";
 import type { DistributionContext } from "../context.ts";
 import { failureReply, type Reply } from "../reply.ts";
@@ -44,6 +48,14 @@ export function carriedPushTimeOf(call: Call, nowMs: number): number | undefined
   });
 }
 
+/** Returns the age that a write carries, undefined if it has none, or the error response. */
+export function carriedAgeOf(call: Call): number | undefined | Reply {
+  const text = headerOf(call.request, tagAgeMinHeader);
+  if (text === null) return undefined;
+  const message = "the Sampan-Tag-Age-Min header must be a whole number of milliseconds";
+  return parseTagVersion(text) ?? failureReply("tag-version-invalid", { message });
+}
+
 /**
  * Returns the cause that a write states, or undefined for a user's write. A client cannot name an execution
  * of this registry. Of a replication, 0.2.0 sends only the version.
@@ -61,15 +73,17 @@ export function carriedCauseOf(context: DistributionContext, call: Call): Cause 
 }
 
 /** Returns the names and values of the headers for a read that has asked for the version. */
-export function versionHeadersOf({
-  pushedMs,
-  tagVersion,
-  isReplicated,
-  lazyTag,
-}: ManifestStat): string[] {
+export function versionHeadersOf(found: ManifestStat, clock: TrustedTime): string[] {
+  const { pushedMs, tagVersion, isReplicated, lazyTag, stamp } = found;
   const time = pushedMs === undefined ? [] : [pushTimeHeader, String(pushedMs)];
   if (lazyTag !== undefined) return [...time, copyOfHeader, lazyTag.original];
   if (tagVersion === undefined) return time;
-  const origin = isReplicated === true ? "replicated" : "local";
-  return [...time, tagVersionHeader, String(tagVersion), tagOriginHeader, origin];
+  // `isReplicated` is also set for a user's push under a late clock.
+  const isOwn = stamp !== undefined && stamp.ownMs > 0 && stamp.ownMs === stamp.latestMs;
+  const origin = isReplicated === true && !isOwn ? "replicated" : "local";
+  const headers = [...time, tagVersionHeader, String(tagVersion), tagOriginHeader, origin];
+  const { ageMsMin, ageMsMax } = agesOf(found, clock);
+  if (ageMsMin !== undefined) headers.push(tagAgeMinHeader, String(ageMsMin));
+  if (ageMsMax !== undefined) headers.push(tagAgeMaxHeader, String(ageMsMax));
+  return headers;
 }

@@ -185,6 +185,7 @@ export function createServeManifest(
       void fill.stored.then(({ ok }) => ok && context.pulls.note(call.repository, digest, by));
     }
     return manifestReply(
+      context,
       call,
       { digest, mediaType, bytes: bytes.length },
       { type: "bytes", bytes },

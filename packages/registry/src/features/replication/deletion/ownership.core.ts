@@ -29,6 +29,8 @@ export interface Found {
   readonly tagVersion?: number;
   readonly tagOrigin?: "local" | "replicated";
   readonly pushedMs?: number;
+  readonly ageMsMin?: number | undefined;
+  readonly ageMsMax?: number | undefined;
 }
 
 type Owner = Pick<Policy, "hasCopyRecords">;

@@ -50,9 +50,11 @@ const limits = { uploadExpiryMs: 600_000, graceMs: 600_000, hashWorkers: 0, spar
 
 const webhookAllow = [{ address: "127.0.0.1", bits: 32, family: "ipv4" }] as const;
 
-async function openStorage() {
-  const env = openEnv();
-  const store = await openTestStore(env, { engine: createMemoryEngine(env, {}) });
+async function openStorage(clockErrorMs = () => 0) {
+  const right = openEnv();
+  const now = () => clock.now() + clockErrorMs();
+  const env: Env = { ...right, clock: { ...right.clock, now } };
+  const store = await openTestStore(right, { engine: createMemoryEngine(right, {}) });
   // Nobody logs in, so no time is spent on a password hash.
   assert.ok((await install(store, { adminPasswordHash: "", nowMs: clock.now() })).ok);
   return { env, store, blobs: createMemoryBlobs(env) };
@@ -84,8 +86,8 @@ export async function openPlainPeer(t: Pick<TestContext, "after">) {
   return { ...peer, faults };
 }
 
-export async function openSite(t: Pick<TestContext, "after">) {
-  const { env, store, blobs } = await openStorage();
+export async function openSite(t: Pick<TestContext, "after">, clockErrorMs?: () => number) {
+  const { env, store, blobs } = await openStorage(clockErrorMs);
   const stops: (() => Promise<void>)[] = [];
 
   /** Starts a registry process on the site's storage. */

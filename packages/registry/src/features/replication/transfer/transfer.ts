@@ -1,7 +1,7 @@
 // Makes one reference at the destination match the source, by a copy or a deletion. The rules for
 // tag versions are in @sampan/oci, remote/tag-versions.ts.
 
-import { type Env, err, ok, trustedTime } from "@sampan/env";
+import { type Env, err, ok } from "@sampan/env";
 import { RateLimiter, Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
@@ -50,7 +50,8 @@ import {
   withPastVersions,
   withUpstream,
 } from "./sources.ts";
-import { isLaterWrite, isVersionRefused } from "./wrong-clocks.core.ts";
+import { carryingAges, hasLostToClock } from "./write-order.ts";
+import { isVersionRefused } from "./wrong-clocks.core.ts";
 
 export interface TransferRequest {
   readonly destination: RepositoryName;
@@ -341,11 +342,12 @@ export class Transfers {
     const { remote, destination, signal } = transfer;
     const read = new Map<string, Found>();
     const plain = sides.destination(remote, destination, transfer.executionId);
+    const source = sides.source(remote, item.repository);
+    const aged = transfer.overridesNewer ? plain : carryingAges(plain, source);
     const target = this.#recordsOf(item, transfer).recording(
-      this.#inOrder(plain, item, transfer),
+      this.#inOrder(aged, item, transfer),
       read,
     );
-    const source = sides.source(remote, item.repository);
     return sides.withUpstream(item.repository, async (upstream) => {
       if (upstream === null) return await this.#send(item, transfer, { source, target, read });
       // An index that has already arrived must not cost the upstream's pull limit again.
@@ -464,17 +466,11 @@ export class Transfers {
       (overridesNewer && !choice.isReplica) ||
       (mayBeOutdated && (await hasOtherReduction(choosing, item.reference, choice)));
     if (isForced) return await copy(false);
-    if (!policy.override || item.isForEvent !== true) return copied;
-    const theirs = await lookUp(choosing.target, item.reference, signal);
-    if (!theirs.ok) return theirs;
-    const ours = {
-      ...choice.content,
-      tagOrigin: choice.isReplica ? "replicated" : "local",
-    } as const;
-    const past = { ...trustedTime(clock).history(), policyCreatedMs: policy.createdMs };
-    return theirs.value && isLaterWrite(ours, theirs.value, clock.now(), past)
-      ? await copy(false)
-      : copied;
+    if (!policy.override || item.onlyAdds) return copied;
+    const policyCreatedMs = policy.createdMs;
+    const hasLost = await hasLostToClock(this.#env, choosing, { item, choice, policyCreatedMs });
+    if (!hasLost.ok) return hasLost;
+    return hasLost.value ? await copy(false) : copied;
   }
 
   /**

@@ -22,7 +22,7 @@ export function isVersionRefused(failure: {
 /** Replaces a version in the future. Use it only if the destination agrees, as this clock may be behind. */
 export function withPastVersion<Of extends Write>(write: Of, nowMs: number): Of {
   if (!isFuture(write.tagVersion ?? 0, nowMs)) return write;
-  const pushedMs = Math.min(write.pushedMs ?? nowMs, nowMs);
+  const pushedMs = Math.min(write.pushedMs ?? nowMs, nowMs - (write.ageMsMin ?? 0));
   return { ...write, tagVersion: pushedMs, pushedMs };
 }
 
@@ -47,6 +47,8 @@ export function isLaterWrite(ours: Write, theirs: Write, nowMs: number, past?: P
   const theirsMs = Math.max(theirs.pushedMs, theirs.tagVersion ?? 0);
   if (past !== undefined && correctedPushMs(ours, past) > theirsMs) return true;
   if (!isFuture(theirs.tagVersion ?? 0, nowMs) || isFuture(ours.pushedMs, nowMs)) return false;
+  const theirAgeMs = theirs.ageMsMax ?? theirs.ageMsMin ?? Number.POSITIVE_INFINITY;
+  if ((ours.ageMsMax ?? ours.ageMsMin ?? 0) > theirAgeMs) return false;
   if (ours.pushedMs > theirs.pushedMs) return true;
   // A copy may be the echo of a write that the destination's user has replaced since.
   if (ours.tagOrigin !== "local" && theirs.tagOrigin === "local") return false;

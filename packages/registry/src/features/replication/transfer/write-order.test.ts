@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { tagAgeMinHeader } from "@sampan/oci/model";
+import { caughtUp, openSite, runPolicy, type Site, until } from "../testing/sites.ts";
+
+const minuteMs = 60_000;
+const latestAt = (site: Site) => site.digestOf("library/app", "latest");
+const follow = async (from: Site, to: Site) => caughtUp(from, (await from.link(to)).id);
+
+/** Site `a` pushes first, and `b` half a minute later. The errors are in minutes. */
+async function pushApart(t: TestContext, errors: { a: number; b: number }) {
+  let passedMs = 0;
+  const a = await openSite(t, () => errors.a * minuteMs + passedMs);
+  const b = await openSite(t, () => errors.b * minuteMs + passedMs);
+  const older = (await a.push("library/app:latest", "older")).digest;
+  passedMs = 30_000;
+  const newer = (await b.push("library/app:latest", "newer")).digest;
+  return { a, b, older, newer };
+}
+
+test("an older push from a clock that is ahead does not replace a newer one", async (t) => {
+  const { a, b, newer } = await pushApart(t, { a: 10, b: 0 });
+  await follow(a, b);
+  assert.equal(await latestAt(b), newer);
+  await follow(b, a);
+  assert.equal(await latestAt(a), newer);
+  await a.remove("library/app", "latest");
+  await until(async () => (await latestAt(b)) === null);
+});
+
+test("a newer push from a late clock replaces an older one, and so does its deletion", async (t) => {
+  const { a, b, newer } = await pushApart(t, { a: 0, b: -480 });
+  await follow(b, a);
+  assert.equal(await latestAt(a), newer);
+  await b.remove("library/app", "latest");
+  await until(async () => (await latestAt(a)) === null);
+});
+
+for (const [name, errors] of [
+  ["ahead", { a: 480, b: 0 }],
+  ["not set", { a: 0, b: -50 * 525_600 }],
+] as const) {
+  test(`the newer push wins after the correction of a clock that was ${name}`, async (t) => {
+    const current = { ...errors };
+    const { a, b, newer } = await pushApart(t, current);
+    Object.assign(current, { a: 0, b: 0 });
+    await follow(a, b);
+    await follow(b, a);
+    assert.deepEqual([await latestAt(a), await latestAt(b)], [newer, newer]);
+  });
+}
+
+test("a pull policy overrides the tag whatever the clocks", async (t) => {
+  const { a, b, newer } = await pushApart(t, { a: 10, b: -10 });
+  const filters = [{ type: "name", value: "library/app" }] as const;
+  const policy = await a.link(b, { direction: "pull", trigger: { type: "manual" }, filters });
+  await runPolicy(a, policy.id);
+  assert.equal(await latestAt(a), newer);
+});
+
+test("without ages the sites agree, and the other push stays in the history", async (t) => {
+  const { a, b, older, newer } = await pushApart(t, { a: 10, b: 0 });
+  b.faults.intercept = ({ headers }) => {
+    delete headers[tagAgeMinHeader];
+    return false;
+  };
+  await follow(a, b);
+  await follow(b, a);
+  assert.deepEqual([await latestAt(a), await latestAt(b)], [older, older]);
+  assert.equal(await b.digestOf("library/app", newer), newer);
+  const history = await fetch(
+    `${b.url}/api/v2.0/projects/library/repositories/app/tags/latest/history`,
+  );
+  assert.match(await history.text(), new RegExp(newer));
+});
