@@ -5,6 +5,9 @@ import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { changePeers, type Operator, type Region } from "../core/index.ts";
+import { createMemoryEngine } from "../engine/memory.ts";
+import { createPlacementDriver } from "../pd/pd.ts";
+import { TimeRequest, TimeResponse } from "../proto/pdpb/time.ts";
 import { ConfChangeType, type RegionHeartbeatResponse } from "../proto/pdpb.ts";
 import { connectPlacement, type PdCalls, type PdLeaderConnection } from "./remote-placement.ts";
 
@@ -93,6 +96,38 @@ test("a starting store waits out an outage of PD, and a running one reports it",
     env.clock.timer(60_000, () => over.abort());
     await assert.rejects(starting.raiseGeneration(1, 0n), { code: "busy" });
     assert.ok(over.signal.aborted);
+  };
+  await world.drive(play());
+});
+
+test("a store's doubt about the time survives the encoding to PD and back", async () => {
+  const world = createSimulatedWorld(1);
+  const { env } = world;
+  const { signal } = new AbortController();
+  const play = async () => {
+    const engine = createMemoryEngine(env, {});
+    const pd = await createPlacementDriver(env, { engine, clientUrls: [] });
+    await pd.register({ id: 1, address: "store-1:20160", statusAddress: "", labels: {} });
+    async function ExchangeTime(sent: TimeRequest): Promise<TimeResponse> {
+      const request = TimeRequest.decode(TimeRequest.encode(sent));
+      assert.ok(request.ok);
+      const reply = await pd.handlers.PD.ExchangeTime?.(request.value, { signal });
+      const response = TimeResponse.decode(TimeResponse.encode(reply as TimeResponse));
+      assert.ok(response.ok);
+      return response.value;
+    }
+    const header = { clusterId: pd.clusterId };
+    const leader = { pd: { ExchangeTime }, header } as unknown as PdLeaderConnection;
+    const calls: PdCalls<PdLeaderConnection> = {
+      leader: async () => leader,
+      lose: () => undefined,
+      reach: (call) => call(leader, signal),
+    };
+    const placement = await connectPlacement(env, calls, signal);
+    const nowMs = env.clock.now();
+    const earliestMs = nowMs - 8 * 3_600_000;
+    const report = await placement.exchangeTime?.(1, () => ({ wallMs: nowMs, earliestMs }));
+    assert.deepEqual(report, { isAgreed: false, nowMs, earliestMs });
   };
   await world.drive(play());
 });
