@@ -107,6 +107,8 @@ export {
   isNewerTagState,
   parseTagVersion,
   pushTimeHeader,
+  type SeenPushes,
+  seenPushesHeader,
   tagAgeMaxHeader,
   tagAgeMinHeader,
   tagOriginHeader,

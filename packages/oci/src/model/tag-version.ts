@@ -7,6 +7,7 @@ export const tagOriginHeader = "sampan-tag-origin";
 export const tagAgeMinHeader = "sampan-tag-age-min";
 export const tagAgeMaxHeader = "sampan-tag-age-max";
 export const pushTimeHeader = "sampan-push-time";
+export const seenPushesHeader = "sampan-seen-pushes";
 export const causeHeader = "sampan-cause";
 export const copyOfHeader = "sampan-copy-of";
 
@@ -18,6 +19,13 @@ export interface TagState {
   readonly version: number;
   /** Null if the tag was deleted. */
   readonly digest: Digest | null;
+}
+
+/** The pushes of a tag that the author of its deletion had seen. */
+export interface SeenPushes {
+  readonly pushesMs: readonly number[];
+  /** True if the author is a user of another registry. */
+  readonly isRelayed: boolean;
 }
 
 /** Returns null unless the text is a whole number of at most 15 digits. */

@@ -38,6 +38,10 @@
 // answers the other's PUT with 412 and raises its own version above it, and overrides a target that has the
 // other. Only the younger of two writes can do so, so they never take turns.
 //
+// A version does not show what the author of a deletion had seen, so a DELETE of a tag lists the times of
+// those pushes in `Sampan-Seen-Pushes`, and the tombstone keeps them for the next site. If the tag is any
+// other push by a user of that registry: 412.
+//
 // If the name is `TAG-esgz` and no stored tag, that response has no version. It has `Sampan-Copy-Of`, with
 // the digest of the image whose eStargz copy it is (distribution/conversion.ts).
 //
@@ -78,6 +82,8 @@ export interface TagWriteOptions {
   readonly pushedMs?: number | undefined;
   /** How long ago the tag was written, at least. */
   readonly ageMsMin?: number | undefined;
+  /** The times of the pushes that the author of a deletion had seen. */
+  readonly seenPushesMs?: readonly number[] | undefined;
   /** The value of the `Sampan-Cause` header. */
   readonly cause?: string | undefined;
 }

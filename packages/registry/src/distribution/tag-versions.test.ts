@@ -132,6 +132,28 @@ worldTest("each write by a user wins over a version ahead of the clock", {}, asy
   assert.ok((await tombstonesOf(world)).every((tombstone) => tombstone.tag !== tag));
 });
 
+worldTest("a deletion must list a user's write, also after an echo", {}, async (world) => {
+  const { low, client, outcome, remove } = await setUp(world);
+  const nowMs = world.env.clock.now();
+  const ahead = nowMs + 600_000;
+  const removeSeen = async (...seenPushesMs: number[]) => {
+    const options = { tagVersion: ahead + 9, seenPushesMs };
+    return outcome(await client.deleteManifest(reference, undefined, options));
+  };
+  assert.equal(await remove(ahead), "ok");
+  await createTag(world.store, { repository, tag, digest: low.digest, actor: "user", nowMs });
+  assert.equal(await removeSeen(1), "superseded");
+  const content = { mediaType: ociManifest, bytes: low.manifest };
+  const echo = { tagVersion: ahead + 5, pushedMs: nowMs };
+  assert.ok((await client.putManifest(reference, content, undefined, echo)).ok);
+  assert.equal(await removeSeen(1), "superseded");
+  assert.equal(await removeSeen(nowMs, -1), "refused");
+  assert.equal(await removeSeen(nowMs, 1, 2, 3, 4), "refused");
+  assert.equal(await removeSeen(1, nowMs), "ok");
+  const [tombstone] = await tombstonesOf(world);
+  assert.deepEqual(tombstone?.seen, { pushesMs: [1, nowMs], isRelayed: true });
+});
+
 worldTest("HEAD and GET report the version only if they are asked", {}, async (world) => {
   const { low, client, put } = await setUp(world);
   await put(low, 77);

@@ -20,6 +20,7 @@ import {
   pulledAgoHeader,
   pushTimeHeader,
   type Reference,
+  seenPushesHeader,
   tagAgeMaxHeader,
   tagAgeMinHeader,
   tagOriginHeader,
@@ -193,12 +194,14 @@ function versionHeaders({
   tagVersion,
   pushedMs,
   ageMsMin,
+  seenPushesMs,
   cause,
 }: TagWriteOptions): Record<string, string> {
   return {
     ...(tagVersion === undefined ? {} : { [tagVersionHeader]: String(tagVersion) }),
     ...(pushedMs === undefined ? {} : { [pushTimeHeader]: String(pushedMs) }),
     ...(ageMsMin === undefined ? {} : { [tagAgeMinHeader]: String(ageMsMin) }),
+    ...(seenPushesMs === undefined ? {} : { [seenPushesHeader]: seenPushesMs.join(",") }),
     ...(cause === undefined ? {} : { [causeHeader]: cause }),
   };
 }

@@ -28,7 +28,7 @@ import { manifestCleanups } from "../cleanup.ts";
 import { repushKey } from "../gc/gc-keys.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
-import { deletionVersion, putTombstones, tagStateOf } from "../tags/tag-versions.ts";
+import { deletionVersion, putTombstones, seenByUser, tagStateOf } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { listParents, manifestInReference } from "./artifact-visibility.ts";
 import { chartKey } from "./list-rows.ts";
@@ -56,7 +56,8 @@ export async function dropManifest(
     transaction.delete(tagKey(repository, tag));
     transaction.delete(manifestTagKey(repository, digest, tag));
     const state = unlessUnreadable(() => tagStateOf(records[index] ?? null, null));
-    return { repository, tag, version: deletionVersion(state), deletedMs: nowMs };
+    const seen = seenByUser(previous[index] ?? null);
+    return { repository, tag, version: deletionVersion(state), deletedMs: nowMs, seen };
   });
   for (const [index, tag] of tags.entries()) {
     await deleteTagRow(transaction, { repository, tag }, previous[index] ?? null);

@@ -71,7 +71,7 @@ export function decodeTag(bytes: Uint8Array): TagRecord {
   const pushedMs = reader.varint();
   const isReplicated = reader.version !== plainTagVersion;
   const tagVersion = isReplicated ? reader.varint() : pushedMs;
-  if (reader.done) return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated };
+  if (reader.isAtEnd) return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated };
   const stamp = { latestMs: reader.varint(), ownMs: reader.varint(), correctedMs: reader.varint() };
   return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated, stamp };
 }

@@ -5,7 +5,7 @@ import type { Result } from "@sampan/env";
 import { err, IoError, ok } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import { transactionKeysMax } from "@sampan/kv/txn";
-import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { Digest, RepositoryName, SeenPushes, Tag } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
 import { byUser, type Cause } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
@@ -49,11 +49,13 @@ import { manifestCleanups } from "../cleanup.ts";
 import { awaitedBlobKey, childBucketKey, repushKey } from "../gc/gc-keys.ts";
 import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
 import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
+import { isOwnWrite } from "../tags/tag-ages.core.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
 import {
   deletionVersion,
   putTombstones,
   readTagState,
+  seenByUser,
   type TagSuperseded,
   tagStateOf,
 } from "../tags/tag-versions.ts";
@@ -369,9 +371,10 @@ async function removeTags(
   const values = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
   const tombstones = tags.map((tag, index) => {
     const value = values[index] ?? null;
-    recordTagDeletion(transaction, what, tag, readable(value, decodeTag));
+    const record = readable(value, decodeTag);
+    recordTagDeletion(transaction, what, tag, record);
     const version = deletionVersion(tagStateOf(value, null));
-    return { repository, tag, version, deletedMs: nowMs };
+    return { repository, tag, version, deletedMs: nowMs, seen: seenByUser(record) };
   });
   for (const [index, tag] of tags.entries()) {
     await removeTag(transaction, { repository, digest, tag }, readable(values[index], decodeTag));
@@ -385,6 +388,8 @@ export interface TagDeletion extends DeletionStep {
   readonly digest?: Digest;
   /** The version of a replicated deletion. The caller checks it against `tagVersionAheadMsMax`. */
   readonly tagVersion?: number | undefined;
+  /** If set, any other push by a user of this registry stays. */
+  readonly seen?: SeenPushes | undefined;
 }
 
 export type TagDeletionFailure = { readonly code: "tag-unknown" } | TagImmutable | TagSuperseded;
@@ -425,6 +430,9 @@ export async function deleteTagUnless(
     const state = { version: record.tagVersion, digest };
     const version = what.tagVersion ?? deletionVersion(state);
     if (!isNewerTagState({ version, digest: null }, state)) return err({ code: "tag-superseded" });
+    const seen = what.seen ?? (what.tagVersion === undefined ? seenByUser(record) : undefined);
+    const isUnseen = seen !== undefined && !seen.pushesMs.includes(record.pushedMs);
+    if (isUnseen && isOwnWrite(record)) return err({ code: "tag-superseded" });
     const immutable = await readImmutableTags(transaction, repository, rules);
     if (immutable.has(tag)) return err({ code: "tag-immutable", tag });
     if (await isNeeded(transaction)) return ok(null);
@@ -434,7 +442,7 @@ export async function deleteTagUnless(
     recordTagDeletion(transaction, step, tag, record);
     await removeTag(transaction, { repository, digest, tag }, record);
     if (!isEviction(actor)) {
-      await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
+      await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs, seen }]);
     }
     await recordTagLoss(transaction, repository, { ...record, tag });
     await noteTagRemoval(transaction, { repository, digest }, tag);
@@ -459,7 +467,7 @@ export async function deleteTagUnless(
  */
 async function raiseTombstone(
   transaction: Transaction,
-  { repository, tag, actor, nowMs, tagVersion: version }: TagDeletion,
+  { repository, tag, actor, nowMs, tagVersion: version, seen }: TagDeletion,
   project: Key,
 ): Promise<boolean> {
   if (version === undefined) return false;
@@ -468,7 +476,7 @@ async function raiseTombstone(
   if ((await transaction.get(project)) === null) return false;
   // Conflicts with a deletion of the project and with a push of the tag.
   await transaction.lock([project, tagKey(repository, tag)]);
-  await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs }]);
+  await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs, seen }]);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "tag.version-raised", repository, tag });
   return true;

@@ -181,8 +181,11 @@ export async function moveTags(
         (carried.tagVersion ?? carried.pushedMs) === undefined &&
         (await mayBeBehindReplica(transaction, before.tagVersion));
       if (!isRenewed && !updatesTag(carried, before)) continue;
-      const stamp = mergeStamps(before.stamp, push.stamp);
-      const rewritten = { ...(isRenewed ? before : record), tagVersion, stamp };
+      // A write that comes back with a higher version keeps its author and its age.
+      const isEcho =
+        push.origin?.type === "replication" && push.origin.pushedMs === before.pushedMs;
+      const stamp = isEcho ? before.stamp : mergeStamps(before.stamp, push.stamp);
+      const rewritten = { ...(isRenewed || isEcho ? before : record), tagVersion, stamp };
       await deleteTagRow(transaction, { repository, tag }, before);
       await rewriteTag(transaction, { repository, tag }, rewritten, isAccessory);
       raised.push(tag);

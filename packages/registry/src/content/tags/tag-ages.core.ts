@@ -32,11 +32,21 @@ interface StoredTag {
 
 const whole = (ms = 0): number => Math.max(Math.floor(ms), 0);
 
+/** Marks a user's write whose age is unknown. */
+export const undatedStamp: WriteStamp = { latestMs: 0, ownMs: 0, correctedMs: 0 };
+
+/** True if a user of this registry wrote the tag. `isReplicated` is also set by a raised version. */
+export function isOwnWrite({ isReplicated, stamp }: StoredTag): boolean {
+  return isReplicated !== true || (stamp !== undefined && stamp.ownMs === stamp.latestMs);
+}
+
 /** `ageMs` is the least age of a copy, or null for a user's push. */
 export function newStamp({ seenMs, corrections }: ClockHistory, ageMs: number | null): WriteStamp {
+  // Never 0, or a copy could pass for an undated write of a user.
+  const latestMs = Math.max(whole(seenMs - (ageMs ?? 0)), 1);
   return {
-    latestMs: whole(seenMs - (ageMs ?? 0)),
-    ownMs: ageMs === null ? whole(seenMs) : 0,
+    latestMs,
+    ownMs: ageMs === null ? latestMs : 0,
     correctedMs: whole(corrections.at(-1)?.atMs),
   };
 }
@@ -52,7 +62,7 @@ export function mergeStamps(old?: WriteStamp, added?: WriteStamp): WriteStamp | 
 export function agesOf({ stamp, pushedMs = 0, isReplicated }: StoredTag, time: TrustedTime): Ages {
   const { seenMs, corrections } = time.history();
   const isPlain = isReplicated === false && corrections.length === 0;
-  if (stamp === undefined && !isPlain) return {};
+  if (stamp === undefined ? !isPlain : stamp.latestMs === 0) return {};
   const { latestMs = pushedMs, ownMs = pushedMs, correctedMs = 0 } = stamp ?? {};
   const last = corrections.at(-1);
   const isCorrectedOnce =

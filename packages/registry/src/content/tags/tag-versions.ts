@@ -2,7 +2,8 @@
 // existing tag is in its record. A deleted tag leaves a tombstone until it is created again.
 //
 //   kind 1   project:text bucket:u32 repository:text tag:text   →   version ‖ tagVersion:varint ‖
-//            deletedMs:varint (0.2.0 did not write it; its tagVersion is the time of the deletion)
+//            deletedMs:varint (0.2.0 did not write it; its tagVersion is the time of the deletion) ‖
+//            isRelayed:varint ‖ pushMs:varint… (optional, and ignored by 0.4.0)
 //
 // A project holds at most 65,536 tombstones: 64 in each of 1,024 hash buckets. A full bucket drops its
 // oldest, so the limit needs neither a counter on which deletions would conflict nor a background job.
@@ -10,7 +11,7 @@
 
 import { assert } from "@sampan/env";
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
-import type { RepositoryName, Tag, TagState } from "@sampan/oci/model";
+import type { RepositoryName, SeenPushes, Tag, TagState } from "@sampan/oci/model";
 import { computeDigest, digestHex } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
@@ -29,10 +30,13 @@ export interface TagName {
   readonly tag: Tag;
 }
 
+export const seenPushesMax = 4;
+
 export interface Tombstone extends TagName {
   readonly version: number;
   /** When this registry stored it. */
   readonly deletedMs: number;
+  readonly seen?: SeenPushes | undefined;
 }
 
 /** A write carried a version, and the stored state of the tag is newer. */
@@ -55,10 +59,27 @@ export function tombstoneKey(name: TagName): Key {
   return bytes(bucketPrefix(name) + textSegment(name.repository) + textSegment(name.tag));
 }
 
-function decodeTombstone(value: Uint8Array): Pick<Tombstone, "version" | "deletedMs"> {
+function decodeTombstone(value: Uint8Array): Omit<Tombstone, keyof TagName> {
   const reader = new RecordReader(value, tombstoneVersion);
   const version = reader.varint();
-  return { version, deletedMs: reader.isAtEnd ? version : reader.varint() };
+  const deletedMs = reader.isAtEnd ? version : reader.varint();
+  if (reader.isAtEnd) return { version, deletedMs };
+  const isRelayed = reader.varint() === 1;
+  const pushesMs = [reader.varint()];
+  while (!reader.isAtEnd) pushesMs.push(reader.varint());
+  return { version, deletedMs, seen: { pushesMs, isRelayed } };
+}
+
+export async function readSeenPushes(
+  reader: Reader,
+  name: TagName,
+): Promise<SeenPushes | undefined> {
+  return readable(await reader.get(tombstoneKey(name)), decodeTombstone)?.seen;
+}
+
+/** Returns what a user who deletes the tag has seen, unless its record is unreadable. */
+export function seenByUser(deleted: { readonly pushedMs: number } | null): SeenPushes | undefined {
+  return deleted === null ? undefined : { pushesMs: [deleted.pushedMs], isRelayed: false };
 }
 
 /** Returns the state that the values of a tag's record and of its tombstone describe. */
@@ -116,6 +137,8 @@ export async function putTombstones(
     const writer = new RecordWriter(tombstoneVersion);
     writer.varint(tombstone.version);
     writer.varint(Math.floor(tombstone.deletedMs));
+    const { seen } = tombstone;
+    for (const each of seen ? [Number(seen.isRelayed), ...seen.pushesMs] : []) writer.varint(each);
     const key = tombstoneKey(tombstone);
     transaction.put(key, writer.finish());
     added.add(Buffer.from(key).toString("latin1"));

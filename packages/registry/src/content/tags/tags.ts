@@ -22,6 +22,7 @@ import {
 } from "../manifests/manifest-records.ts";
 import { countArtifacts } from "../manifests/push-times.ts";
 import { findRepository } from "../repositories/repositories.ts";
+import { undatedStamp } from "./tag-ages.core.ts";
 import { tagRowKey, tagRowValue } from "./tag-rows.ts";
 import { decodeTagTimes } from "./tag-times.ts";
 
@@ -217,7 +218,9 @@ export function putTag(
   isAccessory: boolean,
 ): void {
   const { pushedMs } = record;
+  const looksReplicated = record.isReplicated !== true && record.tagVersion !== pushedMs;
+  const stamp = record.stamp ?? (looksReplicated ? undatedStamp : undefined);
   transaction.put(tagRowKey({ repository, tag, pushedMs }), tagRowValue(tag, isAccessory));
-  transaction.put(tagKey(repository, tag), encodeTag(record));
+  transaction.put(tagKey(repository, tag), encodeTag({ ...record, stamp }));
   transaction.put(manifestTagKey(repository, record.digest, tag), encodeTagTime(record));
 }

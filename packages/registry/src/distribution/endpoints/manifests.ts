@@ -16,7 +16,11 @@ import {
 } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
-import { deleteTag, type TagDeletionFailure } from "../../content/manifests/manifest-removal.ts";
+import {
+  deleteTag,
+  type TagDeletion,
+  type TagDeletionFailure,
+} from "../../content/manifests/manifest-removal.ts";
 import {
   type FoundManifest,
   findManifest,
@@ -53,7 +57,12 @@ import { pulledBody } from "./cached.ts";
 import { etagOf, isKnownToClient } from "./conditions.ts";
 import { headForPush, refuseDamaged } from "./damaged-manifests.ts";
 import { pullDeniedReply } from "./pull-denial.ts";
-import { carriedCauseOf, carriedVersionOf, versionHeadersOf } from "./tag-versions.ts";
+import {
+  carriedCauseOf,
+  carriedSeenOf,
+  carriedVersionOf,
+  versionHeadersOf,
+} from "./tag-versions.ts";
 
 export async function getManifest(context: DistributionContext, call: Call): Promise<Reply> {
   const reference = parseReference(call.argument);
@@ -241,7 +250,9 @@ export async function deleteManifest(context: DistributionContext, call: Call): 
   if (!reference.ok) return badReference(call, reference.error);
   const tagVersion = carriedVersionOf(call, context.env.clock.now());
   if (typeof tagVersion === "object") return tagVersion;
-  const removed = await remove(context, call, reference.value, tagVersion);
+  const seen = carriedSeenOf(call);
+  if (seen !== undefined && "status" in seen) return seen;
+  const removed = await remove(context, call, reference.value, { tagVersion, seen });
   if (removed.ok) return emptyReply(202);
   switch (removed.error.code) {
     case "manifest-unknown":
@@ -292,13 +303,13 @@ function remove(
   context: DistributionContext,
   call: Call,
   reference: Reference,
-  tagVersion: number | undefined,
+  { tagVersion, seen }: Pick<TagDeletion, "tagVersion" | "seen">,
 ): Promise<Removal> {
   const { repository } = call;
   const cause = carriedCauseOf(context, call);
   const by = { repository, actor: actorOf(call.identity), cause, nowMs: context.env.clock.now() };
   if (reference.type === "tag")
-    return deleteTag(context.store, { ...by, tag: reference.tag, tagVersion });
+    return deleteTag(context.store, { ...by, tag: reference.tag, tagVersion, seen });
   return deleteArtifact(context.store, {
     ...by,
     digest: reference.digest,

@@ -6,6 +6,8 @@ import {
   copyOfHeader,
   parseTagVersion,
   pushTimeHeader,
+  type SeenPushes,
+  seenPushesHeader,
   tagAgeMaxHeader,
   tagAgeMinHeader,
   tagOriginHeader,
@@ -13,7 +15,8 @@ import {
   tagVersionHeader,
 } from "@sampan/oci/model";
 import type { ManifestStat } from "../../content/manifests/manifests.ts";
-import { agesOf } from "../../content/tags/tag-ages.core.ts";
+import { agesOf, isOwnWrite } from "../../content/tags/tag-ages.core.ts";
+import { seenPushesMax } from "../../content/tags/tag-versions.ts";
 import type { Cause } from "../../core/cause.ts";
 import type { DistributionContext } from "../context.ts";
 import { failureReply, type Reply } from "../reply.ts";
@@ -56,6 +59,18 @@ export function carriedAgeOf(call: Call): number | undefined | Reply {
   return parseTagVersion(text) ?? failureReply("tag-version-invalid", { message });
 }
 
+/** Returns the pushes that a deletion lists, undefined if it has no list, or the error response. */
+export function carriedSeenOf(call: Call): SeenPushes | undefined | Reply {
+  const times = headerOf(call.request, seenPushesHeader)?.split(",").map(parseTagVersion);
+  if (times === undefined) return undefined;
+  if (times.length <= seenPushesMax && times.every((ms) => ms !== null)) {
+    return { pushesMs: times, isRelayed: true };
+  }
+  return failureReply("tag-version-invalid", {
+    message: `the Sampan-Seen-Pushes header must list 1 to ${seenPushesMax} times in milliseconds`,
+  });
+}
+
 /**
  * Returns the cause that a write states, or undefined for a user's write. A client cannot name an execution
  * of this registry. Of a replication, 0.2.0 sends only the version.
@@ -74,13 +89,11 @@ export function carriedCauseOf(context: DistributionContext, call: Call): Cause 
 
 /** Returns the names and values of the headers for a read that has asked for the version. */
 export function versionHeadersOf(found: ManifestStat, clock: TrustedTime): string[] {
-  const { pushedMs, tagVersion, isReplicated, lazyTag, stamp } = found;
+  const { pushedMs, tagVersion, lazyTag } = found;
   const time = pushedMs === undefined ? [] : [pushTimeHeader, String(pushedMs)];
   if (lazyTag !== undefined) return [...time, copyOfHeader, lazyTag.original];
   if (tagVersion === undefined) return time;
-  // `isReplicated` is also set for a user's push under a late clock.
-  const isOwn = stamp !== undefined && stamp.ownMs > 0 && stamp.ownMs === stamp.latestMs;
-  const origin = isReplicated === true && !isOwn ? "replicated" : "local";
+  const origin = isOwnWrite(found) ? "local" : "replicated";
   const headers = [...time, tagVersionHeader, String(tagVersion), tagOriginHeader, origin];
   const { ageMsMin, ageMsMax } = agesOf(found, clock);
   if (ageMsMin !== undefined) headers.push(tagAgeMinHeader, String(ageMsMin));

@@ -4,13 +4,14 @@
 import { isFuture, ok } from "@sampan/env";
 import type { Digest, Tag } from "@sampan/oci/model";
 import { isSuperseded, type RemoteRepository, referrersTag } from "@sampan/oci/remote";
+import { seenPushesMax } from "../../../content/tags/tag-versions.ts";
 import { subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
 import { type DeletionItem, isDigest, referenceOf } from "../transfer/item.core.ts";
 import { type Answer, lookUp, readManifest } from "../transfer/lookups.ts";
 import { isVersionRefused } from "../transfer/wrong-clocks.core.ts";
 import type { CopyRecords } from "./copy-records.ts";
-import { type CopyRecord, type Found, mayDelete } from "./ownership.core.ts";
+import { type CopyRecord, type Found, isOwnCopy, mayDelete, wasSeen } from "./ownership.core.ts";
 import type { Surveyed, TagSurvey } from "./tag-survey.ts";
 
 export interface Deletion extends Surveyed {
@@ -68,10 +69,10 @@ export async function replicateDeletion(
     if (record !== null && !isNeeded) await records.save(reference, null);
     return ok(`skipped: ${need.value.reason}`);
   }
-  const isForced = record?.isForced === true && found.tagOrigin !== "local";
-  const tagVersion = Math.max(item.version, isForced ? (found.tagVersion ?? 0) + 1 : 0);
-  const removed = await remove(deletion, { ...item, version: tagVersion }, found);
+  const removed = await remove(deletion, covering(item, record, found), found);
   if (!removed.ok && isSuperseded(removed.error)) {
+    const spared = await spareNewTag(deletion, item);
+    if (!spared.ok) return spared;
     const cause = isDigest(reference) ? "a tag or an index that references it" : "a newer tag";
     if (record !== null && isDigest(reference)) await records.save(reference, null);
     return ok(`skipped: the destination has ${cause}`);
@@ -85,11 +86,22 @@ export async function replicateDeletion(
   return ok("deleted");
 }
 
-/** Sampan refuses to delete a referenced manifest, and deletes accessories with their subject. */
+/** Extends the deletion to the version and push time that its tag has at the destination. */
+function covering(item: DeletionItem, record: CopyRecord | null, found: Found): DeletionItem {
+  const { digest, tagVersion = 0, tagOrigin, pushedMs } = found;
+  const isForced = record?.isForced === true && tagOrigin !== "local" && isOwnCopy(record, digest);
+  const version = Math.max(item.version, isForced ? tagVersion + 1 : 0);
+  const { seen } = item;
+  if (!seen || pushedMs === undefined || !wasSeen(record, item, found)) return { ...item, version };
+  const pushesMs = [...new Set([pushedMs, ...seen.pushesMs])].slice(0, seenPushesMax);
+  return { ...item, version, seen: { ...seen, pushesMs } };
+}
+
 /** If both clocks say that the version is in the future, the time of the deletion takes its place. */
 async function remove({ target, signal, nowMs }: Deletion, item: DeletionItem, found: Found) {
+  const seenPushesMs = item.seen?.pushesMs;
   const send = (tagVersion: number | undefined) =>
-    target.deleteManifest(referenceOf(item.reference), signal, { tagVersion });
+    target.deleteManifest(referenceOf(item.reference), signal, { tagVersion, seenPushesMs });
   const removed = await send(item.version);
   if (removed.ok || !isVersionRefused(removed.error) || !isFuture(item.version, nowMs))
     return removed;
@@ -99,6 +111,7 @@ async function remove({ target, signal, nowMs }: Deletion, item: DeletionItem, f
   return await send(isForced ? undefined : Math.min(item.deletedMs, nowMs));
 }
 
+/** Sampan refuses to delete a referenced manifest, and deletes accessories with their subject. */
 const isSampan = (found: Found): boolean => found.pushedMs !== undefined;
 
 /** Deletes the reduced indexes that the destination has in place of the deleted one. */
@@ -130,11 +143,22 @@ async function finishMissing(
     if (!cleaned.ok) return cleaned;
   } else if (!isDigest(reference) && depth === 0 && item.sharedDigests.length === 0) {
     // A Sampan stores the tombstone. Other registries reject the request in various ways.
-    const noted = await target.deleteManifest(referenceOf(reference), signal, { tagVersion });
+    const options = { tagVersion, seenPushesMs: item.seen?.pushesMs };
+    const noted = await target.deleteManifest(referenceOf(reference), signal, options);
     if (!noted.ok && noted.error.code === "too-many-requests") return noted;
+    const spared =
+      !noted.ok && isSuperseded(noted.error) ? await spareNewTag(deletion, item) : null;
+    if (spared?.ok === false) return spared;
   }
   if (record !== null) await records.save(reference, null);
   return ok("skipped: the destination does not have it");
+}
+
+/** Spares a tag that was pushed between the look-up and the deletion, which the destination has refused. */
+async function spareNewTag(deletion: Deletion, item: DeletionItem): Answer<unknown> {
+  if (item.seen === undefined) return ok(null);
+  const head = await lookUp(deletion.target, item.reference, deletion.signal);
+  return head.ok && head.value !== null ? await spareTag(deletion, item, head.value) : head;
 }
 
 /**
@@ -144,7 +168,7 @@ async function finishMissing(
 async function spareTag(
   { target, records, signal, nowMs }: Deletion,
   { reference, version }: DeletionItem,
-  { digest, tagVersion, tagOrigin, pushedMs }: Found,
+  { digest, tagVersion, tagOrigin, pushedMs, ageMsMin }: Found,
 ): Answer<unknown> {
   if (tagVersion === undefined || tagVersion >= version) return ok(null);
   const record = await records.find(reference);
@@ -152,7 +176,7 @@ async function spareTag(
   const content = await target.getManifest(referenceOf(digest), signal);
   if (!content.ok) return content;
   await records.save(reference, { digest, isForeign: true, sparedVersion: version });
-  const options = { tagVersion: version, pushedMs };
+  const options = { tagVersion: version, pushedMs, ageMsMin };
   const put = await target.putManifest(referenceOf(reference), content.value, signal, options);
   // A tombstone in the future refuses nothing, so the tag does not need its version.
   const isNeedless = !put.ok && isVersionRefused(put.error) && isFuture(version, nowMs);

@@ -49,19 +49,35 @@ export function recordOfPresent(
   { source, found }: { readonly source: Found; readonly found: Found },
 ): CopyRecord | null {
   const { digest, tagVersion, pushedMs } = found;
+  const isEcho = found.tagOrigin === "local" && pushedMs === source.pushedMs;
   if (record?.digest === digest) {
     // A spared tag that has come back to the source is shared by both sites.
     const isBack = tagVersion !== undefined && record.sparedVersion === source.tagVersion;
-    return record.isForeign && isBack ? { digest } : null;
+    const isBackRaised = isEcho && record.sparedVersion !== undefined;
+    return record.isForeign && (isBack || isBackRaised) ? { digest } : null;
   }
   const isSameWrite =
     tagVersion === undefined
       ? pushedMs !== undefined && pushedMs === source.pushedMs
       : tagVersion === source.tagVersion;
-  if (isSameWrite) return { digest };
+  if (isSameWrite || isEcho) return { digest };
   if (found.tagOrigin === "local") return { digest, isForeign: true };
   if (policy.hasCopyRecords !== true) return { digest };
   return pushedMs !== undefined && tagVersion === undefined ? { digest, isForeign: true } : null;
+}
+
+/** True if the author of a tag's deletion is known to have seen the write that the destination has. */
+export function wasSeen(
+  record: CopyRecord | null,
+  { seen, version }: DeletionItem,
+  found: Found,
+): boolean {
+  if (seen?.pushesMs.some((ms) => ms === found.pushedMs)) return true;
+  // A record shows what this site has seen, which says nothing about an author at another.
+  if (!seen?.isRelayed && isOwnCopy(record, found.digest)) return true;
+  // Sites whose clocks are behind a tag's version all give their next push the same version.
+  const mayBeShared = seen !== undefined && found.tagVersion !== found.pushedMs;
+  return found.tagVersion === version - 1 && !mayBeShared;
 }
 
 export function mayDelete(
@@ -69,12 +85,12 @@ export function mayDelete(
   record: CopyRecord | null,
   { item, found }: { readonly item: DeletionItem; readonly found: Found },
 ): boolean {
-  if (isOwnCopy(record, found.digest)) return true;
   if (record?.isForeign && record.digest === found.digest) return false;
+  if (found.tagOrigin === "local") return wasSeen(record, item, found);
+  if (isOwnCopy(record, found.digest)) return true;
   const isSame = found.digest === item.digest;
   if (found.tagVersion === undefined) return isSame && policy.hasCopyRecords !== true;
-  // Between Sampan registries the deleted tag may have come from the destination, or have reached it by
-  // way of a third site. The destination refuses the deletion if its tag is newer.
-  if (found.tagOrigin === "local") return found.tagVersion === item.version - 1;
+  // Between Sampan registries the deleted tag may have reached the destination by way of a third site.
+  // The destination refuses the deletion if its tag is newer.
   return isSame || item.when === "always";
 }

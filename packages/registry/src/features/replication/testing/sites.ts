@@ -10,7 +10,13 @@ import { createNodeEnv } from "@sampan/env/node";
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { computeDigest, mediaTypes, pushTimeHeader, tagVersionHeader } from "@sampan/oci/model";
+import {
+  computeDigest,
+  mediaTypes,
+  pushTimeHeader,
+  seenPushesHeader,
+  tagVersionHeader,
+} from "@sampan/oci/model";
 import type { TestModel } from "@sampan/oci/testing";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
@@ -53,7 +59,7 @@ const webhookAllow = [{ address: "127.0.0.1", bits: 32, family: "ipv4" }] as con
 async function openStorage(clockErrorMs = () => 0) {
   const right = openEnv();
   const now = () => clock.now() + clockErrorMs();
-  const env: Env = { ...right, clock: { ...right.clock, now } };
+  const env = { ...right, clock: { ...right.clock, now } };
   const store = await openTestStore(right, { engine: createMemoryEngine(right, {}) });
   // Nobody logs in, so no time is spent on a password hash.
   assert.ok((await install(store, { adminPasswordHash: "", nowMs: clock.now() })).ok);
@@ -80,7 +86,8 @@ export async function openPlainPeer(t: Pick<TestContext, "after">) {
   const peer = await openPeer(t);
   const faults: typeof peer.faults = { intercept: null };
   peer.faults.intercept = (request, response) => {
-    for (const name of [tagVersionHeader, pushTimeHeader]) delete request.headers[name];
+    for (const name of [tagVersionHeader, pushTimeHeader, seenPushesHeader])
+      delete request.headers[name];
     return faults.intercept?.(request, response) ?? false;
   };
   return { ...peer, faults };

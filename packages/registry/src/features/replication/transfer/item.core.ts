@@ -1,6 +1,6 @@
 // The unit of replication: one tag or untagged artifact of a source repository.
 
-import type { Digest, Reference, RepositoryName, Tag } from "@sampan/oci/model";
+import type { Digest, Reference, RepositoryName, SeenPushes, Tag } from "@sampan/oci/model";
 
 interface Named {
   readonly repository: RepositoryName;
@@ -33,6 +33,7 @@ export interface DeletionItem extends Named {
   readonly version: number;
   /** When the source deleted it, or a later time. */
   readonly deletedMs: number;
+  readonly seen?: SeenPushes | undefined;
   /**
    * `always` also deletes an older copy of the tag that came by way of another site. If the policy
    * would not have replaced that, `same` does not. `accessory` deletes only an artifact with a subject.

@@ -14,7 +14,7 @@ import {
 import { listManifests } from "../../../content/manifests/manifests.ts";
 import { readModelFormats } from "../../../content/manifests/model-formats.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
-import { readTagState } from "../../../content/tags/tag-versions.ts";
+import { readSeenPushes, readTagState } from "../../../content/tags/tag-versions.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { manifestKey, outlineKey, tagKey, tagsRange } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
@@ -90,7 +90,11 @@ export async function selectChange(
   if (digest === null || artifact === null) {
     const isDeleted = change.deleted !== undefined || state?.digest === null;
     if (!replicatesDeletions(policy) || !isDeleted) return null;
-    return deletionOf(change, { policy, filters, version: state?.version ?? change.changedMs });
+    const version = state?.version ?? change.changedMs;
+    const deletion = deletionOf(change, { policy, filters, version });
+    if (deletion === null || state?.digest !== null) return deletion;
+    const seen = await readSeenPushes(reader, { repository, tag: reference as Tag });
+    return { ...deletion, seen };
   }
   let root: Digest | null = digest;
   if (!artifact.references.includes(reference)) {

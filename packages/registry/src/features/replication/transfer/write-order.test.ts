@@ -73,3 +73,28 @@ test("without ages the sites agree, and the other push stays in the history", as
   );
   assert.match(await history.text(), new RegExp(newer));
 });
+
+test("a deletion that a third site relays spares a push that its author has not seen", async (t) => {
+  const { a, b, newer } = await pushApart(t, { a: 10, b: 0 });
+  const relay = await openSite(t);
+  await follow(b, relay);
+  const back = await relay.link(b);
+  await caughtUp(relay, back.id);
+  relay.faults.intercept = ({ method, url }, response) => {
+    const isUpload = method === "POST" && url?.includes("/uploads/") === true;
+    if (isUpload) response.writeHead(403).end();
+    return isUpload;
+  };
+  const policy = await a.link(relay);
+  await a.remove("library/app", "latest");
+  await until(() => relay.requests.some((each) => each.startsWith("DELETE")));
+  await caughtUp(a, policy.id);
+  await caughtUp(relay, back.id);
+  assert.equal(await latestAt(b), newer);
+  await until(async () => (await latestAt(relay)) === newer);
+
+  await follow(relay, a);
+  assert.equal(await latestAt(a), newer);
+  await a.remove("library/app", "latest");
+  await until(async () => (await latestAt(b)) === null);
+});

@@ -38,7 +38,7 @@ export async function hasLostToClock(
     ...choice.content,
     ageMsMin: current.value.ageMsMin,
     ageMsMax: current.value.ageMsMax,
-    tagOrigin: choice.isReplica ? "replicated" : "local",
+    tagOrigin: choice.isReplica ? "replicated" : (current.value.tagOrigin ?? "local"),
   } as const;
   if (winsByAge(ours, theirs.value)) return ok(true);
   const past = { ...trustedTime(clock).history(), policyCreatedMs };
