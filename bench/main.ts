@@ -115,7 +115,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0
   kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
-                 and cgroup v1); peers: 0.4.0 (--only "0.25 core" or "0.1 core")
+                 and cgroup v1); peers: 0.4.0 (--only one-phase or two-phase)
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
   kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
   kv-size        startup time and memory of a store, idle and with 1,000 regions

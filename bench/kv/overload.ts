@@ -1,4 +1,4 @@
-// Offers a cluster five times its capacity. Each store is held to a part of a core, so that the load
+// Offers a cluster five times its capacity. Each store is held to a tenth of a core, so that the load
 // generator can offer that much, and so that Raft has to keep its leaders with little CPU time.
 
 import { mkdtemp, rm } from "node:fs/promises";
@@ -15,13 +15,13 @@ import { type BenchOptions, BenchRefusal, type Better, type Row, row } from "../
 import { type KvLoadProgram, kvLoadProgram } from "./load.ts";
 
 const scenes = [
-  { work: "put", cores: 0.25 },
+  { name: "one-phase", work: "put" },
   // The client also sends a rollback for each of these transactions that it gives up on.
-  { work: "two-phase put", cores: 0.1 },
+  { name: "two-phase", work: "two-phase put" },
 ] as const;
 type Scene = (typeof scenes)[number];
-const nameOf = ({ cores, work }: Scene): string => `${work}, ${cores} core`;
 
+const storeCores = 0.1;
 /** The capacity is the best rate of these closed loops. */
 const flights = [128, 512];
 const capacitySeconds = 8;
@@ -33,7 +33,7 @@ type Figures = Awaited<ReturnType<typeof measure>>;
 
 export async function benchKvOverload(options: BenchOptions): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const scene of scenes.filter((each) => nameOf(each).includes(options.only))) {
+  for (const scene of scenes.filter((each) => each.name.includes(options.only))) {
     const measured = await benchScene(scene, options);
     options.report(measured);
     rows.push(...measured);
@@ -62,7 +62,7 @@ async function benchScene(scene: Scene, options: BenchOptions): Promise<Row[]> {
     ["recovered", `committed ${recoverySeconds} s after the load`, "× best rate", "more"],
   ];
   return table.flatMap(([key, name, unit, better, target]) => {
-    const what = { work: `${nameOf(scene)}: ${name}`, unit, better, rounds };
+    const what = { work: `${scene.name}: ${name}`, unit, better, rounds };
     const of = (all: readonly Figures[]) => all.map((figures) => figures[key]);
     const others = build === null ? [] : [{ name: previousVersion as string, figures: of(theirs) }];
     if (target !== undefined) others.push({ name: "target", figures: [target] });
@@ -71,12 +71,12 @@ async function benchScene(scene: Scene, options: BenchOptions): Promise<Row[]> {
 }
 
 async function runRound(
-  { cores, work }: Scene,
+  { work }: Scene,
   setup: StoreSetup,
   { warmUp }: BenchOptions,
 ): Promise<Figures> {
   const program = await kvLoadProgram();
-  const cpuLimit = await openCpuLimit(cores);
+  const cpuLimit = await openCpuLimit(storeCores);
   const directory = await mkdtemp(join(tmpdir(), "sampan-kv-overload-"));
   let cluster: Group | null = null;
   try {

@@ -2,12 +2,13 @@ package main
 
 import (
 	"context"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// An offered operation fails if it takes longer than this, including the client's retries.
+// An offered operation is cancelled if it takes longer than this, including the client's retries.
 const patience = 5 * time.Second
 
 type offered struct {
@@ -21,6 +22,8 @@ type offered struct {
 // when the last one has ended.
 func offer(work operation, perSecond int, seconds int) offered {
 	result := offered{Succeeded: make([]int64, seconds)}
+	// Each collection scans the stacks of all waiting operations.
+	debug.SetGCPercent(400)
 	start := time.Now()
 	second := func() int { return int(time.Since(start).Seconds()) }
 	var group sync.WaitGroup
@@ -32,8 +35,9 @@ func offer(work operation, perSecond int, seconds int) offered {
 					return
 				}
 				atomic.AddInt64(&result.Begun, 1)
-				ctx, cancel := context.WithTimeout(context.Background(), patience)
-				defer cancel()
+				// client-go takes an exceeded deadline for a failure of the store, but not a cancellation.
+				ctx, cancel := context.WithCancel(context.Background())
+				defer time.AfterFunc(patience, cancel).Stop()
 				err := work(ctx, key)
 				if at := second(); err == nil && at < seconds {
 					atomic.AddInt64(&result.Succeeded[at], 1)

@@ -165,7 +165,7 @@ export class Reads {
     this.#ask();
   }
 
-  /** Renews the lease of a leader with writes in flight before it ends, so that new requests need not wait. */
+  /** Renews the lease of a leader with writes in flight before it ends, so that no request waits. */
   renewLease(): void {
     if (this.hasPending || this.leaderTerm === null) return;
     const { applied, lastIndex } = this.#node.status;

@@ -200,7 +200,7 @@ async function send(
       if (stream.destroyed) return;
       if (!stream.write(request)) await drained(stream);
       // grpc-js sends one message in each turn of the event loop, and queues the others. In a busy process
-      // that queue would delay Raft's heartbeats by seconds. If they wait at their source, they share a frame.
+      // that queue would delay Raft's heartbeats by seconds. At their source, messages share a frame.
       await setImmediate();
     }
     stream.end();

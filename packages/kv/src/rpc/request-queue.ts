@@ -51,7 +51,7 @@ const behindMs = 1_000;
 /** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
 const waitMsMax = 4_000;
 const deferred = { inFlightMax: 8, waitMsMax: 15_000, lengthMax: 8_192 };
-/** Streams stop reading when a turn of the event loop has taken this long, because decoding takes time too. */
+/** Streams stop reading when a turn has taken this long, because decoding takes time too. */
 const readingMsMax = 200;
 /** Limits the requests that wait or run, like TiKV's scheduler-pending-write-threshold. */
 const heldBytesMax = 100 * 2 ** 20;
