@@ -29,7 +29,7 @@ export interface ResolveDeps {
 
 export interface Round {
   readonly timestamp: Timestamp;
-  /** Some of the stored locks that held a region back. */
+  /** The oldest of the stored locks that held a region back. */
   readonly locks: readonly KeyLock[];
   /** How long reading the locks took. */
   readonly scanMs: number;
@@ -70,15 +70,24 @@ export async function resolveTimestamps({
     if (id !== undefined && below < (lowered.get(id) ?? timestamp)) lowered.set(id, below);
     return id !== undefined;
   };
-  const locks: KeyLock[] = [];
+  let locks: KeyLock[] = [];
   if (led.length > 0) {
     for (const lock of scheduler.times.inFlight()) lower(lock);
     await eachStoredLock(scheduler, (lock) => {
-      if (lower(lock) && locks.length < reportedLocksMax) locks.push(lock);
+      if (lower(lock)) locks.push(lock);
+      if (locks.length >= 2 * reportedLocksMax) locks = oldestOf(locks);
     });
     peers.publish(timestamp, led, (id) => lowered.get(id) ?? timestamp);
   }
-  return { timestamp, locks, scanMs: clock.monotonic() - startMs };
+  return { timestamp, locks: oldestOf(locks), scanMs: clock.monotonic() - startMs };
+}
+
+/** Choosing by key would let the passing locks of a busy store hide an abandoned one for ever. */
+function oldestOf(locks: KeyLock[]): KeyLock[] {
+  if (locks.length <= reportedLocksMax) return locks;
+  return locks
+    .toSorted((a, b) => Number(a.lock.startTs - b.lock.startTs))
+    .slice(0, reportedLocksMax);
 }
 
 /** Visits the locks that the engine shows in the caller's tick. */
