@@ -4,8 +4,8 @@
 // records are removed, except for a rollback exactly at the safe point. The caller feeds in the write
 // CF's rows in ascending order, and periodically writes the result of `take()`, in order.
 //
-// An imported put keeps the version beneath it for a week longer. Importers do not hold the safe point
-// back, and find the violations of a unique index afterwards, as keys with several versions.
+// An imported put keeps the version beneath it for a week longer. An index build does not hold the safe
+// point back, and finds the violations of a unique index afterwards, as keys with several versions.
 
 import type { Modify } from "../modify.ts";
 import { isNewer, RowKey } from "../row-key.ts";

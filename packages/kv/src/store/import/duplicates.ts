@@ -80,7 +80,8 @@ export async function findDuplicates(
     const rows = { ...dataRange(range.start, range.end), snapshot };
     const { lostFrom, next, versions } = await scanVersions(deps, rows, request.minCommitTs);
     const isIndexBuild = context?.requestSource === indexBuildSource;
-    // Lightning gives no start time, so old rows may be those of earlier imports. It compares checksums.
+    // Lightning gives no start time, so old rows may be those of earlier imports. It holds the safe
+    // point back itself while it runs.
     const areOwnRows = isIndexBuild || request.minCommitTs > 0n;
     if (areOwnRows && lostFrom <= deps.safePoint.value)
       return { keyError: { message: collectedError } };
