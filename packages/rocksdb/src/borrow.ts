@@ -9,7 +9,7 @@ import { Snapshot } from "./snapshot.ts";
 /** The reads of a database. They fail with `closed` once its owner has closed it. */
 export type BorrowedDatabase = Pick<
   Database,
-  "families" | "first" | "get" | "getMany" | "iterate" | "readVisible" | "snapshot"
+  "families" | "first" | "get" | "getMany" | "iterate" | "oldestRead" | "readVisible" | "snapshot"
 >;
 
 export interface BorrowedSnapshot {

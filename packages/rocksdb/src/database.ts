@@ -415,6 +415,11 @@ export class Database {
     return this.#reads.oldest;
   }
 
+  /** Counts a read of a borrowing thread among this thread's, until the promise settles. */
+  trackRead(read: Promise<void>): void {
+    void this.#reads.track(read);
+  }
+
   async #firstFromDisk(
     family: number,
     { lower, upper }: Bounds,

@@ -83,6 +83,8 @@ export interface Engine {
   approximateSize?(family: Family, bounds: EngineBounds): Promise<number>;
   /** Returns a token for the read that has waited longest for the disk, or null if none waits. */
   oldestRead?(): object | null;
+  /** Makes `oldestRead` include another thread's read of a shared snapshot, until the promise settles. */
+  trackRead?(read: Promise<void>): void;
 
   /**
    * Applies the batch atomically. Batches are applied and acknowledged in call order. With `sync`,
@@ -103,7 +105,15 @@ export interface Engine {
 /** The read-only part of an engine. */
 export type EngineReader = Pick<
   Engine,
-  "first" | "get" | "getMany" | "iterate" | "readVisible" | "shareSnapshot" | "snapshot"
+  | "first"
+  | "get"
+  | "getMany"
+  | "iterate"
+  | "oldestRead"
+  | "readVisible"
+  | "shareSnapshot"
+  | "snapshot"
+  | "trackRead"
 >;
 
 /** The reads that scans and value lookups need. */

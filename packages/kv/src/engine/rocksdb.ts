@@ -177,6 +177,10 @@ class RocksReader implements EngineReader {
     return this.#database.snapshot();
   }
 
+  oldestRead(): object | null {
+    return this.#database.oldestRead;
+  }
+
   shareSnapshot(snapshot: EngineSnapshot): number {
     return (snapshot as Snapshot).share();
   }
@@ -259,8 +263,8 @@ class RocksEngine extends RocksReader implements DiskEngine {
     return this.#database.approximateSize(family, bounds);
   }
 
-  oldestRead(): object | null {
-    return this.#database.oldestRead;
+  trackRead(read: Promise<void>): void {
+    this.#database.trackRead(read);
   }
 
   checkpoint(directory: string): Promise<void> {

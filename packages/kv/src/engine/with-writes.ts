@@ -16,6 +16,7 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     ...(engine.bulkReader && { bulkReader: engine.bulkReader.bind(engine) }),
     ...(engine.approximateSize && { approximateSize: engine.approximateSize.bind(engine) }),
     ...(engine.oldestRead && { oldestRead: engine.oldestRead.bind(engine) }),
+    ...(engine.trackRead && { trackRead: engine.trackRead.bind(engine) }),
     checkpoint: (directory) => engine.checkpoint(directory),
     close: () => engine.close(),
     write,

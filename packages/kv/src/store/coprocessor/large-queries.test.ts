@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { Worker } from "node:worker_threads";
 import { createNodeEnv } from "@sampan/env/node";
 import { encodeWrite, lastChangeUnknown, versionKey } from "../../core/index.ts";
 import type { VisibleRead } from "../../engine/engine.ts";
@@ -155,6 +156,28 @@ test("threads read and evaluate a large table", async (t) => {
     assert.equal(sumOf(countsOf(await query({ ...limited, data: byHandle }))), 70_000);
     assert.equal(sent.mock.callCount(), 2);
   });
+
+  await t.test(
+    "a stalled read of a thread counts as the engine's until its task ends",
+    async (t) => {
+      const { postMessage } = Worker.prototype;
+      const seen: unknown[] = [];
+      t.mock.method(
+        Worker.prototype,
+        "postMessage",
+        function (this: Worker, request: { id: number }) {
+          postMessage.call(this, request);
+          queueMicrotask(() => {
+            this.emit("message", { id: request.id, isStalled: true });
+            seen.push(engine.oldestRead?.());
+          });
+        },
+      );
+      await query({ data: counting, ranges: [rangeOf(0, 20_000)] });
+      assert.ok(seen[0]);
+      assert.equal(engine.oldestRead?.(), null);
+    },
+  );
 
   await t.test("one that is stuck fails only the request that it was evaluating", async () => {
     const threads = oneThread(256, (ms, fire) => env.clock.timer(ms <= 5000 ? 5 : ms, fire));

@@ -167,7 +167,7 @@ export class LargeQueries {
       isBackground: this.#running < threads,
       pieceEntries: inPieces ? pieceEntries : null,
     };
-    return this.#threads.run(task, attempt);
+    return this.#threads.run(task, attempt, (read) => source.view.trackRead(read));
   }
 }
 

@@ -27,6 +27,12 @@ export type ThreadResponse = { readonly id: number } & (
   | { readonly ioError: { readonly code: string; readonly message: string } }
 );
 
+/** Sent while a task runs. See stalled-reads.ts. */
+export interface StallReport {
+  readonly id: number;
+  readonly isStalled: boolean;
+}
+
 export interface ThreadData {
   /** Shared memory with the ID of the task that the thread is evaluating at this moment, or 0. */
   readonly evaluating: Float64Array;

@@ -7,6 +7,7 @@ import { type Env, errorMessage, IoError, type Timer } from "@sampan/env";
 import { busy, type Run } from "./run.ts";
 import {
   packTask,
+  type StallReport,
   type Task,
   type ThreadData,
   type ThreadRequest,
@@ -27,6 +28,9 @@ export interface TaskLimits {
   /** On the monotonic clock. */
   readonly deadlineMs: number;
 }
+
+/** Called when a read of the task's thread stalls, with a promise for its end. */
+type OnStall = (read: Promise<void>) => void;
 
 /** By default, V8 lets the young generation of each thread grow to between 48 and 192 MB. */
 const youngHeapMbMax = 24;
@@ -52,7 +56,7 @@ export class QueryThreads {
    * Settles once the thread holds nothing of the task, which may be long after the signal has aborted if
    * the disk hangs. Rejects only with the engine's `IoError`.
    */
-  run(task: Task, limits: TaskLimits): Promise<Run> {
+  run(task: Task, limits: TaskLimits, onStall?: OnStall): Promise<Run> {
     this.#threads = this.#threads.filter(({ hasEnded }) => !hasEnded);
     let [thread] = this.#threads.toSorted((a, b) => a.load - b.load);
     if (
@@ -62,12 +66,13 @@ export class QueryThreads {
       thread = new QueryThread(this.#env, this.#options);
       this.#threads.push(thread);
     }
-    return thread.run(task, limits);
+    return thread.run(task, limits, onStall);
   }
 }
 
 interface Running {
   readonly signal: AbortSignal;
+  setStalled(isStalled: boolean): void;
   settle(response: ThreadResponse): void;
 }
 
@@ -91,8 +96,12 @@ class QueryThread {
         maxYoungGenerationSizeMb: youngHeapMbMax,
       },
     });
-    this.#worker.on("message", (response: ThreadResponse) => {
+    this.#worker.on("message", (response: StallReport | ThreadResponse) => {
       if (this.hasEnded) return;
+      if ("isStalled" in response) {
+        this.#running.get(response.id)?.setStalled(response.isStalled);
+        return;
+      }
       this.#running.get(response.id)?.settle(response);
       if (this.load === 0)
         this.#idleTimer = env.clock.timer(idleMsMax, () => this.#end("it was idle"));
@@ -109,7 +118,7 @@ class QueryThread {
     return this.#running.size;
   }
 
-  run(task: Task, { signal, deadlineMs }: TaskLimits): Promise<Run> {
+  run(task: Task, { signal, deadlineMs }: TaskLimits, onStall?: OnStall): Promise<Run> {
     const id = ++this.#lastId;
     const { clock } = this.#env;
     this.#idleTimer?.cancel();
@@ -125,15 +134,25 @@ class QueryThread {
       else stuck = clock.timer(graceMs, endIfStuck);
     };
     let stuck = clock.timer(deadlineMs + graceMs - clock.monotonic(), endIfStuck);
+    let endStall = (): void => undefined;
+    const setStalled = (isStalled: boolean): void => {
+      endStall();
+      if (!isStalled) return;
+      const read = new Promise<void>((resolve) => {
+        endStall = resolve;
+      });
+      onStall?.(read);
+    };
     return new Promise((resolve, reject) => {
       const settle = (response: ThreadResponse): void => {
         this.#running.delete(id);
         signal.removeEventListener("abort", cancel);
         stuck.cancel();
+        setStalled(false);
         if ("run" in response) resolve(response.run);
         else reject(new IoError(response.ioError.code, response.ioError.message));
       };
-      this.#running.set(id, { signal, settle });
+      this.#running.set(id, { signal, setStalled, settle });
     });
   }
 

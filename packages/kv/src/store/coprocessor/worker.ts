@@ -10,7 +10,9 @@ import { Evaluation } from "./evaluation.ts";
 import { isDivisible } from "./pieces.ts";
 import { busy, type Run, runInSlices } from "./run.ts";
 import { Slices } from "./slices.ts";
+import { watchReads } from "./stalled-reads.ts";
 import {
+  type StallReport,
   type Task,
   type ThreadData,
   type ThreadRequest,
@@ -47,6 +49,7 @@ parentPort?.on("message", async (request: ThreadRequest) => {
 async function runTask(id: number, task: Task): Promise<Run> {
   const { job, ranges, readTs, locks, isBackground, pieceEntries } = task;
   const { engine, snapshot } = await borrowRocksSnapshot(task.token);
+  const watch = watchReads(clock, engine, (isStalled) => respond({ id, isStalled }, []));
   try {
     const evaluation = onBehalfOf(id, () => new Evaluation(env, job));
     const { isDescending, outcome } = evaluation;
@@ -65,6 +68,7 @@ async function runTask(id: number, task: Task): Promise<Run> {
       },
     });
   } finally {
+    watch.cancel();
     snapshot.release();
   }
 }
@@ -91,6 +95,6 @@ function respondWith(id: number, run: Run): void {
   } else respond({ id, run }, []);
 }
 
-function respond(response: ThreadResponse, moved: readonly ArrayBuffer[]): void {
+function respond(response: StallReport | ThreadResponse, moved: readonly ArrayBuffer[]): void {
   parentPort?.postMessage(response, moved);
 }

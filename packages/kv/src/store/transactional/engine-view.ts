@@ -87,6 +87,11 @@ export class EngineView implements SnapshotView {
     return this.snapshot && (this.#engine.shareSnapshot?.(this.snapshot) ?? null);
   }
 
+  /** See `Engine.trackRead`. */
+  trackRead(read: Promise<void>): void {
+    this.#engine.trackRead?.(read);
+  }
+
   release(): void {
     this.snapshot?.release();
   }
