@@ -1,5 +1,5 @@
 // Maintenance tasks that run alongside the clients. One splits regions; the other advances the safe
-// point, resolves older locks and runs garbage collection.
+// point, may resolve older locks and runs garbage collection.
 
 import { encodeRegionKey, type Timestamp, timestampMax } from "@sampan/kv/core";
 import type { Cluster } from "./reference-client/cluster.ts";
@@ -77,7 +77,10 @@ export async function runGc(
 
 async function collect(cluster: Cluster, target: Timestamp): Promise<void> {
   const { tikv } = cluster;
-  const safePoint = await cluster.advanceSafePoint(target, (to) => resolveLocks(cluster, to));
+  const safePoint = await cluster.advanceSafePoint(target, async (to) => {
+    // client-go leaves the locks of other keyspaces.
+    if (cluster.env.random.int(2) === 0) await resolveLocks(cluster, to);
+  });
   await cluster.inEachRegion(async (context) => {
     const answer = await tikv.KvGC({ context, safePoint });
     if (answer.error !== null)
