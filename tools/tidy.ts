@@ -18,6 +18,8 @@ export function runsSimulated(file: string): boolean {
   if (!isCode(file) || file.startsWith("packages/kv/src/engine/rocksdb")) return false;
   // Only a store on RocksDB starts worker threads.
   if (file === "packages/kv/src/store/coprocessor/worker.ts") return false;
+  // The gRPC client uses real sockets. Simulations have their own transport.
+  if (file === "packages/kv/src/rpc/client.ts") return false;
   // The PostgreSQL store talks to a real server.
   if (file.startsWith("packages/kv/src/postgres/")) return false;
   return file.startsWith("packages/kv/") || registryStorage.test(file) || isCore(file);

@@ -325,7 +325,8 @@ for (const [from, to] of [
     withPdCluster(1, async (cluster) => {
       await cluster.start(namesOf(from));
       await untilCaughtUp(cluster, cluster.members);
-      const clusterId = await cluster.leader?.member?.clusterId();
+      while (cluster.leader === null) await cluster.world.env.clock.sleep(50);
+      const clusterId = await cluster.leader.member?.clusterId();
       const initial = namesOf(to);
       await Promise.all([
         ...cluster.members.map((old) => cluster.losePower(old, 8_000, { initial })),

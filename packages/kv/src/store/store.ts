@@ -268,9 +268,7 @@ export async function createStore(
         limitToLocks: (safePoint: bigint) => limitToLocks(scheduler, safePoint),
       };
       const splits =
-        limits === undefined
-          ? null
-          : splitRegions(env, { engine, regions, changes, kind }, { limits, signal });
+        limits && splitRegions(env, { engine, regions, changes, kind }, { limits, signal });
       const measured = { backend, engine, kind, limits, placement, storeId: record.id };
       await Promise.all([
         collectGarbage(env, garbage, signal),
