@@ -5,6 +5,8 @@ import type { Terminal } from "../terminal.ts";
 import type { FilePlan } from "./config-files/managed-file.ts";
 
 export interface SetupRequest {
+  /** Takes no paths from the processes of containers and other users. */
+  readonly isHostOnly?: boolean;
   /** The `host:port` of the agent's mirror. */
   readonly mirror: string;
   /** Registry hosts to configure (for runtimes that list each one) or to check. */

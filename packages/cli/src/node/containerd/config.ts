@@ -57,8 +57,8 @@ export interface ContainerdConfig extends HostsLocation {
 
 /** Without `config`, reads the file of the running containerd, or else the default file. */
 export async function readContainerdConfig(request: SetupRequest): Promise<ContainerdConfig> {
-  const { config: given, root } = request;
-  const file = given ?? (await runningConfig(root));
+  const { config: given } = request;
+  const file = given ?? (await runningConfig(request));
   const text = await readTomlText(file);
   if (text === null && given !== null) {
     throw new CommandFailure(`cannot read the containerd configuration ${file}: no such file`);
@@ -86,10 +86,10 @@ function describeStore(
   };
 }
 
-async function runningConfig(root: string): Promise<string> {
+async function runningConfig({ root, isHostOnly }: SetupRequest): Promise<string> {
   const known = [defaultConfig, ...rancherConfigs].map((path) => join(root, path));
   const fallback = known.find(existsSync) ?? join(root, defaultConfig);
-  const running = await argumentsOfRunning(root, "containerd");
+  const running = await argumentsOfRunning(root, "containerd", isHostOnly);
   const files = new Set(running.map((words) => flagIn(words, ["--config", "-c"]) ?? fallback));
   const [first = fallback, ...others] = files;
   if (others.length === 0) return first;

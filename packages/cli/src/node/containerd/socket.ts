@@ -13,9 +13,11 @@ const defaultSocket = "/run/containerd/containerd.sock";
 export async function containerdSocket(request: SetupRequest): Promise<string> {
   const { config, root } = request;
   const { file } = await readContainerdConfig(request);
-  const running = (await argumentsOfRunning(root, "containerd")).find((args) => {
-    return config === null || flagIn(args, ["--config", "-c"]) === file;
-  });
+  const running = (await argumentsOfRunning(root, "containerd", request.isHostOnly)).find(
+    (args) => {
+      return config === null || flagIn(args, ["--config", "-c"]) === file;
+    },
+  );
   const text = await readFile(file, "utf8").catch(() => "");
   return (
     flagIn(running ?? [], ["--address", "-a"]) ??

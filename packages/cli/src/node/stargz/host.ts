@@ -36,7 +36,7 @@ function pathsOf(root: string, words: readonly string[]): Omit<Snapshotter, "uni
 /** Reads the flags of the running process. Without one, the paths are the defaults. */
 export async function findSnapshotter(request: SetupRequest): Promise<Snapshotter> {
   const { root, snapshotterConfig: given } = request;
-  const running = (await findRunning(root, snapshotterProgram))
+  const running = (await findRunning(root, snapshotterProgram, request.isHostOnly))
     .map(({ folder, words }) => ({ folder, ...pathsOf(root, words) }))
     .filter(({ config }) => given === undefined || config === resolve(given));
   const [first, second] = running;

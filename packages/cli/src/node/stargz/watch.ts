@@ -79,6 +79,7 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
     mirror: "",
     registries: [],
     user: false,
+    isHostOnly: true,
   };
   const snapshotter = await findSnapshotter(request);
   const problem = await checkSnapshotter(request, snapshotter);
@@ -122,11 +123,12 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
   }
 }
 
-async function findKubelet(root: string, options: WatchOptions): Promise<Kubelet> {
-  const [words = []] = await argumentsOfRunning(root, "kubelet");
+/** Its flags name programs that this service runs as root. */
+export async function findKubelet(root: string, options: WatchOptions): Promise<Kubelet> {
+  const [words = []] = await argumentsOfRunning(root, "kubelet", true);
   const kubeconfig = options.kubeconfig ?? flagIn(words, ["--kubeconfig"]);
   if (kubeconfig === null)
-    throw new IoError("not-found", "no kubelet is running; give --kubeconfig");
+    throw new IoError("not-found", "no kubelet is running on the host; give --kubeconfig");
   const config = options.imageCredentialProviderConfig ?? flagIn(words, [providerConfigFlag]);
   const programs = options.imageCredentialProviderBinDir ?? flagIn(words, [providerProgramsFlag]);
   const folders = [flagIn(words, ["--root-dir"]) ?? "var/lib/kubelet", "root/.docker", ".docker"];
