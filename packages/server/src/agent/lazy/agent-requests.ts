@@ -1,6 +1,9 @@
 // Asks a registry about its content through the node's agent, which knows how to reach it.
 
+import { lookup } from "node:dns/promises";
+import { networkInterfaces } from "node:os";
 import { type Env, IoError } from "@sampan/env";
+import { isLoopback } from "@sampan/env/parse";
 import { manifestMediaTypes } from "@sampan/oci/model";
 import { createHttpClient } from "@sampan/oci/remote";
 import { type Login, repositoryOf } from "./lazy-node.ts";
@@ -14,7 +17,7 @@ export interface AgentRequest {
   readonly logins: () => Promise<readonly Login[]>;
 }
 
-/** Returns the status of a HEAD, or null if the registry has no agent. Throws an IoError. */
+/** Returns the status of a HEAD, or null if no agent can be asked. Throws an IoError. */
 export type AskAgent = (request: AgentRequest) => Promise<number | null>;
 
 /** What a pull would meet. With `needs-login`, the kubelet may have a login that no known pod shows. */
@@ -44,6 +47,8 @@ export function createAskAgent(
       let status = await send({ accept });
       // Some registries hide private repositories behind a 404.
       const mayNeedLogin = () => isDenial(status) || status === 404;
+      // A password must not cross the network without TLS.
+      if (mayNeedLogin() && !(await isThisMachine(url))) return null;
       for (const { username, password } of mayNeedLogin() ? await logins() : []) {
         const authorization = `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
         status = await send({ accept, authorization });
@@ -54,6 +59,16 @@ export function createAskAgent(
       http.close();
     }
   };
+}
+
+export async function isThisMachine({ hostname }: URL): Promise<boolean> {
+  const found = await lookup(hostname.replace(/^\[|\]$/g, ""), { all: true }).catch(() => null);
+  const isOwn = (address: string): boolean =>
+    isLoopback(address) ||
+    Object.values(networkInterfaces())
+      .flat()
+      .some((each) => each?.address === address);
+  return found?.every(({ address }) => isOwn(address)) ?? false;
 }
 
 export async function findPullOutlook(

@@ -1,6 +1,6 @@
 // Runs a Kubernetes plugin that prints a credential.
 
-import { execFile } from "node:child_process";
+import { type ExecFileException, execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { parseJson } from "./auths.ts";
 
@@ -13,6 +13,7 @@ export interface Plugin {
 
 /** The kubelet's limit for a credential provider. */
 const timeoutMs = 60_000;
+const reasonCharsMax = 500;
 
 /** Returns null if the output is not JSON. Throws if the plugin fails. */
 export async function runPlugin<Output>(
@@ -29,5 +30,12 @@ export async function runPlugin<Output>(
   });
   // A plugin need not read its input.
   running.child.stdin?.on("error", () => undefined).end(input);
-  return parseJson<Output>((await running).stdout);
+  const { stdout } = await running.catch(({ code, signal, stderr }: ExecFileException) => {
+    // Node's own message has the arguments, which may be secret.
+    const reason = String(stderr ?? "")
+      .trim()
+      .slice(-reasonCharsMax);
+    throw new Error(`${command} failed with ${signal ?? code}${reason && `: ${reason}`}`);
+  });
+  return parseJson<Output>(stdout);
 }

@@ -91,6 +91,8 @@ test("the kubeconfig may have a token, a token file or a plugin", async (context
     deepEqual(await readAs(user), [{ username: "ci", password: "a:b" }]);
   }
   await rejects(readAs({ token: "bad" }), /did not return n\/pods\/p: HTTP 401/);
+  const failing = { command: "false", args: ["--secret=s"] };
+  await rejects(readAs({ exec: failing }), /config: false failed with 1$/);
   await rejects(readAs(null), /cannot use .*config: its current context has no server or no user/);
 });
 
@@ -121,6 +123,7 @@ test("the node's Docker configuration and its credential providers also give log
   const find = (repository: string) => readAs({ token: "good" }, kubelet, repository);
 
   deepEqual(await find("node.test/app"), [login]);
+  deepEqual(await readAs({ token: "bad" }, kubelet, "node.test/app"), [login]);
   deepEqual(await find("r.example/app"), []);
   await rejects(find("other.test/app"), /cannot use a credential provider: missing: .*ENOENT/);
   const [provided] = await find("cloud.test/app");

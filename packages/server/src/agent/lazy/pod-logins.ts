@@ -26,7 +26,7 @@ interface Secret {
   readonly data?: Readonly<Record<string, string>>;
 }
 
-/** Returns the logins for `REGISTRY/REPOSITORY`. Throws an IoError. */
+/** Returns the logins for `REGISTRY/REPOSITORY`. Throws an IoError if a failure leaves none. */
 export async function findPodLogins(
   env: Env,
   { dockerConfigs, kubeconfig, providers }: Kubelet,
@@ -34,12 +34,19 @@ export async function findPodLogins(
   repository: string,
 ): Promise<Login[]> {
   const api = await openNamespace(env, kubeconfig, pod.namespace);
+  const failures: unknown[] = [];
+  const skip = (error: unknown): null => {
+    failures.push(error);
+    return null;
+  };
   try {
-    const found = (await api.call<PodResource>(["pods", pod.name])) ?? {};
+    const found = (await api.call<PodResource>(["pods", pod.name]).catch(skip)) ?? {};
     const logins: Login[] = [];
     for (const { name } of found.spec?.imagePullSecrets ?? []) {
       if (name)
-        logins.push(...loginsIn((await api.call<Secret>(["secrets", name])) ?? {}, repository));
+        logins.push(
+          ...loginsIn((await api.call<Secret>(["secrets", name]).catch(skip)) ?? {}, repository),
+        );
     }
     for (const path of dockerConfigs) {
       const file = parseJson<{ auths?: Auths }>(await readFile(path).catch(() => ""));
@@ -48,10 +55,10 @@ export async function findPodLogins(
       // The kubelet uses only the first file.
       break;
     }
-    if (providers === null) return logins;
-    const provided = askProviders(providers, repository, accountOf(api, found));
-    // A provider that fails must not hide the other logins.
-    return logins.length === 0 ? await provided : [...logins, ...(await provided.catch(() => []))];
+    const provided = providers && askProviders(providers, repository, accountOf(api, found));
+    logins.push(...((await provided?.catch(skip)) ?? []));
+    if (logins.length === 0 && failures.length > 0) throw failures[0];
+    return logins;
   } finally {
     api.close();
   }

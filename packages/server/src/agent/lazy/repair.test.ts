@@ -195,6 +195,17 @@ test("an outage causes few requests to the Kubernetes API", async () => {
   deepEqual(requests, ["secrets", "secrets"]);
 });
 
+test("a pod's logins are read once for all layers, and rarely if the fault lasts", async () => {
+  for (const [secret, reads] of [
+    ["new", 1],
+    ["bad", 40],
+  ] as const) {
+    const requests: string[] = [];
+    await repair({ state: "running", works: "new", secrets: [secret], passes: 130 }, requests);
+    deepEqual(requests.filter((each) => each === "secrets").length, reads);
+  }
+});
+
 for (const [name, [given, expected]] of Object.entries(cases)) {
   test(name, async () => deepEqual(await repair(given), expected));
 }

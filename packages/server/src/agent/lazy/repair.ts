@@ -48,7 +48,9 @@ const roundsMax = 128;
 const silencesMax = 4;
 
 /** A pass takes 30 s. In an outage, all nodes would otherwise ask the Kubernetes API in each one. */
-const passesPerSilentSearch = 10;
+const passesPerSlowSearch = 10;
+/** A fault that has lasted this long is searched as rarely, which is still within a read's wait. */
+const promptPassesMax = 30;
 /** Without an agent to ask, a fault must last this long. */
 const unknownPassesMax = 4;
 /** After a day the registry may never return, and its layers must not block other images for good. */
@@ -62,7 +64,18 @@ const namingKey = randomBytes(32);
 /** Returns a function for one pass. Its checks also show the registry which layers are still mounted. */
 export function createLayerRepair(): (deps: RepairDeps) => Promise<void> {
   const histories = new Map<string, History>();
-  return (deps) => repairLayers(deps, histories);
+  return (deps) => repairLayers({ ...deps, loginsOf: oncePerPod(deps.loginsOf) }, histories);
+}
+
+/** Each layer of each container would otherwise call the Kubernetes API and the credential providers. */
+function oncePerPod(loginsOf: RepairDeps["loginsOf"]): RepairDeps["loginsOf"] {
+  const found = new Map<string, Promise<Login[]>>();
+  return (pod, repository) => {
+    const key = `${pod.namespace}/${pod.name} ${repository}`;
+    const logins = found.get(key) ?? loginsOf(pod, repository);
+    found.set(key, logins);
+    return logins;
+  };
 }
 
 async function repairLayers(deps: RepairDeps, histories: Map<string, History>): Promise<void> {
@@ -125,7 +138,8 @@ async function repairLayer(
 ): Promise<boolean> {
   const { node, log } = deps;
   const { layer, dependants } = fault;
-  if (fault.availability === "silent" && history.passes % passesPerSilentSearch !== 0) return false;
+  const isSlow = fault.availability === "silent" || history.passes >= promptPassesMax;
+  if (isSlow && history.passes % passesPerSlowSearch !== 0) return false;
   const listContainers = async () =>
     (await node.containers()).filter(({ id }) => dependants.has(id));
   const images = (await node.images()).filter(({ chainId }) => dependants.has(chainId));
