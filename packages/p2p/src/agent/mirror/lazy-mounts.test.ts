@@ -1,6 +1,6 @@
 // The requests of stargz-snapshotter, before and after the rotation of its login.
 
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { Clock } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
@@ -15,7 +15,7 @@ import {
 
 const content = Buffer.alloc(2 * MiB, "a layer");
 const digest = computeDigest(content);
-const blobUrl = `http://agent/v2/library/app/blobs/${digest}?ns=registry.example`;
+const blobUrl = `http://localhost/v2/library/app/blobs/${digest}?ns=registry.example`;
 const file = content.subarray(MiB, MiB + 100);
 
 function send({ agent }: VirtualAgent, url: string, login: string, range: string) {
@@ -25,8 +25,8 @@ function send({ agent }: VirtualAgent, url: string, login: string, range: string
 }
 const check = (agent: VirtualAgent, url: string, login: string) =>
   send(agent, url, login, "bytes=0-1");
-const read = (agent: VirtualAgent, url: string) =>
-  send(agent, url, "old", `bytes=${MiB}-${MiB + 99}`);
+const read = (agent: VirtualAgent, url: string, login = "old") =>
+  send(agent, url, login, `bytes=${MiB}-${MiB + 99}`);
 
 async function mountAndRotate(cluster: VirtualCluster, clock: Clock) {
   const { source } = cluster;
@@ -54,7 +54,7 @@ test("a mount's read waits for a new login, also across a restart of the agent",
     await agent.stop();
     const restarted = cluster.agent("a", agent.pieces);
     equal((await read(restarted, url)).status, 503);
-    equal((await check(restarted, url, "new")).status, 206);
+    equal((await check(restarted, url, "new")).status, 300);
     deepEqual((await read(restarted, url)).body, file);
 
     cluster.source.close("library/app", "newest");
@@ -84,6 +84,8 @@ test("the old login gets nothing but reads of its own mount", () =>
       await check(agent, blobUrl, "old"),
       await check(agent, url, "old"),
       await read(agent, blobUrl),
+      await read(agent, url, ""),
+      await read(agent, url, "another"),
       await read(agent, `${blobUrl}&grant=${"0".repeat(64)}`),
       await read(agent, url.replace(digest, other)),
       await read(agent, url.replace(".example", ".test")),
@@ -92,4 +94,26 @@ test("the old login gets nothing but reads of its own mount", () =>
     for (const [index, { status }] of refused.entries()) equal(status, 401, `request ${index}`);
     const headers = { authorization: "new", range: "bytes=0-1" };
     equal((await agent.get(digest, { headers })).status, 206);
+  }));
+
+test("a failed check has no challenge, and its login rests for all layers", () =>
+  play(async (cluster, clock) => {
+    const { agent, url } = await mountAndRotate(cluster, clock);
+    const other = cluster.source.putBlob("library/app", Buffer.alloc(2 * MiB));
+    equal((await check(agent, url, "old")).headers["www-authenticate"], undefined);
+    const asked = cluster.source.asked.length;
+    equal((await check(agent, blobUrl.replace(digest, other), "old")).status, 401);
+    equal((await read(agent, url)).status, 503);
+    equal(cluster.source.asked.length, asked);
+    cluster.source.close("library/app", "old");
+    await clock.sleep(31_000);
+    equal((await check(agent, url, "old")).status, 206);
+  }));
+
+test("a snapshotter on another machine is not asked for its password", () =>
+  play(async (cluster, clock) => {
+    const { agent } = await mountAndRotate(cluster, clock);
+    const { headers, status } = await check(agent, blobUrl.replace("localhost", "agent"), "");
+    equal(status, 401);
+    doesNotMatch(headers["www-authenticate"] ?? "", /sampan-agent/);
   }));

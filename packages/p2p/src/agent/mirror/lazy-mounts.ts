@@ -3,16 +3,18 @@
 // A mount gets a URL with a grant for its one layer. If the registry later refuses a read at that URL, the
 // response is a 503, which the snapshotter retries. Its checks still get the refusal, so `agent watch-layers`
 // reconnects the layer with a new login. The waiting read keeps its old headers, and borrows that login.
-// A grant alone therefore reads nothing: the registry still authorizes every read.
+// The snapshotter's errors quote the URL, so a grant is valid only with the login that it was given to.
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
+import { isDenial } from "../../source/refusals.ts";
+import { isLoopbackName } from "../../source/registry-location.ts";
 import type { Refusal } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import { ownHostOf, withOwnChallenge } from "../access/logins.ts";
-import { callerKey } from "../access/permissions.ts";
+import { callerKey, loginKey } from "../access/permissions.ts";
 import { type BlobResponseDeps, type MirrorRequest, sendBlob } from "./blob-response.ts";
 import { sendRefusal } from "./replies.ts";
 import { namesRegistry } from "./target.ts";
@@ -42,11 +44,14 @@ export class LazyMounts {
   /** For each layer, the last mount or check that its registry allowed. */
   readonly #allowed = new BoundedCache<string, BlobRequest>({ max: loginsMax });
   readonly #refused: BoundedCache<string, true>;
+  /** A login that has failed for one layer is not tried for the others of its repository. */
+  readonly #failedLogins: BoundedCache<string, Refusal>;
 
   constructor(env: Env, deps: BlobResponseDeps, store: MountKeyStore | undefined) {
     this.#env = env;
     this.#deps = deps;
     this.#refused = new BoundedCache({ max: loginsMax, clock: env.clock });
+    this.#failedLogins = new BoundedCache({ max: loginsMax, clock: env.clock });
     this.#key = store?.loaded || Buffer.from(env.random.bytes(32)).toString("hex");
     store?.save(this.#key);
   }
@@ -64,36 +69,60 @@ export class LazyMounts {
   }
 
   async #mount(incoming: MirrorRequest, wanted: BlobRequest): Promise<void> {
-    if (!(await this.#authorize(incoming, wanted))) return;
+    if (!(await this.#authorize(askingForLogin(incoming, wanted), wanted))) return;
     const { digest, registry, repository } = wanted;
-    const query = new URLSearchParams({ ns: registry, grant: this.#grantFor(wanted) });
+    const query = new URLSearchParams({
+      ns: registry,
+      grant: this.#grantFor(incoming.request, wanted),
+    });
     const location = `http://${incoming.request.headers.host}/v2/${repository}/blobs/${digest}?${query}`;
     // Go's client would follow a 307 by itself, and the snapshotter would never see the URL.
     incoming.response.writeHead(300, { location, "content-length": 0 }).end();
   }
 
   async #check(incoming: MirrorRequest, wanted: BlobRequest): Promise<void> {
-    if (await this.#authorize(incoming, wanted))
-      await sendBlob(this.#env, this.#deps, askingForLogin(incoming, wanted), [wanted]);
+    // After a challenge, the snapshotter would use this URL with another login. Without one, it reconnects.
+    const checking = {
+      ...incoming,
+      present: (refusal: Refusal) => ({ ...refusal, challenge: null }),
+    };
+    if (await this.#authorize(checking, wanted))
+      await sendBlob(this.#env, this.#deps, checking, [wanted]);
   }
 
   /** Returns false if it has sent the registry's refusal. */
   async #authorize(incoming: MirrorRequest, wanted: BlobRequest): Promise<boolean> {
-    const { present, response, signal } = askingForLogin(incoming, wanted);
+    const { present, response, signal } = incoming;
+    const failure = this.#failedLogins.get(loginKey(wanted));
+    if (failure !== undefined) {
+      sendRefusal(response, present(failure), "blob-unknown");
+      return false;
+    }
     const found = await this.#deps.access.find({ ...wanted, isPart: true }, signal);
     if (found.ok) {
       this.#allowed.set(layerKey(wanted), wanted);
       this.#refused.delete(callerKey(wanted));
-    } else sendRefusal(response, present(found.error), "blob-unknown");
+    } else {
+      this.#noteRefusal(wanted, found.error);
+      sendRefusal(response, present(found.error), "blob-unknown");
+    }
     return found.ok;
+  }
+
+  #noteRefusal(wanted: BlobRequest, refusal: Refusal): void {
+    if (wanted.credential !== "" && refusal.status === 401 && isDenial(refusal))
+      this.#failedLogins.set(loginKey(wanted), refusal, refusedMs);
   }
 
   async #read(incoming: MirrorRequest, own: BlobRequest): Promise<void> {
     const logins = [own, this.#allowed.get(layerKey(own)) ?? own];
-    const wanted = logins.find((each) => !this.#refused.has(callerKey(each)));
+    const wanted = logins.find(
+      (each) => !this.#refused.has(callerKey(each)) && !this.#failedLogins.has(loginKey(each)),
+    );
     if (wanted === undefined) return sendRefusal(incoming.response, waitForLogin, "unavailable");
     const present = (refusal: Refusal): Refusal => {
-      if (refusal.status >= 500) return incoming.present(refusal);
+      if (refusal.status >= 500 || refusal.status === 429) return incoming.present(refusal);
+      this.#noteRefusal(wanted, refusal);
       this.#refused.set(callerKey(wanted), true, refusedMs);
       const { digest, registry, repository } = wanted;
       const fields = { registry, repository, digest, reason: refusal.message };
@@ -103,14 +132,18 @@ export class LazyMounts {
     await sendBlob(this.#env, this.#deps, { ...incoming, present }, [wanted]);
   }
 
-  #grantFor(wanted: BlobRequest): string {
-    return createHmac("sha256", this.#key).update(layerKey(wanted)).digest("hex");
+  #grantFor(request: IncomingMessage, wanted: BlobRequest): string {
+    // This is the header as it was sent. A preheat replaces the one in `headers`.
+    const [login = ""] = request.headersDistinct["authorization"] ?? [];
+    return createHmac("sha256", this.#key)
+      .update(`${layerKey(wanted)} ${login}`)
+      .digest("hex");
   }
 
-  #hasGrant({ url = "" }: IncomingMessage, wanted: BlobRequest): boolean {
-    const [, grant] = /&grant=([0-9a-f]{64})$/.exec(url) ?? [];
+  #hasGrant(request: IncomingMessage, wanted: BlobRequest): boolean {
+    const [, grant] = /&grant=([0-9a-f]{64})$/.exec(request.url ?? "") ?? [];
     if (grant === undefined) return false;
-    return timingSafeEqual(Buffer.from(grant), Buffer.from(this.#grantFor(wanted)));
+    return timingSafeEqual(Buffer.from(grant), Buffer.from(this.#grantFor(request, wanted)));
   }
 }
 
@@ -127,7 +160,15 @@ function layerKey({ digest, registry }: BlobRequest): string {
 /** Runtimes and the other snapshotters have a user agent of their own. */
 function isSnapshotter(request: IncomingMessage, { registry }: BlobRequest): boolean {
   const isGo = request.headers["user-agent"] === "Go-http-client/1.1";
-  return isGo && namesRegistry(request) && ownHostOf(request, registry) !== null;
+  return (
+    isGo && namesRegistry(request) && ownHostOf(request, registry) !== null && isLocal(request)
+  );
+}
+
+/** A snapshotter on another machine would send its password over the network without TLS. */
+function isLocal({ headers: { host = "" }, socket }: IncomingMessage): boolean {
+  if (isLoopbackName(host)) return true;
+  return socket.remoteAddress !== undefined && socket.remoteAddress === socket.localAddress;
 }
 
 /** With the registry's challenge, a read would fail at its token service, and never reach the agent. */
