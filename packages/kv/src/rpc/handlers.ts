@@ -6,6 +6,8 @@ import type { Method } from "../proto/service.ts";
 export interface Call {
   /** Aborted when the client cancels the call or its connection breaks. */
   readonly signal: AbortSignal;
+  /** The `user-agent` header of a unary call. */
+  readonly userAgent?: string | undefined;
 }
 
 /** The gRPC statuses that a handler may fail with, and their numbers. */

@@ -61,6 +61,7 @@ class ServerCall {
   readonly #route: Route;
   readonly #stream: ServerHttp2Stream;
   readonly #timeout: string | null;
+  readonly #userAgent: string | undefined;
   readonly #requests: IncomingMessages;
   /** It is created on first use, because most unary handlers ignore the signal. */
   #caller: AbortController | null = null;
@@ -72,6 +73,7 @@ class ServerCall {
     this.#route = route;
     this.#stream = stream;
     this.#timeout = headers["grpc-timeout"]?.toString() ?? null;
+    this.#userAgent = headers["user-agent"];
     const encoding = headers["grpc-encoding"]?.toString() ?? "identity";
     this.#requests = new IncomingMessages(stream, route.request, encoding);
     // A stream that the client resets emits `aborted` and then `end`, as if all requests were sent.
@@ -94,6 +96,7 @@ class ServerCall {
         const request = await this.#onlyRequest();
         const signal = () => this.#signal();
         const call: Call = {
+          userAgent: this.#userAgent,
           get signal() {
             return signal();
           },

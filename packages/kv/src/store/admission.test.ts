@@ -49,7 +49,12 @@ test("a store of API V1 keeps the kind of data that came first, over a restart t
     assert.equal(await prewrite(world), "");
     assert.match(await rawPut(world), /keeps transactional data/);
     const scan: Draft<RawScanRequest> = { context: contextIn(world), limit: 1 };
-    await assert.rejects(call(world.store, "RawScan", scan), /keeps transactional data/);
+    await assert.rejects(
+      call(world.store, "RawScan", scan, "tonic/0.10.2"),
+      /keeps transactional data/,
+    );
+    const { regionError } = await call(world.store, "RawScan", scan, "grpc-java-netty/1.48.0");
+    assert.match(regionError?.message ?? "", /keeps transactional data/);
   });
 });
 

@@ -76,7 +76,7 @@ test("a transactional scan that finds too many bytes fails, unless it wants only
     assert.equal(lettersOf(pairs), "abc");
   }));
 
-test("a raw scan that finds too much fails with a status, which no client ignores", () =>
+test("a raw scan that finds too much fails with a region error, which no client ignores", () =>
   withStore({ responseLimits }, async (world) => {
     const context = contextIn(world);
     const pairs = [...pairsOf("abcd"), ...pairsOf("xyz", "x".repeat(40))];
@@ -87,7 +87,10 @@ test("a raw scan that finds too much fails with a status, which no client ignore
     assert.equal(lettersOf((await scan({ startKey: x, reverse: true })).kvs), "dcba");
     assert.equal(lettersOf((await scan({ startKey: x, keyOnly: true })).kvs), "xyz");
     for (const more of [{ keyOnly: true }, { startKey: x }, { reverse: true }]) {
-      await assert.rejects(scan(more), { status: "failed-precondition", message: tooLarge });
+      const { kvs, regionError } = await scan(more);
+      assert.match(regionError?.message ?? "", tooLarge);
+      assert.ok(regionError?.raftEntryTooLarge);
+      assert.deepEqual(kvs, []);
     }
   }));
 

@@ -50,9 +50,11 @@ export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)
       }
     },
     // The Python client takes a raw scan with any region error for an empty one, so a refusal fails
-    // the call. Routing errors must stay in the response, where the other clients look for them.
+    // its call. Routing errors must stay in the response: versions of client-rust that retry them,
+    // but not a failed call, send the same user agent.
     async RawScan(value, call) {
       const response = await dispatcher.dispatch({ type: "rawScan", value }, call);
+      if (!/\btonic\/0\.(9|10)\./.test(call.userAgent ?? "")) return response;
       const error = response.regionError;
       const message = error?.message ?? "";
       if (error?.raftEntryTooLarge) throw new CallRefused("failed-precondition", message);

@@ -92,6 +92,7 @@ export async function call<Name extends MethodName>(
   store: Store,
   name: Name,
   request: Draft<Request<Name>>,
+  userAgent?: string,
 ): Promise<Response<Name>> {
   const { request: kind, response } = Tikv.methods[name] as unknown as {
     readonly request: Message<Request<Name>>;
@@ -101,7 +102,7 @@ export async function call<Name extends MethodName>(
   const handle = store.tikv[name] as unknown as Handle | undefined;
   assert.ok(handle, `${name} is not implemented`);
   const { signal } = new AbortController();
-  return copied(response, await handle(copied(kind, request), { signal }));
+  return copied(response, await handle(copied(kind, request), { signal, userAgent }));
 }
 
 export function copied<Value>(message: Message<Value>, draft: Draft<Value>): Value {
