@@ -8,6 +8,8 @@ export interface FactsReport {
   readonly apiVersion: ApiVersion;
   /** The kind of keys that the store has, or may write without asking. */
   readonly held: KeyMode | null;
+  /** True if the store has rows that are not of the cluster's kind. */
+  readonly hasStrays: boolean;
   /** The kind of a request that waits for the reply. */
   readonly wanted: KeyMode | null;
   readonly isWrite: boolean;
@@ -21,6 +23,8 @@ export interface FactsReply {
   readonly mode: KeyMode | null;
   /** False while `mode` rests on the reports of too few stores, as in a rolling upgrade. */
   readonly isRecorded: boolean;
+  /** True while any store has stray rows. The stores then serve both kinds. */
+  readonly isMixed: boolean;
   /** The ID of the open vote on whether the cluster is empty, or 0. */
   readonly vote: number;
 }

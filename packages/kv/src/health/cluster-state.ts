@@ -2,6 +2,7 @@
 // other releases read it, so fields may only be added. Durations are measured by PD.
 
 import type { Mute } from "@sampan/env/health";
+import type { KeyMode } from "../core/index.ts";
 
 export interface ClusterState {
   /** PD's time, in Unix milliseconds. */
@@ -17,6 +18,8 @@ export interface ClusterState {
   };
   /** Null if no client has ever asked for garbage collection. */
   readonly gc: GcState | null;
+  /** The kind of keys that an API V1 cluster has besides its own. */
+  readonly strayKeys?: KeyMode | null;
   readonly mutes: readonly Mute[];
   /** Set if PD lacks the endpoint. Replicas, slow disks, safe points and mutes are then unknown. */
   readonly isPartial?: true;

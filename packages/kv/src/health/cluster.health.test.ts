@@ -242,3 +242,15 @@ test("a store's wrong clock is a finding until it is corrected", () =>
     await pass(0);
     await expect();
   }));
+
+test("mixed keys are reported while a store has strays", () =>
+  withCluster(async ({ expect, pd }) => {
+    const idle = { apiVersion: "v1", wanted: null, isWrite: false, vote: 0 } as const;
+    const tell = (storeId: number, hasStrays: boolean) =>
+      pd.exchangeFacts?.({ ...idle, held: "transactional", storeId, hasStrays });
+    for (const id of [1, 2, 3]) await tell(id, id === 1);
+    const [finding] = await expect("warning kv-mixed-keys keys");
+    match(finding?.remedy ?? "", /sampan kv delete KEY --raw/);
+    await tell(1, false);
+    await expect();
+  }));

@@ -120,6 +120,28 @@ const storeCutFromPd = stateCheck(
   },
 );
 
+const mixedKeys = stateCheck(
+  {
+    name: "kv-mixed-keys",
+    severity: "warning",
+    description: "An API V1 cluster has both raw and transactional keys.",
+    remedy: "Move one kind to another cluster.",
+  },
+  (state) => {
+    if (state.strayKeys == null) return [];
+    const steps =
+      state.strayKeys === "raw"
+        ? `Copy your raw keys to another cluster, then run ${command(state, "kv delete KEY --raw")} ` +
+          "for each. Delete only keys that you know: a raw scan also lists the long values of transactions."
+        : `Copy what ${command(state, "kv scan --txn")} lists to another cluster. Then use a raw client ` +
+          'to delete the rows in the column families "write" and "lock" that are not your own raw keys.';
+    const message =
+      "The cluster has both raw and transactional keys. It serves both, but a range deletion or a " +
+      "split of one kind can damage the other.";
+    return [{ object: "keys", message, remedy: steps }];
+  },
+);
+
 const storeOverloaded = stateCheck(
   {
     name: "kv-store-overloaded",
@@ -331,6 +353,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   shortOfReplicas,
   safePointStuck,
   gcBlocked,
+  mixedKeys,
   certificateExpiry,
 ];
 

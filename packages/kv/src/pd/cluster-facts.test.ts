@@ -6,7 +6,7 @@ import { type PdWorld, region, withPd } from "./testing/pd-world.ts";
 
 function tell({ pd }: PdWorld, storeId: number, report: Partial<FactsReport> = {}) {
   const idle = { apiVersion: "v1", held: null, wanted: null, isWrite: false, vote: 0 } as const;
-  return pd.exchangeFacts?.({ ...idle, storeId, ...report }) ?? assert.fail();
+  return pd.exchangeFacts?.({ ...idle, hasStrays: false, storeId, ...report }) ?? assert.fail();
 }
 
 /** Store 1 has all regions, and store 2 none. */
@@ -37,7 +37,7 @@ test("of two first writers on different stores, one wins durably", () =>
 test("an empty store cannot decide before those with the regions have reported", () =>
   withStores(async (world) => {
     assert.equal((await tell(world, 2, txnWrite)).mode, null);
-    const recorded = { apiVersion: "v1", mode: "raw", isRecorded: true, vote: 0 };
+    const recorded = { apiVersion: "v1", mode: "raw", isMixed: false, isRecorded: true, vote: 0 };
     assert.deepEqual(await tell(world, 1, { held: "raw" }), recorded);
   }));
 
@@ -62,6 +62,7 @@ test("an unencoded boundary is merged away, in spite of a rule, unless the keys 
   const cases = [
     [{}, ["merge"]],
     [{ held: "transactional" }, ["merge"]],
+    [{ held: "transactional", hasStrays: true }, []],
     [{ apiVersion: "v2" }, ["merge"]],
     [{ held: "raw" }, ["split"]],
     [{ apiVersion: "v1ttl" }, ["split"]],
@@ -93,3 +94,11 @@ test("an unencoded boundary is merged away, in spite of a rule, unless the keys 
     });
   }
 });
+
+test("a cluster stays mixed until every store has reported no strays", () =>
+  withStores(async (world) => {
+    await tell(world, 2, { held: "raw", hasStrays: true });
+    await world.losePower();
+    assert.equal((await tell(world, 1, { held: "raw" })).isMixed, true);
+    assert.equal((await tell(world, 2, { held: "raw" })).isMixed, false);
+  }));

@@ -38,6 +38,7 @@ interface FactsDeps {
 interface Facts {
   readonly apiVersion: ApiVersion | null;
   readonly mode: KeyMode | null;
+  readonly isMixed: boolean;
 }
 
 interface Vote {
@@ -60,6 +61,7 @@ export class ClusterFacts {
   readonly #mutex = new Mutex();
   /** What each store has last reported to this leader. */
   readonly #held = new Map<StoreId, KeyMode | null>();
+  readonly #withStrays = new Set<StoreId>();
   readonly #openedMs: number;
   #facts: Facts;
   #vote: Vote | null = null;
@@ -70,6 +72,18 @@ export class ClusterFacts {
     this.#deps = deps;
     this.#facts = facts;
     this.#openedMs = env.clock.monotonic();
+  }
+
+  /** The kind of keys that the cluster has besides its own, or null. */
+  get strayMode(): KeyMode | null {
+    const { isMixed, mode } = this.#facts;
+    if (!isMixed || mode === null) return null;
+    return mode === "raw" ? "transactional" : "raw";
+  }
+
+  /** In a mixed cluster, bad boundaries may divide any amount of raw data, so they stay. */
+  mustMergeAt(key: Uint8Array): boolean {
+    return !this.#facts.isMixed && this.isBadBoundary(key);
   }
 
   /**
@@ -107,6 +121,7 @@ export class ClusterFacts {
       const hasRoom = this.#held.size < reportsMax || stores.byId(BigInt(storeId)) !== null;
       if (apiVersion === "v1" && hasRoom && !stores.hasLeft(BigInt(storeId))) {
         this.#held.set(storeId, report.held);
+        await this.#countStrays(report);
         await this.#countVote(report);
         await this.#decide(report);
         await this.#openVote(report);
@@ -120,6 +135,14 @@ export class ClusterFacts {
         vote,
       };
     });
+  }
+
+  async #countStrays({ hasStrays, storeId }: FactsReport): Promise<void> {
+    if (hasStrays) this.#withStrays.add(storeId);
+    else this.#withStrays.delete(storeId);
+    const isMixed = [...this.#withStrays].some((id) => this.#held.has(id));
+    if (isMixed === this.#facts.isMixed) return;
+    if (isMixed || this.#haveAllReported()) await this.#record({ isMixed });
   }
 
   async #decide({ isWrite, storeId, wanted }: FactsReport): Promise<void> {
@@ -225,7 +248,11 @@ function isEncoded(key: Uint8Array): boolean {
 export async function openClusterFacts(env: Env, deps: FactsDeps): Promise<ClusterFacts> {
   const json = parseJson((await deps.engine.get("raft", factsKey, null))?.toString() ?? "{}");
   if (typeof json !== "object" || json === null) throw corrupt(factsKey, "expected a JSON object");
-  const { apiVersion, mode } = Object(json);
-  const facts = { apiVersion: parseApiVersion(apiVersion), mode: parseKeyMode(mode) };
+  const { apiVersion, isMixed, mode } = Object(json);
+  const facts = {
+    apiVersion: parseApiVersion(apiVersion),
+    mode: parseKeyMode(mode),
+    isMixed: isMixed === true,
+  };
   return new ClusterFacts(env, deps, facts);
 }

@@ -88,7 +88,7 @@ export async function openScheduling(
     regions,
     commands,
     isEnabled: () => features.isEnabled("merge") && !isRecovering(),
-    isBadBoundary: (key) => facts.isBadBoundary(key),
+    isBadBoundary: (key) => facts.mustMergeAt(key),
     areSiblings: (one, other) => stores.areSiblings(one, other),
     isUsable: (id) =>
       isStandalone() || (scheduler.silenceMs(id) < silentMs && !stores.isLeaving(id)),

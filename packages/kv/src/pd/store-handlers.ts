@@ -105,13 +105,15 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
         storeId: Number(request.storeId),
         held: parseKeyMode(request.held),
         wanted: parseKeyMode(request.wanted),
+        hasStrays: request.hasStrays,
         isWrite: request.isWrite,
         vote: Number(request.vote),
       });
-      const { isRecorded, mode, vote } = reply;
+      const { isMixed, isRecorded, mode, vote } = reply;
       return {
         apiVersion: reply.apiVersion ?? "",
         mode: mode ?? "",
+        isMixed,
         isRecorded,
         vote: BigInt(vote),
       };

@@ -41,6 +41,8 @@ export interface StoreRecord {
   readonly mode: KeyMode | null;
   /** True if `mode` is what PD has recorded for the cluster. */
   readonly isModeAgreed?: boolean;
+  /** The result of the search for rows of the other kind. It is absent if a search is due. */
+  readonly strays?: "some" | "none" | undefined;
 }
 
 const storeRecord = {
@@ -48,6 +50,7 @@ const storeRecord = {
   apiVersion: string(2),
   mode: string(3),
   isModeAgreed: bool(4),
+  strays: string(5),
 };
 interface WireRecord extends Values<typeof storeRecord> {}
 const WireRecord = message<WireRecord>("sampan.StoreRecord", storeRecord);
@@ -73,21 +76,22 @@ const safePointsEnd = Buffer.of(0x01, 0x67);
 export async function readStoreRecord(engine: Engine): Promise<StoreRecord | null> {
   const bytes = await engine.get("raft", storeKey, null);
   if (bytes === null) return null;
-  const { id, apiVersion, mode, isModeAgreed } = decoded(WireRecord, bytes);
+  const { id, apiVersion, mode, isModeAgreed, strays } = decoded(WireRecord, bytes);
   return {
     id: Number(id),
     apiVersion: apiVersion as ApiVersion,
     mode: mode === "" ? null : (mode as KeyMode),
     ...(isModeAgreed && { isModeAgreed }),
+    ...((strays === "some" || strays === "none") && { strays }),
   };
 }
 
 export function putStoreRecord(batch: WriteBatch, record: StoreRecord): void {
-  const { id, apiVersion, mode, isModeAgreed = false } = record;
+  const { id, apiVersion, mode, isModeAgreed = false, strays = "" } = record;
   batch.put(
     "raft",
     storeKey,
-    WireRecord.encode({ id: BigInt(id), apiVersion, mode: mode ?? "", isModeAgreed }),
+    WireRecord.encode({ id: BigInt(id), apiVersion, mode: mode ?? "", isModeAgreed, strays }),
   );
 }
 

@@ -192,16 +192,15 @@ export async function createStore(
     writeBytesMax: writeBytesMaxDefault,
     fullStore: (id) => fullDisks.blocking(held.byId(id)),
   });
-  const changes = new RegionChanges({ engine, placement, regions, backend });
-  const keyMode = new StoreMode({ backend, changes, engine, placement, regions }, record);
+  const regionDeps = { backend, engine, placement, regions };
+  const changes = new RegionChanges(regionDeps);
+  const keyMode = new StoreMode(env.clock, { ...regionDeps, changes }, record);
   await keyMode.open();
   const admission = new Admission(keyMode);
   const kind = async () => ({ apiVersion, mode: await keyMode.current() });
   const timeSync = await openTimeSync(env.clock, parts, record);
   const rows = new RawRows(timeSync.time, engine, apiVersion);
-  const requests = new RawRequests({ admission, regions }, apiVersion, "write");
-  const reads = new RawRequests({ admission, regions }, apiVersion, "read");
-  const raw = { proposer: backend.proposer, rows, requests, latches: new Latches() };
+  const raw = createRaw({ admission, backend, regions, rows }, apiVersion, responseLimits);
   const scheduler = new TxnScheduler(env, {
     ...backend,
     applier,
@@ -210,15 +209,11 @@ export async function createStore(
     regions,
   });
   const gate = new RestoreGate(env, placement);
-  await Promise.all([scheduler.safePoint.refresh(), gate.refresh()]);
+  const refreshLimits = () => Promise.all([scheduler.safePoint.refresh(), gate.refresh()]);
+  await refreshLimits();
   // A new leader's data may come from a snapshot that was collected, or from a restore.
   const syncMaxTs = async () => {
-    await Promise.all([
-      scheduler.resyncMaxTs(),
-      scheduler.safePoint.refresh(),
-      gate.refresh(),
-      timeSync.ensure(),
-    ]);
+    await Promise.all([scheduler.resyncMaxTs(), refreshLimits(), timeSync.ensure()]);
   };
   const leader = backend.lead({ syncMaxTs, times: scheduler.times });
   const stale = new StaleReads(env, { storeId: record.id, backend, placement, scheduler });
@@ -233,7 +228,7 @@ export async function createStore(
     flashback: new Flashback({ backend, regions, changes, scheduler }),
     admission,
     scheduler,
-    raw: { ...createRawReads(rows, reads, responseLimits), ...createRawWrites(raw, apiVersion) },
+    raw: raw.commands,
     coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
       threads: options.queryThreads ?? 0,
@@ -274,7 +269,7 @@ export async function createStore(
         collectGarbage(env, garbage, signal),
         splits,
         gate.run(signal),
-        keyMode.run(env.clock, signal),
+        keyMode.run(signal),
         timeSync.run(signal),
         applier.run(signal),
         importer.run(signal),
@@ -302,10 +297,25 @@ export async function createStore(
     },
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,
-    tikv: createTikvService({ ...service, raw: createRawCalls(raw, reads, apiVersion) }),
+    tikv: createTikvService({ ...service, raw: raw.calls }),
     backup: backup.handlers,
     importSst: importer.handlers,
     health: { Check: () => ({ status: ServingStatus.serving }) },
+  };
+}
+
+function createRaw(
+  deps: { admission: Admission; backend: RegionBackend; regions: StoreRegions; rows: RawRows },
+  apiVersion: ApiVersion,
+  limits: ResponseLimits,
+) {
+  const { backend, rows } = deps;
+  const reads = new RawRequests(deps, apiVersion, "read");
+  const requests = new RawRequests(deps, apiVersion, "write");
+  const writes = { proposer: backend.proposer, rows, requests, latches: new Latches() };
+  return {
+    commands: { ...createRawReads(rows, reads, limits), ...createRawWrites(writes, apiVersion) },
+    calls: createRawCalls(writes, reads, apiVersion),
   };
 }
 

@@ -20,6 +20,7 @@ import type {
 } from "../../health/cluster-state.ts";
 import { isSlowScore } from "../../multiraft/slow-score.ts";
 import type { ClockVotes } from "../clock-votes.ts";
+import type { ClusterFacts } from "../cluster-facts.ts";
 import type { GcApiDeps } from "../gc-api.ts";
 import type { GcLimit } from "../gc-limit.ts";
 import type { PdMembers } from "../pd-members.ts";
@@ -29,6 +30,7 @@ import type { StoreMessage } from "../stores.ts";
 
 export interface ObserverDeps extends GcApiDeps, RegionsApiDeps {
   readonly nowMs: () => number;
+  readonly facts: ClusterFacts;
   readonly gcLimit: GcLimit;
   readonly votes: ClockVotes;
   readonly members: () => PdMembers;
@@ -70,7 +72,14 @@ export function createObserver(
     const present = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
     const stores = present.map((store) => storeState(deps, store));
     const members = memberStates(deps.members(), Math.round(clock.now() - nowMs()));
-    return { nowMs: nowMs(), members, stores, regions: regionStates(deps, stores), gc: gcState() };
+    return {
+      nowMs: nowMs(),
+      members,
+      stores,
+      regions: regionStates(deps, stores),
+      gc: gcState(),
+      strayKeys: deps.facts.strayMode,
+    };
   };
 }
 

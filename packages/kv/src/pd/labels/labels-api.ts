@@ -1,12 +1,10 @@
 // The region label endpoints of PD's HTTP API (PD's server/api/region_label.go).
 
-import type { ClusterFacts } from "../cluster-facts.ts";
 import type { Reply, RouteTable } from "../route-table.ts";
 import { type LabelRule, parseLabelRule } from "./label-rule.ts";
 import type { RegionLabels } from "./region-labels.ts";
 
 export interface LabelsApiDeps {
-  readonly facts: ClusterFacts;
   readonly labels: RegionLabels;
 }
 
@@ -21,14 +19,14 @@ export const labelRoutes: RouteTable<LabelsApiDeps> = {
     const rule = labels.byId(id);
     return rule === null ? [404, `label rule ${id} not found`] : [200, rule];
   },
-  "POST config/region-label/rule": (deps, { body }) => patch(deps, [body], []),
-  "DELETE config/region-label/rule/{}": (deps, { parameters: [id = ""] }) =>
-    deps.labels.byId(id) === null ? [404, `label rule ${id} not found`] : patch(deps, [], [id]),
-  "PATCH config/region-label/rules": (deps, { body }) => {
+  "POST config/region-label/rule": ({ labels }, { body }) => patch(labels, [body], []),
+  "DELETE config/region-label/rule/{}": ({ labels }, { parameters: [id = ""] }) =>
+    labels.byId(id) === null ? [404, `label rule ${id} not found`] : patch(labels, [], [id]),
+  "PATCH config/region-label/rules": ({ labels }, { body }) => {
     const isObject = typeof body === "object" && body !== null && !Array.isArray(body);
     const sets: unknown = Object(body).sets ?? [];
     const deletes: unknown = Object(body).deletes ?? [];
-    if (isObject && Array.isArray(sets) && isIdList(deletes)) return patch(deps, sets, deletes);
+    if (isObject && Array.isArray(sets) && isIdList(deletes)) return patch(labels, sets, deletes);
     return [400, 'the body must be JSON such as {"sets":[],"deletes":["id"]}'];
   },
 };
@@ -38,7 +36,7 @@ function isIdList(json: unknown): json is readonly string[] {
 }
 
 async function patch(
-  { facts, labels }: LabelsApiDeps,
+  labels: RegionLabels,
   sets: readonly unknown[],
   deletes: readonly string[],
 ): Promise<Reply> {
@@ -46,9 +44,6 @@ async function patch(
   for (const json of sets) {
     const rule = parseLabelRule(json);
     if (!rule.ok) return [400, rule.error];
-    const keys = rule.value.data.flatMap(({ start_key, end_key }) => [start_key, end_key]);
-    const refusal = facts.ruleRefusal(keys.map((key) => Buffer.from(key, "hex")));
-    if (refusal !== null) return [400, refusal];
     rules.push(rule.value);
   }
   const outcome = await labels.patch(rules, deletes);

@@ -21,6 +21,9 @@ import type { ClusterFacts } from "../cluster-facts.ts";
 import { corrupt, placementRulesKey, ruleGroupsKey } from "../records.ts";
 import { parseJson } from "../route-table.ts";
 
+/** TiDB's `ALTER RANGE meta` sends an unencoded start key. It is accepted, but causes no split. */
+const tidbMetaGroup = "TiDB_META";
+
 export type RuleChange =
   | { readonly type: "set"; readonly rule: PlacementRule }
   | { readonly type: "delete"; readonly groupId: string; readonly id: string }
@@ -94,8 +97,9 @@ export class Rules {
       // TiDB clears the group of every table that it drops.
       if (isSameSet(next, this.#current)) return ok(null);
       // Keys that are already in use pass, so that one bad rule does not block changes to the others.
-      const added = next.ranges
-        .map(({ startKey }) => startKey)
+      const added = next.rules
+        .filter(({ groupId }) => groupId !== tidbMetaGroup)
+        .flatMap(({ endKey, startKey }) => (endKey === null ? [startKey] : [startKey, endKey]))
         .filter((key) => {
           return this.#current.ranges.every(({ startKey }) => Buffer.compare(startKey, key) !== 0);
         });

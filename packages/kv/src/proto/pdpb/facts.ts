@@ -12,6 +12,7 @@ const factsRequest = {
   wanted: string(5),
   isWrite: bool(6),
   vote: uint64(7),
+  hasStrays: bool(8),
 };
 export interface FactsRequest extends Values<typeof factsRequest> {}
 export const FactsRequest = message<FactsRequest>("sampan.FactsRequest", factsRequest);
@@ -22,6 +23,7 @@ const factsResponse = {
   mode: string(3),
   isRecorded: bool(4),
   vote: uint64(5),
+  isMixed: bool(6),
 };
 export interface FactsResponse extends Values<typeof factsResponse> {}
 export const FactsResponse = message<FactsResponse>("sampan.FactsResponse", factsResponse);

@@ -25,10 +25,13 @@ export async function askFacts(
     vote: BigInt(report.vote),
   };
   try {
-    const { apiVersion, isRecorded, mode, vote } = await pd.ExchangeFacts(request, { signal });
+    const { apiVersion, isMixed, isRecorded, mode, vote } = await pd.ExchangeFacts(request, {
+      signal,
+    });
     return {
       apiVersion: parseApiVersion(apiVersion),
       mode: parseKeyMode(mode),
+      isMixed,
       isRecorded,
       vote: Number(vote),
     };

@@ -9,9 +9,9 @@ import {
   type KeyMode,
   regionRange,
 } from "../../core/index.ts";
-import type { Engine } from "../../engine/engine.ts";
+import type { Engine, Family } from "../../engine/engine.ts";
 
-const allRows = regionRange({ startKey: Buffer.alloc(0), endKey: null });
+export const allRows = regionRange({ startKey: Buffer.alloc(0), endKey: null });
 
 /** Returns the kind of most of the first rows of each family, or null if the store has none. */
 export async function sampleRows(engine: Engine, rowsMax: number): Promise<KeyMode | null> {
@@ -21,13 +21,7 @@ export async function sampleRows(engine: Engine, rowsMax: number): Promise<KeyMo
     const rows = engine.iterate(family, { ...allRows, reverse: false, snapshot: null, keysOnly });
     try {
       for (let count = 0; count < rowsMax && (await rows.next()); count += 1) {
-        const key = family === "lock" ? decodeDataKey(rows.key) : decodeVersionKey(rows.key);
-        if (!key.ok) counts.raw += 1;
-        else if (family === "default") counts.either += 1;
-        else {
-          const record = family === "lock" ? decodeLock(rows.value) : decodeWrite(rows.value);
-          counts[record.ok ? "transactional" : "raw"] += 1;
-        }
+        counts[formOfRow(family, rows.key, keysOnly ? null : rows.value)] += 1;
       }
     } finally {
       rows.close();
@@ -36,4 +30,13 @@ export async function sampleRows(engine: Engine, rowsMax: number): Promise<KeyMo
   // A transaction's long value always has a lock or a version that refers to it.
   if (counts.transactional === 0) return counts.raw + counts.either === 0 ? null : "raw";
   return counts.raw > counts.transactional ? "raw" : "transactional";
+}
+
+/** `record` is the value of a row in `lock` or `write`, or null to judge by the key alone. */
+export function formOfRow(family: Family, key: Buffer, record: Buffer | null): KeyMode | "either" {
+  if (!(family === "lock" ? decodeDataKey(key) : decodeVersionKey(key)).ok) return "raw";
+  if (record === null) return "either";
+  return (family === "lock" ? decodeLock(record) : decodeWrite(record)).ok
+    ? "transactional"
+    : "raw";
 }

@@ -2,7 +2,7 @@
 // keeps a copy, so that only the first write and requests of the other kind have to ask.
 
 import { type Clock, IoError } from "@sampan/env";
-import { Mutex, runPeriodically } from "@sampan/env/async";
+import { Mutex, runPeriodically, sleepUnlessAborted } from "@sampan/env/async";
 import {
   type ApiVersion,
   decodeRegionKey,
@@ -18,6 +18,7 @@ import type { RegionChanges } from "../regions/region-changes.ts";
 import { putStoreRecord, type StoreRecord } from "../store-records.ts";
 import type { StoreRegions } from "../store-regions.ts";
 import { sampleRows } from "./sample-rows.ts";
+import { hasStrayRows } from "./stray-rows.ts";
 
 export interface StoreModeDeps {
   /** The local engine; its writes are not replicated. */
@@ -36,10 +37,15 @@ export interface KeyUse {
 
 const intervalMs = 2_000;
 const sampleRowsMax = 256;
+/** How long a request is held before its client is told to try again. */
+const retryMs = 250;
+/** The pause after a search for stray rows, as a multiple of the time that it took. */
+const searchPauseShare = 10;
 
 export class StoreMode {
   /** The number of admitted requests that have not finished. */
   inFlight = 0;
+  readonly #clock: Clock;
   readonly #deps: StoreModeDeps;
   readonly #mutex = new Mutex();
   #record: StoreRecord;
@@ -47,8 +53,11 @@ export class StoreMode {
   #known: KeyMode | null = null;
   /** The kind that is served without asking. It is null during a vote, if the store is empty. */
   #served: KeyMode | null = null;
+  /** True while the cluster has rows of both kinds, which must all stay within reach. */
+  #isMixed = false;
 
-  constructor(deps: StoreModeDeps, record: StoreRecord) {
+  constructor(clock: Clock, deps: StoreModeDeps, record: StoreRecord) {
+    this.#clock = clock;
     this.#deps = deps;
     this.#record = record;
   }
@@ -66,11 +75,12 @@ export class StoreMode {
   }
 
   serves(mode: KeyMode): boolean {
-    return this.#served === mode || this.#record.apiVersion !== "v1";
+    if (this.#served === mode || this.#record.apiVersion !== "v1") return true;
+    return this.#isMixed && this.#served !== null;
   }
 
   excludes(mode: KeyMode): boolean {
-    return this.#known !== null && this.#known !== mode;
+    return this.#known !== null && this.#known !== mode && !this.#isMixed;
   }
 
   /** Returns the kind by which keys are encoded. An empty cluster counts as transactional. */
@@ -90,6 +100,11 @@ export class StoreMode {
 
   /** Must be awaited before the first request. Fails with `api-version` in the wrong cluster. */
   async open(): Promise<void> {
+    // PD acts on the first report, so that must already show the strays that are quick to find.
+    const stored = this.#mayHaveStrays() ? await this.#stored() : null;
+    if (stored !== null && (await hasStrayRows(this.#deps.engine, stored, null))) {
+      await this.#write({ strays: "some" });
+    }
     const { apiVersion } = await this.#exchange(null, 0);
     const isNew = this.#deps.regions.held.size === 0;
     if (!isNew || apiVersion === null || apiVersion === this.apiVersion) return;
@@ -100,21 +115,16 @@ export class StoreMode {
     );
   }
 
-  /** Reports to PD and takes part in its votes, until the signal is aborted. */
-  run(clock: Clock, signal: AbortSignal): Promise<void> {
-    const run = async () => {
-      const { vote } = await this.#refresh(0);
-      if (vote === 0) return;
-      // A replica that looks empty may still have writes to apply.
-      if ((await this.#stored()) === null) await this.#deps.backend.untilCaughtUp(signal);
-      if (!signal.aborted) await this.#refresh(vote);
-    };
-    return runPeriodically(clock, { intervalMs, run: () => run().catch(ignoreIoError) }, signal);
+  /** Reports to PD and searches for stray rows, until the signal is aborted. */
+  async run(signal: AbortSignal): Promise<void> {
+    const repeat = (work: () => Promise<void>) =>
+      runPeriodically(this.#clock, { intervalMs, run: () => work().catch(ignoreIoError) }, signal);
+    await Promise.all([repeat(() => this.#report(signal)), repeat(() => this.#search(signal))]);
   }
 
   /**
    * Decides on a request of a kind that the store does not serve yet. Returns false if the cluster has
-   * the other kind. Fails with the `IoError` `busy` while that is being found out.
+   * the other kind. Fails with the `IoError` `stale-region` while that is being found out.
    */
   async request(use: KeyUse): Promise<boolean> {
     const { backend, changes, regions } = this.#deps;
@@ -124,17 +134,49 @@ export class StoreMode {
     const isHarmless = !isWrite && !this.excludes(mode) && (stored ?? mode) === mode;
     const mustJoin = () => !backend.isReplicated && !regions.areReadableAs(mode);
     if (isHarmless && !mustJoin()) return true;
-    return this.#mutex.run(async () => {
+    const isServed = await this.#mutex.run(async () => {
       if (this.serves(mode)) return true;
       let reply = await this.#exchange(use, 0);
       if (reply.vote !== 0 && !backend.isReplicated) reply = await this.#exchange(use, reply.vote);
-      if (reply.vote !== 0 || (isWrite && reply.mode === null)) {
-        throw new IoError("busy", "the stores are checking which kind of keys the cluster has");
-      }
+      if (reply.vote !== 0 || (isWrite && reply.mode === null)) return null;
       if (this.excludes(mode)) return false;
       if (mustJoin()) await changes.join();
       return true;
     });
+    if (isServed !== null) return isServed;
+    // client-rust gives up on a busy store. It retries after this error, but without a pause.
+    await this.#clock.sleep(retryMs);
+    throw new IoError("stale-region", "the stores are checking which kind of keys the cluster has");
+  }
+
+  async #report(signal: AbortSignal): Promise<void> {
+    const { vote } = await this.#refresh(0);
+    if (vote === 0) return;
+    // A replica may still have to apply the first write, or the last delete.
+    await this.#deps.backend.untilCaughtUp(signal);
+    if (!signal.aborted) await this.#refresh(vote);
+  }
+
+  #mayHaveStrays(): boolean {
+    const { apiVersion, strays } = this.#record;
+    return apiVersion === "v1" && this.#deps.backend.isReplicated && strays !== "none";
+  }
+
+  async #search(signal: AbortSignal): Promise<void> {
+    const mode = this.#served;
+    if (mode === null || !this.#mayHaveStrays()) return;
+    const clock = this.#clock;
+    const startMs = clock.monotonic();
+    const wasMixed = this.#isMixed;
+    const isFound = await hasStrayRows(this.#deps.engine, mode, { clock, signal });
+    const pauseMs = (clock.monotonic() - startMs) * searchPauseShare;
+    await this.#mutex.run(async () => {
+      if (signal.aborted || this.#served !== mode) return;
+      // In a mixed cluster, a write or a new replica can bring strays behind the search.
+      const without = wasMixed || this.#isMixed ? undefined : "none";
+      await this.#write({ strays: isFound ? "some" : without });
+    });
+    await sleepUnlessAborted(clock, pauseMs, signal);
   }
 
   #refresh(vote: number): Promise<FactsReply> {
@@ -146,13 +188,16 @@ export class StoreMode {
     const wish = { wanted: use?.mode ?? null, isWrite: use?.isWrite ?? false };
     // Without a record in PD, there is no vote, and an empty store changes its kind by itself.
     if (vote !== 0 || (use !== null && !isModeAgreed)) await this.#releaseIfEmpty();
-    const report = { ...wish, storeId, apiVersion, vote, held: await this.#held() };
+    const hasStrays = this.#record.strays === "some";
+    const report = { ...wish, storeId, apiVersion, vote, hasStrays, held: await this.#held() };
     const reply = (await this.#deps.placement.exchangeFacts?.(report)) ?? decideAlone(report);
     if (apiVersion === "v1") await this.#follow(reply);
     return reply;
   }
 
-  async #follow({ isRecorded, mode, vote }: FactsReply): Promise<void> {
+  async #follow({ isMixed, isRecorded, mode, vote }: FactsReply): Promise<void> {
+    if (isMixed && this.#record.strays === "none") await this.#write({ strays: undefined });
+    this.#isMixed = isMixed;
     this.#known = mode;
     if (this.#served !== mode) this.#served = null;
     if (mode === null || vote !== 0) return;
@@ -160,7 +205,7 @@ export class StoreMode {
     if (before !== mode || isModeAgreed !== isRecorded) {
       // Rows of the other kind stay in the reports, so that PD can correct its record.
       const stored = (await this.#stored()) ?? mode;
-      await this.#write(stored, isRecorded && stored === mode);
+      await this.#write({ mode: stored, isModeAgreed: isRecorded && stored === mode });
     }
     this.#served = mode;
   }
@@ -177,7 +222,7 @@ export class StoreMode {
     const served = this.#served;
     // Requests that arrive during the check have to ask, and so wait for its end.
     this.#served = null;
-    if ((await this.#stored()) === null) await this.#write(null, false);
+    if ((await this.#stored()) === null) await this.#write({ mode: null, isModeAgreed: false });
     else this.#served = served;
   }
 
@@ -192,9 +237,11 @@ export class StoreMode {
     return sampled === null ? null : (certain ?? sampled);
   }
 
-  async #write(mode: KeyMode | null, isModeAgreed: boolean): Promise<void> {
-    if (this.#record.mode === mode && (this.#record.isModeAgreed ?? false) === isModeAgreed) return;
-    const record = { ...this.#record, mode, isModeAgreed };
+  async #write(changes: Partial<StoreRecord>): Promise<void> {
+    const { isModeAgreed = false, mode, strays } = this.#record;
+    const record = { isModeAgreed, ...this.#record, ...changes };
+    const isSameMode = record.mode === mode && record.isModeAgreed === isModeAgreed;
+    if (isSameMode && record.strays === strays) return;
     const batch = createWriteBatch();
     putStoreRecord(batch, record);
     await this.#deps.engine.write(batch, { sync: true });
@@ -207,6 +254,7 @@ function ignoreIoError(error: unknown): void {
 }
 
 /** Stands in for a PD that keeps no record. */
-function decideAlone({ held, isWrite, wanted }: FactsReport): FactsReply {
-  return { apiVersion: null, mode: held ?? (isWrite ? wanted : null), isRecorded: false, vote: 0 };
+function decideAlone({ hasStrays, held, isWrite, wanted }: FactsReport): FactsReply {
+  const mode = held ?? (isWrite ? wanted : null);
+  return { apiVersion: null, mode, isMixed: hasStrays, isRecorded: false, vote: 0 };
 }
