@@ -8,7 +8,13 @@ import { root } from "#harness/root";
 import type { Served } from "../harness/process-group.ts";
 
 export interface KvLoad {
-  readonly work: "put" | "two-phase put" | "read-modify-write" | "get" | "scan";
+  readonly work:
+    | "put"
+    | "two-phase put"
+    | "put with a deadline"
+    | "read-modify-write"
+    | "get"
+    | "scan";
   /** The number of concurrent callers. Each sends its next request as soon as it has a response. */
   readonly inFlight: number;
   readonly seconds: number;

@@ -18,6 +18,8 @@ const scenes = [
   { name: "one-phase", work: "put" },
   // The client also sends a rollback for each of these transactions that it gives up on.
   { name: "two-phase", work: "two-phase put" },
+  // client-go takes an exceeded deadline for a failure of the store, and stops sending to it.
+  { name: "deadlines", work: "put with a deadline" },
 ] as const;
 type Scene = (typeof scenes)[number];
 

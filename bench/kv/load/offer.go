@@ -35,7 +35,6 @@ func offer(work operation, perSecond int, seconds int) offered {
 					return
 				}
 				atomic.AddInt64(&result.Begun, 1)
-				// client-go takes an exceeded deadline for a failure of the store, but not a cancellation.
 				ctx, cancel := context.WithCancel(context.Background())
 				defer time.AfterFunc(patience, cancel).Stop()
 				err := work(ctx, key)

@@ -30,6 +30,11 @@ func openTransactional(address string, _ int) (works, error) {
 	return works{
 		"put":           put(true),
 		"two-phase put": put(false),
+		"put with a deadline": func(_ context.Context, key []byte) error {
+			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			defer cancel()
+			return put(true)(ctx, key)
+		},
 		"read-modify-write": func(ctx context.Context, key []byte) error {
 			return incrementInSampan(ctx, client, key)
 		},

@@ -14,8 +14,6 @@ const starvedInFlightMin = 32;
 
 export class RequestLane<Item> {
   readonly group: number | null;
-  /** The limit of a lane without a group. */
-  readonly #inFlightMax: number;
   /** The items before `#head` have been taken. */
   #items: (Item | null)[] = [];
   #head = 0;
@@ -24,8 +22,7 @@ export class RequestLane<Item> {
   #completed = 0;
   #completedBefore = 0;
 
-  constructor(group: number | null, inFlightMax = Number.POSITIVE_INFINITY) {
-    this.#inFlightMax = inFlightMax;
+  constructor(group: number | null) {
     this.group = group;
   }
 
@@ -37,12 +34,16 @@ export class RequestLane<Item> {
     return this.#items[this.#head] ?? null;
   }
 
+  get inFlight(): number {
+    return this.#inFlight;
+  }
+
   get isIdle(): boolean {
     return this.#inFlight === 0 && this.length === 0;
   }
 
   hasRoom(isStarved: boolean): boolean {
-    if (this.group === null) return this.#inFlight < this.#inFlightMax;
+    if (this.group === null) return true;
     const least = isStarved ? starvedInFlightMin : inFlightMin;
     return this.#inFlight < Math.max(least, this.#completed, this.#completedBefore);
   }

@@ -124,6 +124,18 @@ queueTest("deferred work takes little from new work", async ({ burst, clock, spe
   deepEqual(kinds(await deferred), ["served"]);
 });
 
+queueTest("deferred work runs singly while new work waits", async ({ burst, clock, taking }) => {
+  void burst(1_000, { group: 1, run: taking(1_000) });
+  let started = 0;
+  const run = () => {
+    started += 1;
+    return taking(1_000)();
+  };
+  void burst(20, { stage: "deferred", run });
+  await clock.sleep(500);
+  equal(started, 1);
+});
+
 queueTest("streams stop reading in a long turn", async ({ queue, spend, submit }) => {
   submit();
   equal(queue.pauseReading(), null);

@@ -63,7 +63,7 @@ export class RequestQueue {
   readonly #clock: Clock;
   readonly #urgent: Lane = new RequestLane(null);
   readonly #shared: Lane = new RequestLane(null);
-  readonly #deferred: Lane = new RequestLane(null, deferred.inFlightMax);
+  readonly #deferred: Lane = new RequestLane(null);
   /** Each group has a lane while it has writes, so that a slow group does not hold up the others. */
   readonly #groups = new Map<number, Lane>();
   /** The lanes in which new work waits, in the order of their turns. */
@@ -99,8 +99,7 @@ export class RequestQueue {
     const lane = this.#laneOf(work);
     if (lane === this.#deferred && lane.length >= deferred.lengthMax)
       return this.#refuse(work, "memory");
-    if (this.#hasTime() && lane.length === 0 && lane.hasRoom(this.#isStarved))
-      return this.#start(lane, work);
+    if (this.#hasTime() && lane.length === 0 && this.#hasRoom(lane)) return this.#start(lane, work);
     this.#heldBytes += work.bytes + overheadBytes;
     if (lane !== this.#urgent) this.#backlog.add(lane);
     return new Promise<unknown>((resolve, reject) => {
@@ -126,6 +125,12 @@ export class RequestQueue {
       this.#groups.set(group, lane);
     }
     return lane;
+  }
+
+  #hasRoom(lane: Lane): boolean {
+    if (lane !== this.#deferred) return lane.hasRoom(this.#isStarved);
+    const isNewWorkWaiting = this.#backlog.size > (this.#backlog.has(lane) ? 1 : 0);
+    return lane.inFlight < (isNewWorkWaiting ? 1 : deferred.inFlightMax);
   }
 
   /** Begins a slice if there is none. Only its timer ends it, which proves that the loop has turned. */
@@ -175,7 +180,7 @@ export class RequestQueue {
       return true;
     }
     for (const lane of this.#backlog) {
-      if (!lane.hasRoom(this.#isStarved)) continue;
+      if (!this.#hasRoom(lane)) continue;
       const waiting = this.#delayMs(lane) > behindMs ? lane.takeNewest() : lane.takeOldest();
       if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);
