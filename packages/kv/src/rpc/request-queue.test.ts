@@ -42,6 +42,7 @@ function queueTest(name: string, body: (scene: ReturnType<typeof createScene>) =
   });
 }
 
+const largest = { bytes: 8 * 2 ** 20 };
 const kinds = (replies: readonly string[]) => [...new Set(replies)].sort();
 
 queueTest("other events run in the middle of a burst", async ({ burst, clock, node, submit }) => {
@@ -106,15 +107,34 @@ queueTest("a distant quorum gets more writes in flight", async ({ burst, taking 
   deepEqual(kinds(await burst(8_000, { group: 1, run: taking(100) })), ["served"]);
 });
 
-queueTest("the memory limit spares commits, and failures free memory", async (scene) => {
-  const { burst, clock, submit } = scene;
+queueTest("the memory limit spares commits and reads, and failures free memory", async (scene) => {
+  const { clock, submit } = scene;
   const run = () => clock.sleep(100).then(() => Promise.reject(new Error("failed")));
-  const large = burst(13, { bytes: 8 * 2 ** 20, run }).catch(() => clock.sleep(1));
-  const replies = (["new", "continuing", "finishing"] as const).map((stage) => submit({ stage }));
+  const writes = Array.from({ length: 32 }, (_, at) => submit({ ...largest, group: at + 1, run }));
+  const replies = (["new", "continuing", "finishing"] as const).map((stage) =>
+    submit({ stage, group: 99 }),
+  );
   deepEqual(replies, ["memory", "memory", "served"]);
-  await large;
   equal(submit(), "served");
+  await Promise.allSettled(writes);
+  equal(submit({ group: 1 }), "served");
 });
+
+const memoryUsers: Record<string, Partial<Work<string>>> = {
+  "a group's writes": { group: 1 },
+  "a group's pessimistic prewrites": { group: 1, stage: "continuing" },
+  "lock waiters": { mayWaitForLock: true },
+  reads: {},
+};
+
+for (const [name, stuck] of Object.entries(memoryUsers)) {
+  queueTest(`${name} leave memory for other work`, async ({ burst, submit, taking }) => {
+    const replies = burst(40, { ...stuck, ...largest, run: taking(1_000) });
+    const others = Object.values(memoryUsers).filter((work) => work !== stuck);
+    for (const work of [...others, { group: 2 }]) equal(await submit(work), "served");
+    equal((await replies).indexOf("memory"), 16);
+  });
+}
 
 queueTest("deferred work takes little from new work", async ({ burst, clock, spend, taking }) => {
   const run = () => taking(100)().then(() => spend(4));

@@ -9,6 +9,7 @@ import type { Clock, Env } from "@sampan/env";
 import type { Call } from "./handlers.ts";
 import { OverloadMeter, type Refusal } from "./overload-meter.ts";
 import { RequestLane } from "./request-lane.ts";
+import { type Account, RequestMemory } from "./request-memory.ts";
 
 export interface Work<Reply> {
   /**
@@ -18,8 +19,9 @@ export interface Work<Reply> {
    * - `deferred` work holds up no other request. Little of it runs at a time, and it waits longer.
    */
   readonly stage: "finishing" | "continuing" | "new" | "deferred";
-  /** The Raft group that new work writes to, or null. Work that may wait for a client must name none. */
+  /** The Raft group that the work writes to, or null. Work that may wait for a client must name none. */
   readonly group: number | null;
+  readonly mayWaitForLock?: boolean;
   readonly bytes: number;
   /** How long the client waits for the response, or 0 if that is unknown. */
   readonly timeoutMs: number | bigint;
@@ -53,10 +55,13 @@ const waitMsMax = 4_000;
 const deferred = { inFlightMax: 8, waitMsMax: 15_000, lengthMax: 8_192 };
 /** Streams stop reading when a turn has taken this long, because decoding takes time too. */
 const readingMsMax = 200;
-/** Limits the requests that wait or run, like TiKV's scheduler-pending-write-threshold. */
-const heldBytesMax = 100 * 2 ** 20;
-/** The memory of a request apart from its keys and values. */
-const overheadBytes = 4096;
+
+/** Lock holders share no account with the requests that wait for them, or with new writes. */
+function accountOf({ group, mayWaitForLock, stage }: Work<unknown>): Account {
+  if (stage === "finishing" || stage === "deferred") return stage;
+  if (group === null) return mayWaitForLock === true ? "locks" : "other";
+  return stage === "continuing" ? -group : group;
+}
 
 export class RequestQueue {
   readonly meter: OverloadMeter;
@@ -68,7 +73,7 @@ export class RequestQueue {
   readonly #groups = new Map<number, Lane>();
   /** The lanes in which new work waits, in the order of their turns. */
   readonly #backlog = new Set<Lane>();
-  #heldBytes = 0;
+  readonly #memory = new RequestMemory();
   /** The monotonic start of the current slice, or null if there is none. */
   #sliceStartMs: number | null = null;
   /** A clock that leaves out pauses of the process. It runs while requests wait. */
@@ -93,14 +98,14 @@ export class RequestQueue {
 
   /** Runs the work now or later, or refuses it. Work that starts at once needs no promise. */
   submit<Reply>(work: Work<Reply>): Reply | Promise<Reply> {
-    if (this.#heldBytes >= heldBytesMax && work.stage !== "finishing") {
+    if (work.stage !== "finishing" && !this.#memory.hasRoom(accountOf(work))) {
       return this.#refuse(work, "memory");
     }
     const lane = this.#laneOf(work);
     if (lane === this.#deferred && lane.length >= deferred.lengthMax)
       return this.#refuse(work, "memory");
     if (this.#hasTime() && lane.length === 0 && this.#hasRoom(lane)) return this.#start(lane, work);
-    this.#heldBytes += work.bytes + overheadBytes;
+    this.#memory.hold(accountOf(work), work.bytes);
     if (lane !== this.#urgent) this.#backlog.add(lane);
     return new Promise<unknown>((resolve, reject) => {
       const arrivedMs = this.#clock.monotonic();
@@ -199,7 +204,7 @@ export class RequestQueue {
 
   /** Starts or refuses a request that has left its lane. */
   #settle(lane: Lane, { reject, resolve, work }: Waiting, refusal: Refusal | null): void {
-    this.#heldBytes -= work.bytes + overheadBytes;
+    this.#memory.release(accountOf(work), work.bytes);
     try {
       resolve(refusal === null ? this.#start(lane, work) : this.#refuse(work, refusal));
     } catch (error) {
@@ -219,11 +224,12 @@ export class RequestQueue {
       this.#forgetIfIdle(lane);
       return reply;
     }
-    const bytes = work.bytes + overheadBytes;
-    this.#heldBytes += bytes;
+    const { bytes } = work;
+    const account = accountOf(work);
+    this.#memory.hold(account, bytes);
     lane.begin();
     const end = () => {
-      this.#heldBytes -= bytes;
+      this.#memory.release(account, bytes);
       lane.end(this.#runningMs);
       if (lane.length > 0) void this.#drain();
       else this.#forgetIfIdle(lane);

@@ -19,6 +19,7 @@ interface Pair {
 export interface QueuedRequest {
   readonly context?: Context | null;
   readonly forUpdateTs?: bigint;
+  readonly waitTimeout?: bigint;
   readonly mutations?: readonly Pair[];
   readonly pairs?: readonly Pair[];
   readonly keys?: readonly Uint8Array[];
@@ -41,6 +42,7 @@ export function workOf<Reply>(
   return {
     stage: holdsLocks ? "continuing" : isWrite || queuesAs === "other" ? "new" : queuesAs,
     group: isWrite ? Number(context?.regionId ?? 0) : null,
+    mayWaitForLock: request.waitTimeout !== undefined,
     bytes: bytesOf(request),
     timeoutMs: context?.maxExecutionDurationMs ?? 0,
     call,
