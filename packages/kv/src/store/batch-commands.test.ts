@@ -9,6 +9,7 @@ import {
 import { batchCommands } from "./batch-commands.ts";
 import type { Commands } from "./commands.ts";
 import { copied } from "./testing/store-world.ts";
+import { waitersMax } from "./transactional/lock-waits.ts";
 
 type Frame = readonly (readonly [bigint, Draft<CommandRequest | null>])[];
 
@@ -86,6 +87,19 @@ test("a slow command blocks no other, in its frame or a later one", async () => 
     if (seen.length === 2) finish();
   }
   assert.deepEqual(seen, ["2=a", "3=b", "1=slow"]);
+});
+
+test("a commit passes all the lock waiters that a store allows", async () => {
+  let release = (): void => undefined;
+  const released = new Promise<object>((resolve) => {
+    release = () => resolve({});
+  });
+  const commands: Commands = { pessimisticLock: () => released, commit: () => ({}) };
+  const lock: Draft<CommandRequest> = { type: "pessimisticLock", value: {} };
+  const waiters: Frame = Array.from({ length: waitersMax }, (_, at) => [BigInt(at + 1), lock]);
+  const frames = answers(commands, [waiters, [[0n, { type: "commit", value: {} }]]]);
+  assert.equal((await frames.next()).value, "0=commit");
+  release();
 });
 
 test("an internal error ends the stream, although the client keeps sending", async () => {

@@ -16,9 +16,13 @@ import type { RequestQueue } from "../rpc/request-queue.ts";
 import { commandTable } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
 import { responseBytes } from "./response-size.ts";
+import { waitersMax } from "./transactional/lock-waits.ts";
 
-/** Limit per stream on requests in flight plus unsent responses. At the limit, reading pauses. */
-const openMax = 16_384;
+/**
+ * Limit per stream on requests in flight plus unsent responses. At the limit, reading pauses. Lock waiters
+ * alone must not reach it, because the commit that they wait for may follow in the same stream.
+ */
+const openMax = waitersMax + 1_024;
 /** Reading also pauses at this many bytes of unsent responses (see `response-size.ts`). */
 const unsentBytesMax = 32 * 1024 * 1024;
 /**

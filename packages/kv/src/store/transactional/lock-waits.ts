@@ -10,7 +10,7 @@ import { nameOf } from "./sorted-names.ts";
 import { type WaitEnd, type WaitOptions, WaitQueue } from "./wait-queue.ts";
 
 /** Beyond this limit, a request gets the lock error at once, as if its wait had timed out. */
-const waitersMax = 16_384;
+export const waitersMax = 16_384;
 
 export interface Obstacle extends KeyLock {
   /** The lock is already released, but it is another waiter's turn. */

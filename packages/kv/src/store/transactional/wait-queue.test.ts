@@ -31,6 +31,7 @@ function open(seed = 1) {
       return waits.answer(question);
     },
   });
+  const regions = { ...wholeRange };
   const openStore = () => {
     const engine = createMemoryEngine(world.env, { delayMsMax: 2, readsPerWait: 20 });
     const first = engine.first.bind(engine);
@@ -38,9 +39,7 @@ function open(seed = 1) {
       work.seeks += 1;
       return first(...args);
     };
-    return createCaller(
-      createScheduler(world.env, { engine, placement, regions: wholeRange, waits }),
-    );
+    return createCaller(createScheduler(world.env, { engine, placement, regions, waits }));
   };
   const [near, far] = [openStore(), openStore()];
   const request = (startVersion: bigint, name: string, op: number) => {
@@ -71,7 +70,7 @@ function open(seed = 1) {
     const { errors } = await near("prewrite", { ...request(startTs, key, Op.put), ...onePhase });
     assert.deepEqual(errors, []);
   };
-  return { world, clock, placement, work, lock, unlock, commit };
+  return { world, clock, placement, regions, work, lock, unlock, commit };
 }
 
 function scenario(
@@ -234,3 +233,21 @@ for (const other of ["near", "far"]) {
     10,
   );
 }
+
+scenario("a region that changes during a hand-over sends all waiters back", async (stores) => {
+  const { clock, lock, regions, unlock } = stores;
+  await lock(10n, "a");
+  const waiting = [lock(11n, "a"), lock(12n, "a", normal), lock(13n, "a")];
+  await clock.sleep(50);
+  // The release is the last write that the region accepts.
+  regions.grow = () => {
+    regions.check = () => ({ message: "moved" });
+    return null;
+  };
+  await unlock(10n, "a");
+  for (const { regionError } of await Promise.all(waiting))
+    assert.equal(regionError?.message, "moved");
+  assert.ok(clock.monotonic() < 500);
+  Object.assign(regions, wholeRange);
+  assert.deepEqual((await lock(13n, "a")).errors, []);
+});
