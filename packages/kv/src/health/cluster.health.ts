@@ -49,7 +49,8 @@ const pdUnreachable: ClusterCheck = {
   name: "kv-pd-unreachable",
   severity: "error",
   description: "No leader of the placement driver (PD) responds within 4 s.",
-  remedy: "Start a majority of PD's members, or correct the addresses and TLS flags.",
+  remedy:
+    "Start a majority of PD's members (all, in a new cluster), or correct the addresses and TLS flags.",
   isLocal: true,
   explainsFailures: true,
   async run({ state }) {
@@ -132,12 +133,12 @@ const mixedKeys = stateCheck(
     const steps =
       state.strayKeys === "raw"
         ? `Copy your raw keys to another cluster, then run ${command(state, "kv delete KEY --raw")} ` +
-          "for each. Delete only keys that you know: a raw scan also lists the long values of transactions."
+          "for each. A raw scan also lists the long values of transactions, which cannot be deleted."
         : `Copy what ${command(state, "kv scan --txn")} lists to another cluster. Then use a raw client ` +
-          'to delete the rows in the column families "write" and "lock" that are not your own raw keys.';
+          'to delete, key by key, the rows in the column families "write" and "lock" that are not yours.';
     const message =
-      "The cluster has both raw and transactional keys. It serves both, but a range deletion or a " +
-      "split of one kind can damage the other.";
+      "The cluster has both raw and transactional keys. It serves both, but range deletions are " +
+      "slow, and some large regions cannot split.";
     return [{ object: "keys", message, remedy: steps }];
   },
 );

@@ -27,6 +27,7 @@ import {
 import { runWithTasks } from "./coprocessor/tasks.ts";
 import type { Flashback } from "./flashback/flashback.ts";
 import { checkFlashback, type RegionRequest } from "./flashback/flashback-errors.ts";
+import type { MixedRows } from "./key-mode/mixed-rows.ts";
 import { isIdleRollback, type QueuedRequest, workOf } from "./queued-work.ts";
 import type { createRawReads } from "./raw/raw-reads.ts";
 import type { createRawWrites } from "./raw/raw-writes.ts";
@@ -49,6 +50,7 @@ export interface DispatcherDeps {
   readonly flashback: Flashback;
   readonly admission: Admission;
   readonly scheduler: TxnScheduler;
+  readonly mixed: MixedRows;
   readonly raw: ReturnType<typeof createRawReads> & ReturnType<typeof createRawWrites>;
   readonly coprocessor: Command<"coprocessor">;
   readonly healthFeedback: Command<"getHealthFeedback">;
@@ -166,7 +168,7 @@ export class Dispatcher {
   }
 
   #execute(command: CommandRequest, call: Call): Maybe<object> {
-    const { raw, coprocessor, healthFeedback } = this.#deps;
+    const { raw, coprocessor, healthFeedback, mixed } = this.#deps;
     switch (command.type) {
       case "rawGet":
         return raw.rawGet(command.value);
@@ -186,6 +188,9 @@ export class Dispatcher {
         return raw.rawBatchDelete(command.value);
       case "rawDeleteRange":
         return raw.rawDeleteRange(command.value);
+      case "deleteRange":
+        if (mixed.arePossible) return mixed.deleteRange(command.value);
+        return runTransactional(this.#deps.scheduler, command, call);
       case "coprocessor":
         return coprocessor(command.value, call);
       case "getHealthFeedback":

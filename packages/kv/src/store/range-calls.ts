@@ -1,6 +1,6 @@
 // The SplitRegion and UnsafeDestroyRange calls. The latter deletes data regardless of regions.
 
-import { encodeRegionKey } from "../core/index.ts";
+import { dataRange, encodeRegionKey } from "../core/index.ts";
 import { type Engine, families } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Draft } from "../proto/codec.ts";
@@ -15,6 +15,7 @@ import type { Handlers } from "../rpc/handlers.ts";
 import type { Admission } from "./admission.ts";
 import { type Checks, defaultChecks } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
+import type { MixedRows } from "./key-mode/mixed-rows.ts";
 import type { StoreMode } from "./key-mode/store-mode.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import { regionToWire } from "./regions/region-message.ts";
@@ -27,6 +28,7 @@ export interface RangeCallDeps {
   readonly changes: RegionChanges;
   readonly admission: Admission;
   readonly keyMode: StoreMode;
+  readonly mixed: MixedRows;
   readonly dispatcher: Dispatcher;
   readonly scheduler: Pick<TxnScheduler, "memoryLocks">;
 }
@@ -54,7 +56,16 @@ export function createRangeCalls(deps: RangeCallDeps) {
     }
     if (Buffer.compare(startKey, endKey) > 0)
       return { error: "a range to destroy must not end before its start" };
-    const coding = regions.coding(await keyMode.current());
+    const mode = await keyMode.current();
+    // The request names no kind. It is TiDB that sends it, so raw rows stay wherever TiDB is served.
+    if (deps.mixed.arePossible) {
+      if (!keyMode.isMixed && mode === "raw") {
+        return { error: "the store is still checking which kinds of keys it has: try again later" };
+      }
+      await deps.mixed.destroy(dataRange(startKey, endKey));
+      return {};
+    }
+    const coding = regions.coding(mode);
     const bound = (key: Uint8Array) => Buffer.concat([dataPrefix, encodeRegionKey(coding, key)]);
     const batch = createWriteBatch();
     for (const family of families) {

@@ -24,6 +24,7 @@ import { limitToLocks } from "./gc-limit.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
 import { Restorer } from "./import/restorer.ts";
+import { MixedRows } from "./key-mode/mixed-rows.ts";
 import { StoreMode } from "./key-mode/store-mode.ts";
 import { Latches } from "./latches.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
@@ -40,7 +41,7 @@ import {
   type RegionBackend,
   type ReplicatedDeps,
 } from "./regions/region-backend.ts";
-import { RegionChanges } from "./regions/region-changes.ts";
+import { type RegionChangeDeps, RegionChanges } from "./regions/region-changes.ts";
 import { splitRegions } from "./regions/region-splitter.ts";
 import type { WaitRequest } from "./replicas/cluster-waits.ts";
 import { FullDisks } from "./replicas/full-disks.ts";
@@ -192,15 +193,11 @@ export async function createStore(
     writeBytesMax: writeBytesMaxDefault,
     fullStore: (id) => fullDisks.blocking(held.byId(id)),
   });
-  const regionDeps = { backend, engine, placement, regions };
-  const changes = new RegionChanges(regionDeps);
-  const keyMode = new StoreMode(env.clock, { ...regionDeps, changes }, record);
-  await keyMode.open();
-  const admission = new Admission(keyMode);
-  const kind = async () => ({ apiVersion, mode: await keyMode.current() });
+  const keys = await openKeys(env, { backend, engine, placement, regions }, record);
+  const { admission, changes, keyMode, kind, mixed } = keys;
   const timeSync = await openTimeSync(env.clock, parts, record);
   const rows = new RawRows(timeSync.time, engine, apiVersion);
-  const raw = createRaw({ admission, backend, regions, rows }, apiVersion, responseLimits);
+  const raw = createRaw({ admission, backend, mixed, regions, rows }, apiVersion, responseLimits);
   const scheduler = new TxnScheduler(env, {
     ...backend,
     applier,
@@ -228,6 +225,7 @@ export async function createStore(
     flashback: new Flashback({ backend, regions, changes, scheduler }),
     admission,
     scheduler,
+    mixed,
     raw: raw.commands,
     coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
@@ -249,7 +247,7 @@ export async function createStore(
     placement,
     isDiskFull,
   });
-  const service = { dispatcher, engine, regions, changes, admission, keyMode, scheduler, stale };
+  const service = { ...keys, dispatcher, engine, regions, scheduler, stale };
   return {
     id: record.id,
     run: async (signal, resolveLocks, lockGraceMs) => {
@@ -304,15 +302,41 @@ export async function createStore(
   };
 }
 
+/** Opens the parts that depend on the cluster's kind of keys. */
+async function openKeys(
+  { clock }: Env,
+  deps: Omit<RegionChangeDeps, "isMixed">,
+  record: StoreRecord,
+) {
+  const { apiVersion } = record;
+  const isMixed = (): boolean => keyMode.isMixed;
+  const changes = new RegionChanges({ ...deps, isMixed });
+  const keyMode = new StoreMode(clock, { ...deps, changes }, record);
+  await keyMode.open();
+  return {
+    admission: new Admission(keyMode),
+    changes,
+    keyMode,
+    kind: async () => ({ apiVersion, isMixed: isMixed(), mode: await keyMode.current() }),
+    mixed: new MixedRows(clock, { ...deps, keyMode }),
+  };
+}
+
 function createRaw(
-  deps: { admission: Admission; backend: RegionBackend; regions: StoreRegions; rows: RawRows },
+  deps: {
+    admission: Admission;
+    backend: RegionBackend;
+    mixed: MixedRows;
+    regions: StoreRegions;
+    rows: RawRows;
+  },
   apiVersion: ApiVersion,
   limits: ResponseLimits,
 ) {
-  const { backend, rows } = deps;
+  const { backend, mixed, rows } = deps;
   const reads = new RawRequests(deps, apiVersion, "read");
   const requests = new RawRequests(deps, apiVersion, "write");
-  const writes = { proposer: backend.proposer, rows, requests, latches: new Latches() };
+  const writes = { proposer: backend.proposer, mixed, rows, requests, latches: new Latches() };
   return {
     commands: { ...createRawReads(rows, reads, limits), ...createRawWrites(writes, apiVersion) },
     calls: createRawCalls(writes, reads, apiVersion),

@@ -55,6 +55,7 @@ export class StoreMode {
   #served: KeyMode | null = null;
   /** True while the cluster has rows of both kinds, which must all stay within reach. */
   #isMixed = false;
+  #hadRowsAtStart = false;
 
   constructor(clock: Clock, deps: StoreModeDeps, record: StoreRecord) {
     this.#clock = clock;
@@ -72,6 +73,15 @@ export class StoreMode {
       this.apiVersion === "v2" ||
       (this.#known === "transactional" && this.#record.mode === this.#known)
     );
+  }
+
+  get isMixed(): boolean {
+    return this.#isMixed;
+  }
+
+  /** Also true until the store has searched the rows that it started with. */
+  get mayBeMixed(): boolean {
+    return this.#isMixed || (this.#hadRowsAtStart && this.#mayHaveStrays());
   }
 
   serves(mode: KeyMode): boolean {
@@ -102,6 +112,7 @@ export class StoreMode {
   async open(): Promise<void> {
     // PD acts on the first report, so that must already show the strays that are quick to find.
     const stored = this.#mayHaveStrays() ? await this.#stored() : null;
+    this.#hadRowsAtStart = stored !== null;
     if (stored !== null && (await hasStrayRows(this.#deps.engine, stored, null))) {
       await this.#write({ strays: "some" });
     }

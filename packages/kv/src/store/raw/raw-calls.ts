@@ -23,7 +23,7 @@ import { type RawWriteDeps, ttlError } from "./raw-writes.ts";
 const refuse = (error: string): { readonly error: string } => ({ error });
 
 export function createRawCalls(deps: RawWriteDeps, reads: RawRequests, version: ApiVersion) {
-  const { proposer, rows, requests, latches } = deps;
+  const { mixed, proposer, rows, requests, latches } = deps;
 
   /** Holds the key's latch from the read to the write, so `forCas` writers of the key wait. */
   async function compareAndSwap(request: RawCASRequest): Promise<Draft<RawCASResponse>> {
@@ -35,6 +35,10 @@ export function createRawCalls(deps: RawWriteDeps, reads: RawRequests, version: 
     return requests.onKeys<Draft<RawCASResponse>>(request, keys, refuse, (family) =>
       latches.hold(keys, async () => {
         const othersWrote = requests.watch(request);
+        const reason = mixed.arePossible
+          ? await mixed.rawRefusal(family, keys, !request.delete)
+          : null;
+        if (reason !== null) return refuse(reason);
         const found = await rows.get(family, key);
         const misplaced = requests.misplaced(request, keys) ?? othersWrote();
         if (misplaced !== null) return misplaced;

@@ -56,7 +56,7 @@ export class RawRows {
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): Promise<void> {
     const rows = this.#engine.iterate(family, {
-      ...this.#bounds(range),
+      ...this.bounds(range),
       reverse,
       snapshot: null,
       // The expiry is stored in the value, so only V1 can skip values.
@@ -90,7 +90,7 @@ export class RawRows {
   }
 
   deleteRange(batch: WriteBatch, family: Family, range: KeyRange): void {
-    const { lower, upper } = this.#bounds(range);
+    const { lower, upper } = this.bounds(range);
     batch.deleteRange(family, lower, upper);
   }
 
@@ -116,7 +116,7 @@ export class RawRows {
     return Math.floor(this.#time.nowMs() / 1000);
   }
 
-  #bounds({ start, end }: KeyRange): { readonly lower: Buffer; readonly upper: Buffer } {
+  bounds({ start, end }: KeyRange): { readonly lower: Buffer; readonly upper: Buffer } {
     return { lower: this.#rowKey(start), upper: end === null ? dataEnd : this.#rowKey(end) };
   }
 

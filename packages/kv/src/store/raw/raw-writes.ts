@@ -5,6 +5,7 @@ import type { Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { RawBatchPutRequest } from "../../proto/kvrpcpb.ts";
 import type { Commands } from "../commands.ts";
+import type { MixedRows } from "../key-mode/mixed-rows.ts";
 import { keySizeError } from "../key-size.ts";
 import type { Latches } from "../latches.ts";
 import type { Proposer } from "../regions/propose.ts";
@@ -13,6 +14,7 @@ import type { RawRows } from "./raw-rows.ts";
 
 export interface RawWriteDeps {
   readonly proposer: Proposer;
+  readonly mixed: MixedRows;
   readonly rows: RawRows;
   readonly requests: RawRequests;
   /** Serializes a `forCas` write with any compare-and-swap of the same key. */
@@ -35,7 +37,7 @@ interface RawPair {
 const refuse = (error: string): { readonly error: string } => ({ error });
 
 export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
-  const { proposer, rows, requests, latches } = deps;
+  const { mixed, proposer, rows, requests, latches } = deps;
 
   function put(
     request: RawWriteRequest,
@@ -71,6 +73,13 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
   ): Maybe<object> {
     return requests.onKeys<object>(request, keys, refuse, (family) => {
       const writeNow = async (): Promise<object> => {
+        if (mixed.arePossible) {
+          const othersWrote = requests.watch(request);
+          const reason = await mixed.rawRefusal(family, keys, isPut);
+          if (reason !== null) return refuse(reason);
+          const misplaced = requests.misplaced(request, keys) ?? othersWrote();
+          if (misplaced !== null) return misplaced;
+        }
         const batch = createWriteBatch();
         fill(batch, family);
         const full = isPut ? requests.grow(request, batch) : null;
@@ -95,6 +104,9 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
       const end = endKey.length === 0 ? null : endKey;
       const asked = { range: { start: startKey, end }, from: startKey };
       return requests.onRange<object>(request, asked, refuse, async (family, range) => {
+        if (mixed.arePossible) {
+          return (await mixed.deleteRaw(request.context, family, rows.bounds(range))) ?? {};
+        }
         const batch = createWriteBatch();
         rows.deleteRange(batch, family, range);
         await proposer.propose(request.context, batch);

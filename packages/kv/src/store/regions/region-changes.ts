@@ -18,6 +18,7 @@ import type { Engine } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type * as errorpb from "../../proto/errorpb.ts";
 import { inProgressError } from "../flashback/flashback-errors.ts";
+import { mixedBoundaries } from "../key-mode/mixed-boundaries.ts";
 import type { PlacementDriver } from "../placement.ts";
 import { deleteRegion, regionsBatch } from "../store-records.ts";
 import type { StoreRegions } from "../store-regions.ts";
@@ -30,6 +31,8 @@ export interface RegionChangeDeps {
   readonly placement: PlacementDriver;
   readonly regions: StoreRegions;
   readonly backend: RegionBackend;
+  /** Returns whether the cluster has both raw and transactional keys. */
+  readonly isMixed: () => boolean;
 }
 
 const noKey = Buffer.alloc(0);
@@ -55,7 +58,7 @@ export class RegionChanges {
       const { backend, placement, regions } = this.#deps;
       const region = locate();
       if ("code" in region) return err(regionErrorToWire(region));
-      const starts = keys
+      const starts = (this.#deps.isMixed() ? mixedBoundaries(region, keys) : keys)
         .map((key) => Buffer.from(key))
         .toSorted(Buffer.compare)
         .filter((key, index, all) => index === 0 || !key.equals(all[index - 1] ?? key))

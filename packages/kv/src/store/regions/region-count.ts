@@ -35,6 +35,8 @@ export interface CountDeps {
 export interface CountedKeys {
   readonly apiVersion: ApiVersion;
   readonly mode: "raw" | "transactional";
+  /** True if there are also rows of the other kind. */
+  readonly isMixed?: boolean;
 }
 
 /**
@@ -125,7 +127,7 @@ class Cursor {
   }
 
   get isCounted(): boolean {
-    if (this.#family !== "lock") return true;
+    if (this.#family !== "lock" || this.#isRaw()) return true;
     const lock = decodeLock(this.#rows.value);
     return lock.ok && lock.value.generation > 0n;
   }
@@ -168,9 +170,9 @@ class Cursor {
     this.isAtEnd = !isRow;
     if (!isRow) return;
     const key = this.#rows.key.subarray(prefix.length);
-    const { apiVersion, mode } = this.#kind;
+    const { apiVersion, isMixed, mode } = this.#kind;
     const isPlain = apiVersion !== "v2" && mode === "raw";
-    const end = isPlain ? key.length : encodedEnd(key, 0);
+    const end = isPlain ? key.length : (encodedEnd(key, 0) ?? (isMixed ? key.length : null));
     if (end === null) throw new IoError("corrupt", `the key ${key.toString("hex")} is truncated`);
     this.key = key.subarray(0, end);
   }

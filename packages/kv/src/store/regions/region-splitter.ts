@@ -71,14 +71,16 @@ async function splitOnce(
     const walk = { region, kind: await kind(), signal };
     const size = await countRegion({ engine, clock: env.clock }, walk, check);
     const keys = check.splitKeys();
-    if (keys.length > 0) {
+    let isDue = keys.length > 0;
+    if (isDue) {
       const locate = () => held.byId(id) ?? { code: "region-not-found" as const, regionId: id };
       const split = await changes.split(locate, keys);
       // The split can fail harmlessly if the region was split or merged meanwhile.
-      if (split.ok) env.log.debug("region split", { region: id, parts: split.value.length });
+      if (split.ok && split.value.length === 1) isDue = false;
+      else if (split.ok) env.log.debug("region split", { region: id, parts: split.value.length });
     }
     counted = size;
-    return keys.length > 0;
+    return isDue;
   } finally {
     growth.endCount(id, counted);
   }
