@@ -52,6 +52,10 @@ export function remedyOf(error: RegionError): Remedy {
   if (error.message.startsWith(unfinishedRestoreMessage)) {
     return { type: "refused", code: "unavailable" };
   }
+  // A split of the wrong kind of keys has no other field for its refusal.
+  if (/^this cluster (keeps|runs) |^the request has API version /.test(error.message)) {
+    return { type: "refused", code: "refused" };
+  }
   const isWaiting =
     error.maxTimestampNotSynced ??
     error.readIndexNotReady ??

@@ -33,7 +33,8 @@ export async function callMemberApi(
   }
   const leader = member?.leader ?? null;
   if (leader === null) {
-    const way = "if most members have lost their data, see sampan kv recover --help";
+    const starting = member === null ? "a new cluster needs all of --initial-cluster; " : "";
+    const way = `${starting}if most members have lost their data, see sampan kv recover --help`;
     return errorResponse(503, `the placement driver has no leader; ${way}`);
   }
   const connection = connect(leader.url);

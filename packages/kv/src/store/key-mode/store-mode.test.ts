@@ -78,6 +78,7 @@ test("unencoded keys of operators and rules cannot end transactions", () =>
       /400.*is empty/,
     );
     await commit(client, "a");
+    await assert.rejects(client.regions("raw").split(["m"]), { code: "refused" });
     for (const [path, body] of Object.entries(bodies)) {
       assert.match(
         JSON.stringify(await page(pd, `POST ${path}`, body)),
