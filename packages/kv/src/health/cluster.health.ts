@@ -133,12 +133,13 @@ const mixedKeys = stateCheck(
     const steps =
       state.strayKeys === "raw"
         ? `Copy your raw keys to another cluster, then run ${command(state, "kv delete KEY --raw")} ` +
-          "for each. A raw scan also lists the long values of transactions, which cannot be deleted."
+          'for each, or a raw client for those in the column families "write" and "lock". ' +
+          "A raw scan also lists the long values of transactions, which cannot be deleted."
         : `Copy what ${command(state, "kv scan --txn")} lists to another cluster. Then use a raw client ` +
           'to delete, key by key, the rows in the column families "write" and "lock" that are not yours.';
     const message =
       "The cluster has both raw and transactional keys. It serves both, but range deletions are " +
-      "slow, and some large regions cannot split.";
+      "slow, some large regions cannot split, and `sampan kv` needs --txn for transactional keys.";
     return [{ object: "keys", message, remedy: steps }];
   },
 );
