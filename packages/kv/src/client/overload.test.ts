@@ -19,7 +19,7 @@ test("overload: a store refuses excess writes, and the client retries until all 
     const keys = Array.from({ length: 1_500 }, (_, index) => `key-${index}`);
     await Promise.all(keys.map((key) => client.raw.put(key, "value")));
     const count = node.life.metrics.value(refused, { reason: "wait" }) ?? 0;
-    ok(count > 0 && count < keys.length, `${count} refusals`);
+    ok(count > 0 && count < 2 * keys.length, `${count} refusals`);
     ok(running?.store.isOverloaded?.());
     await client.close();
   }));
@@ -70,15 +70,12 @@ test("overload: commits, and rollbacks that release locks, pass a store that ref
     for (const { node } of cluster.stores) node.logs.stall(1_500);
     const flood = await Promise.all(Array.from({ length: 800 }, (_, at) => prewrite(`key-${at}`)));
     ok(flood.some(({ regionError }) => regionError?.serverIsBusy != null));
-    let idleDone = 0;
     const rollBack = (name: string) => store.KvBatchRollback({ ...txn, keys: [Buffer.from(name)] });
-    const idle = Array.from({ length: 30 }, (_, at) =>
-      rollBack(`idle-${at}`).then(() => idleDone++),
-    );
+    ok((await rollBack("idle")).error?.retryable.includes("overloaded"));
     const commit = store.KvCommit({ ...txn, commitVersion: 11n, keys: [Buffer.from("committed")] });
     for (const { error, regionError } of await Promise.all([commit, rollBack("locked")])) {
       deepEqual([error, regionError], [null, null]);
     }
-    ok(idleDone <= 16, `${idleDone} rollbacks without a lock went first`);
-    await Promise.all(idle);
+    await clock.sleep(10_000);
+    equal((await rollBack("idle")).error, null);
   }));

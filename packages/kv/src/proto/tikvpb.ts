@@ -1,6 +1,9 @@
 // The Tikv service of a store, including the BatchCommands stream.
 
+import { assert, ok } from "@sampan/env";
+import type { Message } from "./codec.ts";
 import * as coprocessor from "./coprocessor.ts";
+import { orEncoded } from "./encoded.ts";
 import { many, one, repeated, uint64, type Values } from "./field.ts";
 import * as kvrpcpb from "./kvrpcpb.ts";
 import { type Choice, choice, message } from "./message.ts";
@@ -110,8 +113,37 @@ export const BatchCommandsRequest = message<BatchCommandsRequest>(
   batchCommandsRequest,
 );
 
+/** A received frame. It is decoded on first use, because an overloaded store skips most of its requests. */
+export class ReceivedFrame implements BatchCommandsRequest {
+  readonly bytes: Uint8Array;
+  #decoded: ReturnType<typeof BatchCommandsRequest.decode> | null = null;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+
+  get requests(): BatchCommandsRequest["requests"] {
+    return this.#decode().requests;
+  }
+
+  get requestIds(): readonly bigint[] {
+    return this.#decode().requestIds;
+  }
+
+  #decode(): BatchCommandsRequest {
+    this.#decoded ??= BatchCommandsRequest.decode(this.bytes);
+    assert(this.#decoded.ok, "the frame is malformed");
+    return this.#decoded.value;
+  }
+}
+
+const RequestFrame: Message<BatchCommandsRequest> = {
+  ...orEncoded(BatchCommandsRequest),
+  decode: (bytes) => ok(new ReceivedFrame(bytes)),
+};
+
 const batchCommandsResponse = {
-  responses: many(1, CommandResponse),
+  responses: many(1, orEncoded(CommandResponse)),
   /** One for each response. Responses may arrive in any order. */
   requestIds: repeated(uint64(2)),
   transportLayerLoad: uint64(3),
@@ -175,7 +207,7 @@ export const Tikv = service("tikvpb.Tikv", {
     kvrpcpb.FlashbackToVersionRequest,
     kvrpcpb.FlashbackToVersionResponse,
   ),
-  BatchCommands: stream(BatchCommandsRequest, BatchCommandsResponse),
+  BatchCommands: stream(RequestFrame, BatchCommandsResponse),
   GetLockWaitInfo: unary(kvrpcpb.GetLockWaitInfoRequest, kvrpcpb.GetLockWaitInfoResponse),
   GetStoreSafeTS: unary(kvrpcpb.StoreSafeTSRequest, kvrpcpb.StoreSafeTSResponse),
   GetHealthFeedback: unary(kvrpcpb.GetHealthFeedbackRequest, kvrpcpb.GetHealthFeedbackResponse),

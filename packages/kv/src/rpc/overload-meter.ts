@@ -33,8 +33,8 @@ export class OverloadMeter {
     return this.#env.clock.monotonic() < this.#overloadedUntilMs;
   }
 
-  count(reason: Refusal): void {
-    this.#refused.add(1, { reason });
+  count(reason: Refusal, requests = 1): void {
+    this.#refused.add(requests, { reason });
     if (reason === "expired" || reason === "cancelled") return;
     if (!this.isOverloaded) this.#env.log.warn("overloaded: refusing some requests", { reason });
     this.#overloadedUntilMs = this.#env.clock.monotonic() + overloadedForMs;

@@ -11,9 +11,13 @@ const periodMs = 500;
 /** A slow disk or network needs large batches. A slow CPU does not, and they would block its event loop. */
 const inFlightMin = 256;
 const starvedInFlightMin = 32;
+/** A flooded lane keeps one period of work, and at least this many requests. */
+const floodedLengthMin = 128;
 
 export class RequestLane<Item> {
   readonly group: number | null;
+  /** Until this time, the lane takes no request while it is full. */
+  floodedUntilMs = 0;
   /** The items before `#head` have been taken. */
   #items: (Item | null)[] = [];
   #head = 0;
@@ -34,18 +38,27 @@ export class RequestLane<Item> {
     return this.#items[this.#head] ?? null;
   }
 
-  get inFlight(): number {
-    return this.#inFlight;
-  }
-
   get isIdle(): boolean {
     return this.#inFlight === 0 && this.length === 0;
+  }
+
+  get isFull(): boolean {
+    return this.length > Math.max(floodedLengthMin, this.#perPeriod);
+  }
+
+  /** The time that the waiting requests need at the recent rate. */
+  get backlogMs(): number {
+    return (this.length / Math.max(floodedLengthMin, this.#perPeriod)) * periodMs;
+  }
+
+  get #perPeriod(): number {
+    return Math.max(this.#completed, this.#completedBefore);
   }
 
   hasRoom(isStarved: boolean): boolean {
     if (this.group === null) return true;
     const least = isStarved ? starvedInFlightMin : inFlightMin;
-    return this.#inFlight < Math.max(least, this.#completed, this.#completedBefore);
+    return this.#inFlight < Math.max(least, this.#perPeriod);
   }
 
   push(item: Item): void {

@@ -3,7 +3,7 @@
 // account, which may hold only as much as is still free. So no account takes more than half of the limit.
 
 /** A number stands for writes to one Raft group. The few named accounts each have a reserve. */
-export type Account = number | "finishing" | "deferred" | "locks" | "other";
+export type Account = number | "finishing" | "locks" | "other";
 
 /** Half of this fits 16 requests of 8 MiB. client-rust sends that many at once, and retries no refusal. */
 const bytesMax = 256 * 2 ** 20;

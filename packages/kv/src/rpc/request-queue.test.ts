@@ -136,24 +136,15 @@ for (const [name, stuck] of Object.entries(memoryUsers)) {
   });
 }
 
-queueTest("deferred work takes little from new work", async ({ burst, clock, spend, taking }) => {
-  const run = () => taking(100)().then(() => spend(4));
-  const deferred = burst(500, { stage: "deferred", run });
-  await burst(100, { group: 1, run });
-  ok(clock.monotonic() < 600);
-  deepEqual(kinds(await deferred), ["served"]);
-});
-
-queueTest("deferred work runs singly while new work waits", async ({ burst, clock, taking }) => {
-  void burst(1_000, { group: 1, run: taking(1_000) });
-  let started = 0;
-  const run = () => {
-    started += 1;
-    return taking(1_000)();
-  };
-  void burst(20, { stage: "deferred", run });
-  await clock.sleep(500);
-  equal(started, 1);
+queueTest("a flood of writes is refused on arrival, until it ends", async (scene) => {
+  const { burst, clock, submit, taking } = scene;
+  const write = { group: 1, run: taking(1_500) };
+  const first = burst(3_000, write);
+  await clock.sleep(1_100);
+  void submit(write);
+  deepEqual([submit(write), submit({ group: 2 })], ["wait", "served"]);
+  equal((await first).filter((reply) => reply === "served").length, 256 + 128);
+  deepEqual(kinds(await burst(700, write)), ["served"]);
 });
 
 queueTest("streams stop reading in a long turn", async ({ queue, spend, submit }) => {

@@ -16,9 +16,8 @@ export interface Work<Reply> {
    * - `finishing` work releases what others wait for. It starts first, and is never refused.
    * - `continuing` work also starts first, but must fit in the memory limit.
    * - `new` work is also refused if it waits for too long.
-   * - `deferred` work holds up no other request. Little of it runs at a time, and it waits longer.
    */
-  readonly stage: "finishing" | "continuing" | "new" | "deferred";
+  readonly stage: "finishing" | "continuing" | "new";
   /** The Raft group that the work writes to, or null. Work that may wait for a client must name none. */
   readonly group: number | null;
   readonly mayWaitForLock?: boolean;
@@ -51,14 +50,15 @@ const starved = { turnMs: 70, forMs: 500 };
 /** A lane that is this far behind serves its newest requests first, whose clients still wait. */
 const behindMs = 1_000;
 /** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
-const waitMsMax = 4_000;
-const deferred = { inFlightMax: 8, waitMsMax: 15_000, lengthMax: 8_192 };
+export const waitMsMax = 4_000;
+/** A flood ends when its lane has not been full for this long. */
+const floodMs = 2_000;
 /** Streams stop reading when a turn has taken this long, because decoding takes time too. */
 const readingMsMax = 200;
 
 /** Lock holders share no account with the requests that wait for them, or with new writes. */
 function accountOf({ group, mayWaitForLock, stage }: Work<unknown>): Account {
-  if (stage === "finishing" || stage === "deferred") return stage;
+  if (stage === "finishing") return stage;
   if (group === null) return mayWaitForLock === true ? "locks" : "other";
   return stage === "continuing" ? -group : group;
 }
@@ -68,7 +68,6 @@ export class RequestQueue {
   readonly #clock: Clock;
   readonly #urgent: Lane = new RequestLane(null);
   readonly #shared: Lane = new RequestLane(null);
-  readonly #deferred: Lane = new RequestLane(null);
   /** Each group has a lane while it has writes, so that a slow group does not hold up the others. */
   readonly #groups = new Map<number, Lane>();
   /** The lanes in which new work waits, in the order of their turns. */
@@ -76,20 +75,15 @@ export class RequestQueue {
   readonly #memory = new RequestMemory();
   /** The monotonic start of the current slice, or null if there is none. */
   #sliceStartMs: number | null = null;
+  #sliceMs = sliceMs;
   /** A clock that leaves out pauses of the process. It runs while requests wait. */
   #runningMs = 0;
   #starvedUntilMs = 0;
-  #isBehind = false;
   #isDraining = false;
 
   constructor(env: Env) {
     this.meter = new OverloadMeter(env);
     this.#clock = env.clock;
-  }
-
-  /** True if new work waits long or is being refused. */
-  get isCongested(): boolean {
-    return this.#isBehind || this.meter.isOverloaded;
   }
 
   get #isStarved(): boolean {
@@ -102,15 +96,21 @@ export class RequestQueue {
       return this.#refuse(work, "memory");
     }
     const lane = this.#laneOf(work);
-    if (lane === this.#deferred && lane.length >= deferred.lengthMax)
-      return this.#refuse(work, "memory");
-    if (this.#hasTime() && lane.length === 0 && this.#hasRoom(lane)) return this.#start(lane, work);
+    if (this.#sheds(lane)) return this.#refuse(work, "wait");
+    if (this.#hasTime() && lane.length === 0 && lane.hasRoom(this.#isStarved))
+      return this.#start(lane, work);
     this.#memory.hold(accountOf(work), work.bytes);
     if (lane !== this.#urgent) this.#backlog.add(lane);
     return new Promise<unknown>((resolve, reject) => {
       const arrivedMs = this.#clock.monotonic();
       lane.push({ work, resolve, reject, arrivedMs, queuedMs: this.#runningMs });
     }) as Promise<Reply>;
+  }
+
+  /** Returns true if new work for the group must be refused at once. */
+  sheds(group: number | null): boolean {
+    const lane = group === null ? this.#shared : this.#groups.get(group);
+    return lane !== undefined && this.#sheds(lane);
   }
 
   /** Returns null if a stream may read on, and otherwise a promise for the next turn of the event loop. */
@@ -120,8 +120,13 @@ export class RequestQueue {
     return this.#clock.sleep(0);
   }
 
+  #sheds(lane: Lane): boolean {
+    if (this.#runningMs >= lane.floodedUntilMs || !lane.isFull) return false;
+    lane.floodedUntilMs = this.#runningMs + floodMs;
+    return true;
+  }
+
   #laneOf({ group, stage }: Work<unknown>): Lane {
-    if (stage === "deferred") return this.#deferred;
     if (stage !== "new") return this.#urgent;
     if (group === null) return this.#shared;
     let lane = this.#groups.get(group);
@@ -132,12 +137,6 @@ export class RequestQueue {
     return lane;
   }
 
-  #hasRoom(lane: Lane): boolean {
-    if (lane !== this.#deferred) return lane.hasRoom(this.#isStarved);
-    const isNewWorkWaiting = this.#backlog.size > (this.#backlog.has(lane) ? 1 : 0);
-    return lane.inFlight < (isNewWorkWaiting ? 1 : deferred.inFlightMax);
-  }
-
   /** Begins a slice if there is none. Only its timer ends it, which proves that the loop has turned. */
   #hasTime(): boolean {
     const nowMs = this.#clock.monotonic();
@@ -145,7 +144,7 @@ export class RequestQueue {
       this.#sliceStartMs = nowMs;
       this.#clock.timer(sliceMs, () => this.#endSlice(nowMs));
     }
-    return nowMs - this.#sliceStartMs <= sliceMs;
+    return nowMs - this.#sliceStartMs <= this.#sliceMs;
   }
 
   #endSlice(startMs: number): void {
@@ -153,11 +152,14 @@ export class RequestQueue {
     const turnMs = this.#clock.monotonic() - startMs;
     this.#runningMs += Math.min(turnMs, turnMsMax);
     if (turnMs >= starved.turnMs) this.#starvedUntilMs = this.#runningMs + starved.forMs;
-    this.#isBehind = false;
+    // If reading and refusing make the turns long, useful work must still get its part of each.
+    const shareMs = this.meter.isOverloaded ? Math.min(turnMs / 2, readingMsMax / 2) : 0;
+    this.#sliceMs = Math.max(sliceMs, shareMs);
     for (const lane of this.#backlog) {
-      this.#isBehind ||= lane !== this.#deferred && this.#delayMs(lane) > behindMs;
-      const msMax = lane === this.#deferred ? deferred.waitMsMax : waitMsMax;
-      while (this.#delayMs(lane) > msMax) this.#settle(lane, lane.takeOldest(), "wait");
+      const isFlooded = this.#delayMs(lane) > behindMs && lane.backlogMs > waitMsMax;
+      if (isFlooded) lane.floodedUntilMs = this.#runningMs + floodMs;
+      while (this.#delayMs(lane) > waitMsMax || (isFlooded && lane.isFull))
+        this.#settle(lane, lane.takeOldest(), "wait");
       if (lane.length === 0) this.#backlog.delete(lane);
     }
     if (this.#urgent.length > 0 || this.#backlog.size > 0) void this.#drain();
@@ -185,7 +187,7 @@ export class RequestQueue {
       return true;
     }
     for (const lane of this.#backlog) {
-      if (!this.#hasRoom(lane)) continue;
+      if (!lane.hasRoom(this.#isStarved)) continue;
       const waiting = this.#delayMs(lane) > behindMs ? lane.takeNewest() : lane.takeOldest();
       if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);
@@ -220,14 +222,15 @@ export class RequestQueue {
 
   #start<Reply>(lane: Lane, work: Work<Reply>): Reply | Promise<Reply> {
     const reply = work.run();
+    lane.begin();
     if (!(reply instanceof Promise)) {
+      lane.end(this.#runningMs);
       this.#forgetIfIdle(lane);
       return reply;
     }
     const { bytes } = work;
     const account = accountOf(work);
     this.#memory.hold(account, bytes);
-    lane.begin();
     const end = () => {
       this.#memory.release(account, bytes);
       lane.end(this.#runningMs);

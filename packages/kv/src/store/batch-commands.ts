@@ -5,16 +5,17 @@
 
 import type { Draft } from "../proto/codec.ts";
 import type { HealthFeedback } from "../proto/kvrpcpb.ts";
-import type {
+import {
   BatchCommandsRequest,
-  BatchCommandsResponse,
+  type BatchCommandsResponse,
   CommandRequest,
-  CommandResponse,
+  type CommandResponse,
+  ReceivedFrame,
 } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
-import type { RequestQueue } from "../rpc/request-queue.ts";
 import { commandTable } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
+import { decoded, FloodFilter, SplitFrame } from "./flood-filter.ts";
 import { responseBytes } from "./response-size.ts";
 import { waitersMax } from "./transactional/lock-waits.ts";
 
@@ -34,7 +35,7 @@ const largeOpenMax = 16;
 /** A frame ends with the response that reaches this size, because clients limit a message's size. */
 const frameBytesMax = 2 * 1024 * 1024;
 
-type Target = Pick<Dispatcher, "dispatch"> & { readonly queue: Pick<RequestQueue, "pauseReading"> };
+type Target = Pick<Dispatcher, "dispatch" | "flood">;
 
 export function batchCommands(
   dispatcher: Target,
@@ -46,9 +47,21 @@ export function batchCommands(
   return stream.frames();
 }
 
+interface OpenFrame {
+  readonly requests: readonly (CommandRequest | Uint8Array | null)[];
+  readonly requestIds: readonly bigint[];
+}
+
+/** In an overload, the requests stay encoded for the flood filter. */
+function openFrame(frame: BatchCommandsRequest, isOverloaded: boolean): OpenFrame {
+  if (!(frame instanceof ReceivedFrame)) return frame;
+  return decoded<OpenFrame>((isOverloaded ? SplitFrame : BatchCommandsRequest).decode(frame.bytes));
+}
+
 class BatchStream {
   readonly #dispatcher: Target;
   readonly #call: Call;
+  readonly #filter: FloodFilter;
   #responses: Draft<CommandResponse | null>[] = [];
   #requestIds: bigint[] = [];
   /** client-go reads the feedback from the frame, not from the response to its request. */
@@ -65,16 +78,30 @@ class BatchStream {
   constructor(dispatcher: Target, call: Call) {
     this.#dispatcher = dispatcher;
     this.#call = call;
+    this.#filter = new FloodFilter(dispatcher.flood, (id, response) => {
+      this.#open += 1;
+      this.#end(id, response);
+    });
+    call.signal.addEventListener("abort", () => {
+      this.#filter.close();
+      this.#notifyChange();
+    });
   }
 
   async read(frames: AsyncIterable<BatchCommandsRequest>): Promise<void> {
+    const { queue } = this.#dispatcher.flood;
     try {
-      for await (const { requests, requestIds } of frames) {
+      for await (const frame of frames) {
+        const { requests, requestIds } = openFrame(frame, queue.meter.isOverloaded);
         for (let index = 0; index < requests.length; index++) {
           while (this.#isFull()) await this.#changed();
-          this.#handle(requestIds[index] ?? 0n, requests[index] ?? null);
+          const id = requestIds[index] ?? 0n;
+          const request = requests[index] ?? null;
+          if (!(request instanceof Uint8Array)) this.#handle(id, request);
+          else if (!this.#filter.refuses(id, request))
+            this.#handle(id, decoded(CommandRequest.decode(request)));
         }
-        const pause = this.#dispatcher.queue.pauseReading();
+        const pause = queue.pauseReading();
         if (pause !== null) await pause;
       }
     } catch (cause) {
@@ -94,7 +121,8 @@ class BatchStream {
         yield this.#take(count);
         this.#unsentBytes -= bytes;
         this.#notifyChange();
-      } else if (this.#isReading || this.#open > 0) await this.#changed();
+      } else if (this.#isReading || this.#open > 0 || this.#filter.hasDelayed)
+        await this.#changed();
       else return;
     }
   }

@@ -27,8 +27,9 @@ import {
 import { runWithTasks } from "./coprocessor/tasks.ts";
 import type { Flashback } from "./flashback/flashback.ts";
 import { checkFlashback, type RegionRequest } from "./flashback/flashback-errors.ts";
+import type { FloodDeps } from "./flood-filter.ts";
 import type { MixedRows } from "./key-mode/mixed-rows.ts";
-import { isIdleRollback, type QueuedRequest, workOf } from "./queued-work.ts";
+import { type QueuedRequest, releasesNoLock, skippedRollback, workOf } from "./queued-work.ts";
 import type { createRawReads } from "./raw/raw-reads.ts";
 import type { createRawWrites } from "./raw/raw-writes.ts";
 import { regionIdOf } from "./regions/propose.ts";
@@ -68,11 +69,13 @@ const noCoprocessor = "Sampan does not support the raw coprocessor: use gets and
 export class Dispatcher {
   readonly counts: CommandCounts;
   readonly queue: RequestQueue;
+  readonly flood: FloodDeps;
   readonly #deps: DispatcherDeps;
 
   constructor(env: Env, deps: DispatcherDeps) {
     this.counts = new CommandCounts(env);
     this.queue = new RequestQueue(env);
+    this.flood = { clock: env.clock, queue: this.queue, scheduler: deps.scheduler };
     this.#deps = deps;
   }
 
@@ -83,8 +86,13 @@ export class Dispatcher {
   ): Maybe<Draft<ResponseOf<Sent["type"]>>>;
   dispatch(command: CommandRequest, call: Call): Maybe<object> {
     const end = this.counts.begin(command.type);
-    const isDeferred = isIdleRollback(this.#deps.scheduler, command) && this.queue.isCongested;
-    const queuesAs = isDeferred ? "deferred" : commandTable[command.type].queuesAs;
+    if (
+      command.type === "batchRollback" &&
+      this.queue.meter.isOverloaded &&
+      releasesNoLock(this.#deps.scheduler, command.value.keys)
+    )
+      return skippedRollback;
+    const { queuesAs } = commandTable[command.type];
     const start = () => this.#start(command, call);
     const response = this.queue.submit(
       workOf(queuesAs, command.value as QueuedRequest, call, start),

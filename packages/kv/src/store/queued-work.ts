@@ -3,7 +3,6 @@
 
 import { dataKey } from "../core/index.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
-import type { CommandRequest } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
 import { type Refusal, refusalMessages } from "../rpc/overload-meter.ts";
 import type { Work } from "../rpc/request-queue.ts";
@@ -30,7 +29,7 @@ export interface QueuedRequest {
 const rowBytes = 200;
 
 export function workOf<Reply>(
-  queuesAs: Checks["queuesAs"] | "deferred",
+  queuesAs: Checks["queuesAs"],
   request: QueuedRequest,
   call: Call,
   run: () => Reply | Rejected | Promise<Reply | Rejected>,
@@ -55,16 +54,22 @@ export function workOf<Reply>(
  * Returns true for a rollback that releases no lock. A client sends one for each prewrite that it gave up
  * on, so in an overload they can outnumber the commits many times, and each is a write.
  */
-export function isIdleRollback(
+export function releasesNoLock(
   { locks, memoryLocks }: TxnScheduler,
-  command: CommandRequest,
+  keys: readonly Uint8Array[],
 ): boolean {
-  if (command.type !== "batchRollback") return false;
-  return command.value.keys.every((key) => {
+  return keys.every((key) => {
     const name = nameOf(dataKey(key));
     return !locks.mayHaveName(name) && memoryLocks.get(name) === null;
   });
 }
+
+/** Clients would retry `ServerIsBusy` for minutes. After this error, they leave any later lock to expire. */
+export const skippedRollback = {
+  error: {
+    retryable: "the server is overloaded, and has skipped a rollback that releases no lock",
+  },
+};
 
 function bytesOf({ keys, mutations, pairs = mutations, value }: QueuedRequest): number {
   let bytes = value?.length ?? 0;
@@ -75,7 +80,7 @@ function bytesOf({ keys, mutations, pairs = mutations, value }: QueuedRequest): 
   return bytes;
 }
 
-function refuse(refusal: Refusal): Rejected {
+export function refuse(refusal: Refusal): Rejected {
   const reason = refusalMessages[refusal];
   return { regionError: { message: reason, serverIsBusy: { reason } } };
 }

@@ -123,7 +123,7 @@ function inFrames(
         if (request === null || rewrite === undefined) return request;
         return { ...request, value: await rewrite(request.value as unknown as Request) };
       });
-      yield { ...frame, requests: await Promise.all(requests) };
+      yield { requestIds: frame.requestIds, requests: await Promise.all(requests) };
     }
   };
   const answer: typeof route.answer = (frames, call) => route.answer(rewritten(frames), call);
