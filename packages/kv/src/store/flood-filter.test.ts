@@ -25,7 +25,7 @@ function send(frame: Uint8Array, isOverloaded = true) {
   async function* frames() {
     yield new ReceivedFrame(frame);
   }
-  return world.run(async () => {
+  const receive = async () => {
     const results: string[] = [];
     for await (const draft of batchCommands(store, frames(), new AbortController())) {
       const { requestIds, responses } = copied<BatchCommandsResponse>(BatchCommandsResponse, draft);
@@ -37,7 +37,8 @@ function send(frame: Uint8Array, isOverloaded = true) {
       }
     }
     return results;
-  });
+  };
+  return world.drive(receive());
 }
 
 const frameOf = (requests: Draft<CommandRequest>[]) =>
