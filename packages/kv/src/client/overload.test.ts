@@ -19,7 +19,7 @@ test("overload: a store refuses excess writes, and the client retries until all 
     const keys = Array.from({ length: 1_500 }, (_, index) => `key-${index}`);
     await Promise.all(keys.map((key) => client.raw.put(key, "value")));
     const count = node.life.metrics.value(refused, { reason: "wait" }) ?? 0;
-    ok(count > 0 && count < 2 * keys.length, `${count} refusals`);
+    ok(count > 0 && count < keys.length, `${count} refusals`);
     ok(running?.store.isOverloaded?.());
     await client.close();
   }));

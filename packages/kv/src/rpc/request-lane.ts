@@ -8,11 +8,8 @@ import { assert } from "@sampan/env";
  * inside Raft, ahead of commits, where they can no longer be refused.
  */
 const periodMs = 500;
-/** A slow disk or network needs large batches. A slow CPU does not, and they would block its event loop. */
-const inFlightMin = 256;
-const starvedInFlightMin = 32;
-/** A flooded lane keeps one period of work, and at least this many requests. */
-const floodedLengthMin = 128;
+/** A slow disk, network or CPU needs large batches. */
+const perPeriodMin = 256;
 
 export class RequestLane<Item> {
   readonly group: number | null;
@@ -42,23 +39,22 @@ export class RequestLane<Item> {
     return this.#inFlight === 0 && this.length === 0;
   }
 
+  /** True if more than one period of work waits. */
   get isFull(): boolean {
-    return this.length > Math.max(floodedLengthMin, this.#perPeriod);
+    return this.length > this.#perPeriod;
   }
 
   /** The time that the waiting requests need at the recent rate. */
   get backlogMs(): number {
-    return (this.length / Math.max(floodedLengthMin, this.#perPeriod)) * periodMs;
+    return (this.length / this.#perPeriod) * periodMs;
   }
 
   get #perPeriod(): number {
-    return Math.max(this.#completed, this.#completedBefore);
+    return Math.max(perPeriodMin, this.#completed, this.#completedBefore);
   }
 
-  hasRoom(isStarved: boolean): boolean {
-    if (this.group === null) return true;
-    const least = isStarved ? starvedInFlightMin : inFlightMin;
-    return this.#inFlight < Math.max(least, this.#perPeriod);
+  hasRoom(): boolean {
+    return this.group === null || this.#inFlight < this.#perPeriod;
   }
 
   push(item: Item): void {

@@ -143,7 +143,7 @@ queueTest("a flood of writes is refused on arrival, until it ends", async (scene
   await clock.sleep(1_100);
   void submit(write);
   deepEqual([submit(write), submit({ group: 2 })], ["wait", "served"]);
-  equal((await first).filter((reply) => reply === "served").length, 256 + 128);
+  equal((await first).filter((reply) => reply === "served").length, 2 * 256);
   deepEqual(kinds(await burst(700, write)), ["served"]);
 });
 
@@ -153,18 +153,3 @@ queueTest("streams stop reading in a long turn", async ({ queue, spend, submit }
   spend(300);
   ok(queue.pauseReading() !== null);
 });
-
-queueTest(
-  "a starved process has few writes in flight",
-  async ({ burst, clock, spend, submit, taking }) => {
-    submit({ run: () => spend(100) });
-    let started = 0;
-    const run = () => {
-      started += 1;
-      return taking(1_000)();
-    };
-    void burst(100, { group: 1, run });
-    await clock.sleep(300);
-    equal(started, 32);
-  },
-);

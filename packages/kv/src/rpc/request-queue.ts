@@ -45,8 +45,6 @@ const sliceMs = 10;
 const startsPerYield = 32;
 /** A longer turn of the event loop counts as this long, because the process may have been paused. */
 const turnMsMax = 500;
-/** After a turn of this length, the process counts as short of CPU time for a while. */
-const starved = { turnMs: 70, forMs: 500 };
 /** A lane that is this far behind serves its newest requests first, whose clients still wait. */
 const behindMs = 1_000;
 /** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
@@ -78,16 +76,11 @@ export class RequestQueue {
   #sliceMs = sliceMs;
   /** A clock that leaves out pauses of the process. It runs while requests wait. */
   #runningMs = 0;
-  #starvedUntilMs = 0;
   #isDraining = false;
 
   constructor(env: Env) {
     this.meter = new OverloadMeter(env);
     this.#clock = env.clock;
-  }
-
-  get #isStarved(): boolean {
-    return this.#runningMs < this.#starvedUntilMs;
   }
 
   /** Runs the work now or later, or refuses it. Work that starts at once needs no promise. */
@@ -97,8 +90,7 @@ export class RequestQueue {
     }
     const lane = this.#laneOf(work);
     if (this.#sheds(lane)) return this.#refuse(work, "wait");
-    if (this.#hasTime() && lane.length === 0 && lane.hasRoom(this.#isStarved))
-      return this.#start(lane, work);
+    if (this.#hasTime() && lane.length === 0 && lane.hasRoom()) return this.#start(lane, work);
     this.#memory.hold(accountOf(work), work.bytes);
     if (lane !== this.#urgent) this.#backlog.add(lane);
     return new Promise<unknown>((resolve, reject) => {
@@ -151,7 +143,6 @@ export class RequestQueue {
     this.#sliceStartMs = null;
     const turnMs = this.#clock.monotonic() - startMs;
     this.#runningMs += Math.min(turnMs, turnMsMax);
-    if (turnMs >= starved.turnMs) this.#starvedUntilMs = this.#runningMs + starved.forMs;
     // If reading and refusing make the turns long, useful work must still get its part of each.
     const shareMs = this.meter.isOverloaded ? Math.min(turnMs / 2, readingMsMax / 2) : 0;
     this.#sliceMs = Math.max(sliceMs, shareMs);
@@ -187,7 +178,7 @@ export class RequestQueue {
       return true;
     }
     for (const lane of this.#backlog) {
-      if (!lane.hasRoom(this.#isStarved)) continue;
+      if (!lane.hasRoom()) continue;
       const waiting = this.#delayMs(lane) > behindMs ? lane.takeNewest() : lane.takeOldest();
       if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);
