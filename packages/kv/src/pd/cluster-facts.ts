@@ -53,6 +53,8 @@ interface Vote {
 const reportMsMax = 6_000;
 /** Stores report before they register. Beyond this many reports, only registered stores count. */
 const reportsMax = 1_024;
+/** Transactions cannot begin during this time, so it is short. */
+const firstWriteMsMax = 10_000;
 const noKey = Buffer.alloc(0);
 
 export class ClusterFacts {
@@ -66,6 +68,7 @@ export class ClusterFacts {
   #facts: Facts;
   #vote: Vote | null = null;
   #nextVoteMs = 0;
+  #keepSplitsUntilMs = 0;
 
   constructor(env: Env, deps: FactsDeps, facts: Facts) {
     this.#env = env;
@@ -83,6 +86,8 @@ export class ClusterFacts {
 
   /** In a mixed cluster, bad boundaries may divide any amount of raw data, so they stay. */
   mustMergeAt(key: Uint8Array): boolean {
+    if (this.#coding() === null && this.#env.clock.monotonic() < this.#keepSplitsUntilMs)
+      return false;
     return !this.#facts.isMixed && this.isBadBoundary(key);
   }
 
@@ -96,19 +101,19 @@ export class ClusterFacts {
     return coding !== null || (this.#haveAllReported() && this.#reportedMode() === null);
   }
 
-  /** Returns why regions cannot be split at these keys, or null. */
-  splitRefusal(keys: readonly Uint8Array[]): string | null {
-    const bad = keys.find((key) => this.isBadBoundary(key));
+  /** Returns why no region may start at these keys, or null. An empty cluster may yet get raw keys. */
+  refusal(keys: readonly Uint8Array[]): string | null {
+    const bad = this.#coding() === null ? undefined : keys.find((key) => this.isBadBoundary(key));
     if (bad === undefined) return null;
     const problem = `the key ${Buffer.from(bad).toString("hex")} is not in the memcomparable encoding`;
-    return this.#coding() === null
-      ? `${problem}, and the cluster is empty: encode it, or write a raw key first`
-      : `${problem}, which the regions of this cluster use: encode it`;
+    return `${problem}, which the regions of this cluster use: encode it`;
   }
 
-  /** Like `splitRefusal`, but an empty cluster accepts a rule for the raw keys that it may get. */
-  ruleRefusal(keys: readonly Uint8Array[]): string | null {
-    return this.#coding() === null ? null : this.splitRefusal(keys);
+  /** Like `refusal`, and gives a client that splits an empty cluster time for its first raw write. */
+  admitSplit(keys: readonly Uint8Array[]): string | null {
+    if (!keys.every(isEncoded))
+      this.#keepSplitsUntilMs = this.#env.clock.monotonic() + firstWriteMsMax;
+    return this.refusal(keys);
   }
 
   exchange(report: FactsReport): Promise<FactsReply> {

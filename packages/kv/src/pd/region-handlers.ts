@@ -14,7 +14,7 @@ import type { Scatters } from "./scatters.ts";
 import type { StoreCommands } from "./scheduler.ts";
 
 export interface RegionDeps {
-  readonly facts: Pick<ClusterFacts, "splitRefusal">;
+  readonly facts: Pick<ClusterFacts, "admitSplit">;
   readonly headers: Headers;
   readonly regions: Regions;
   readonly scatters: Scatters;
@@ -32,7 +32,7 @@ export function regionHandlers({ facts, headers, regions, scatters, split }: Reg
     keys: readonly Uint8Array[],
     answer: () => Promise<Reply>,
   ) => {
-    const refusal = facts.splitRefusal(keys);
+    const refusal = facts.admitSplit(keys);
     return refusal === null ? found(answer) : headers.refused(ErrorType.unknown, refusal);
   };
   /** Starts to scatter the regions, and returns those for which it cannot. */

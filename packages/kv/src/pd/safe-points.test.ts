@@ -85,6 +85,8 @@ test("a barrier holds the txn safe point until it expires", async () => {
     const again = await world.ask(DeleteGCBarrier, { barrierId: "cdc" });
     assert.deepEqual([again.deletedBarrierInfo, again.header?.error], [null, null]);
     await world.losePower();
+    // PD has lost its clock's history, and counts only the time up to its last timestamp.
+    await world.simulated.env.clock.sleep(70_000);
     assert.equal((await world.ask(AdvanceTxnSafePoint, { target: 200n })).newTxnSafePoint, 200n);
   });
 });

@@ -32,13 +32,14 @@ export async function runSplits(
   for (const key of splitKeys) {
     await env.clock.sleep(env.random.fraction() * pauseMsMax);
     if (signal.aborted) return;
-    if (env.random.int(splitsPerOddRequest) === 0) {
-      await sendOddRequests(cluster, key, isRawKv).catch(cluster.ifUnanswered(null));
-    }
     // The request is idempotent.
-    await cluster
+    const split = await cluster
       .once(key, (context) => tikv.SplitRegion({ context, splitKeys: [key], isRawKv }))
       .catch(cluster.ifUnanswered(null));
+    // A split records the kind of keys. Until then, the cluster accepts any boundary.
+    if (env.random.int(splitsPerOddRequest) === 0 && split?.regions.length) {
+      await sendOddRequests(cluster, key, isRawKv).catch(cluster.ifUnanswered(null));
+    }
   }
 }
 

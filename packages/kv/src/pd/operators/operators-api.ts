@@ -86,7 +86,7 @@ function add(deps: OperatorsApiDeps, body: Readonly<Record<string, unknown>>): R
   if (!goal.ok) return [400, goal.error];
   if (merges.isReserved(region.id)) return [409, `region ${region.id} is being merged`];
   if ("keys" in goal.value) {
-    const badKey = deps.facts.splitRefusal(goal.value.keys);
+    const badKey = deps.facts.admitSplit(goal.value.keys);
     if (badKey !== null) return [400, badKey];
     const isEmpty = deps.regions.statsOf(region).keys < 2 && goal.value.keys.length === 0;
     if (isEmpty) return [409, `region ${region.id} is not known to have enough keys to split`];

@@ -103,7 +103,7 @@ export class Rules {
         .filter((key) => {
           return this.#current.ranges.every(({ startKey }) => Buffer.compare(startKey, key) !== 0);
         });
-      const problem = this.#facts.ruleRefusal(added) ?? next.problem();
+      const problem = this.#facts.refusal(added) ?? next.problem();
       if (problem !== null) return err(problem);
       const record = next.rules.map((rule) =>
         rule === builtIn ? builtInMarker : ruleToJson(rule),

@@ -64,6 +64,27 @@ test("reads decide nothing, and an emptied cluster takes the other kind", () =>
     });
   }));
 
+for (const isRaw of [true, false]) {
+  test(`an empty cluster's unencoded split ${isRaw ? "stays for raw keys" : "is undone"}`, () =>
+    play(async ({ pd, world }, client) => {
+      assert.ok(pd);
+      const split = { name: "split-region", region_id: first.id, policy: "usekey", keys: ["6d"] };
+      const stop = new AbortController();
+      const scheduling = pd.run(stop.signal);
+      const countAfter = async (ms: number) => {
+        await world.env.clock.sleep(ms);
+        return Object((await page(pd, "GET regions"))[1]).count;
+      };
+      assert.equal((await page(pd, "POST operators", split))[0], 200);
+      assert.equal(await countAfter(5_000), 2);
+      if (isRaw) await client.raw.put("a", "1");
+      assert.equal(await countAfter(15_000), isRaw ? 2 : 1);
+      if (!isRaw) await commit(client, "a");
+      stop.abort();
+      await scheduling;
+    }));
+}
+
 test("unencoded keys of operators and rules cannot end transactions", () =>
   play(async ({ pd }, client) => {
     assert.ok(pd);
@@ -73,10 +94,6 @@ test("unencoded keys of operators and rules cannot end transactions", () =>
       operators: { name: "split-region", region_id: first.id, policy: "usekey", keys: ["6d"] },
       "config/rule": { group_id: "a", id: "a", role: "voter", count: 3, ...range },
     };
-    assert.match(
-      JSON.stringify(await page(pd, "POST operators", bodies.operators)),
-      /400.*is empty/,
-    );
     await commit(client, "a");
     await assert.rejects(client.regions("raw").split(["m"]), { code: "refused" });
     for (const [path, body] of Object.entries(bodies)) {

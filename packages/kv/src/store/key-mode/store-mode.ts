@@ -105,7 +105,9 @@ export class StoreMode {
     if (encoded.length === keys.length) return keys;
     // Another store may just have taken the first write.
     if (this.#known === null) await this.#refresh(0).catch(ignoreIoError);
-    return (await this.current()) === "raw" ? keys : encoded;
+    // Raw clients split an empty cluster before they load it. PD undoes that if no raw key follows.
+    const isEmpty = this.apiVersion === "v1" && (this.#known ?? (await this.#stored())) === null;
+    return isEmpty || (await this.current()) === "raw" ? keys : encoded;
   }
 
   /** Must be awaited before the first request. Fails with `api-version` in the wrong cluster. */
