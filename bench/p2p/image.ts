@@ -21,7 +21,7 @@ import { withScene } from "./scene.ts";
 import { starMissing } from "./star.ts";
 import type { Stage } from "./way.ts";
 
-const release = "0.3.0";
+const release = "0.4.0";
 const rate = 1e9;
 const memoryMegabytesMax = 150;
 /** A pause before the pull, which leaves out startup, and after it, which includes late work. */
@@ -60,7 +60,7 @@ const figures: readonly Figure[] = [
   { of: "download", work: "time to download", unit: "s" },
   { of: "pull", work: "time to download and unpack", unit: "s", targets: { direct: 1 / 1.2 } },
   { of: "copies", work: "sent by the registry's host", unit: "copies" },
-  { of: "cpu", work: "CPU, all agents", unit: "s", targets: { [release]: 1 / 0.6 } },
+  { of: "cpu", work: "CPU, all agents", unit: "s", targets: { [release]: 1 } },
   { of: "memory", work: "memory peak, an agent", unit: "MB" },
   { of: "originCpu", work: "CPU, registry and supernode", unit: "s" },
 ];
