@@ -133,7 +133,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  all reconnect; up to 1,000 also beside a peer: 0.4.0 (default), none
   p2p-idle       memory and CPU time of an idle agent
   p2p-image      containerd pulls 15 layers of 300 MB in all over 1 Gbit/s (needs root), directly and
-                 through new agents, compared with 0.3.0 (--only "4 nodes" or "1 node")
+                 through new agents, compared with 0.4.0 (--only "4 nodes" or "1 node")
   p2p-large      one large file to one node over an unlimited link (needs root), compared with 0.2.0,
                  and with Dragonfly if BENCH_DRAGONFLY is a folder with dfdaemon, dfget and scheduler;
                  peers: 0.2.0, 0.3.0, dragonfly, none (--only first, cached, link or pull)
