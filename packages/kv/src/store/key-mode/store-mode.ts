@@ -37,7 +37,7 @@ export interface KeyUse {
 
 const intervalMs = 2_000;
 const sampleRowsMax = 256;
-/** How long a request is held before its client is told to try again. */
+/** How long a request waits before it gets a response that the client retries. */
 const retryMs = 250;
 /** The pause after a search for stray rows, as a multiple of the time that it took. */
 const searchPauseShare = 10;
