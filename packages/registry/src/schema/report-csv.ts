@@ -41,7 +41,12 @@ export function reportCsv(images: readonly ExportedReport[]): string {
     ]);
   });
   const header = ["Repository", "Artifact Digest", ...Object.keys(columns)];
-  return [header, ...rows].map((cells) => `${cells.map(quoted).join(",")}\r\n`).join("");
+  return [header, ...rows].map(csvLine).join("");
+}
+
+/** Formats one row, whose cells a spreadsheet reads as text and never as formulas. */
+export function csvLine(cells: readonly string[]): string {
+  return `${cells.map(quoted).join(",")}\r\n`;
 }
 
 /** In some locales a spreadsheet splits at semicolons despite the quotes, so each part is made text. */
