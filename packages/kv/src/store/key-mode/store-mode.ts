@@ -56,6 +56,8 @@ export class StoreMode {
   /** True while the cluster has rows of both kinds, which must all stay within reach. */
   #isMixed = false;
   #hadRowsAtStart = false;
+  /** The kind of the last request that had to ask. In an empty cluster, every request does. */
+  #lastAsked: KeyMode | null = null;
 
   constructor(clock: Clock, deps: StoreModeDeps, record: StoreRecord) {
     this.#clock = clock;
@@ -107,7 +109,8 @@ export class StoreMode {
     if (this.#known === null) await this.#refresh(0).catch(ignoreIoError);
     // Raw clients split an empty cluster before they load it. PD undoes that if no raw key follows.
     const isEmpty = this.apiVersion === "v1" && (this.#known ?? (await this.#stored())) === null;
-    return isEmpty || (await this.current()) === "raw" ? keys : encoded;
+    const isUnused = isEmpty && this.#lastAsked !== "transactional";
+    return isUnused || (await this.current()) === "raw" ? keys : encoded;
   }
 
   /** Must be awaited before the first request. Fails with `api-version` in the wrong cluster. */
@@ -142,6 +145,7 @@ export class StoreMode {
   async request(use: KeyUse): Promise<boolean> {
     const { backend, changes, regions } = this.#deps;
     const { isWrite, mode } = use;
+    this.#lastAsked = mode;
     const stored = await this.#stored();
     if (stored !== null && this.excludes(mode)) return false;
     const isHarmless = !isWrite && !this.excludes(mode) && (stored ?? mode) === mode;
