@@ -53,6 +53,7 @@ import {
 } from "./features/infrastructure/index.ts";
 import { createJobChecks } from "./features/job-health/index.ts";
 import { createJournalFeature } from "./features/journal/index.ts";
+import type { SwarmKeys } from "./features/keys/swarm-keys.ts";
 import { createLabelsFeature } from "./features/labels/index.ts";
 import {
   type ConversionDeps,
@@ -120,6 +121,7 @@ import { createRenewingRegistry, type Instance, type Registry } from "./renewal.
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
 export type { ReferenceClock } from "./features/clocks/index.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
+export type { SwarmKeys } from "./features/keys/swarm-keys.ts";
 export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./features/preheat/index.ts";
 export { type AccessLog, createAccessLog } from "./http/access-log.ts";
 export { Connections } from "./http/connections.ts";
@@ -154,6 +156,7 @@ export interface RegistryDeps
   readonly backupHost?: BackupHost | undefined;
   /** The built-in provider of preheat policies. */
   readonly swarm?: PreheatSwarm | undefined;
+  readonly swarmKeys?: SwarmKeys | undefined;
   readonly describeServer?: DiagnosisDeps["describeServer"];
   /** The clocks of the database and the blob store. */
   readonly referenceClocks?: readonly ReferenceClock[] | undefined;

@@ -193,6 +193,7 @@ export const featureBytes = {
   epoch: 62,
   journal: 63,
   clocks: 70,
+  keys: 80,
   lists: 41,
   lazyPull: 45,
 } as const;

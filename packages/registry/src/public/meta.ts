@@ -159,6 +159,7 @@ export type { FormatFailure } from "../features/system/installation.store.ts";
 export {
   adminId,
   adminName,
+  exclusiveFormat,
   formatVersion,
   install,
   isInstalled,

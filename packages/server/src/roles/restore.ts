@@ -229,7 +229,7 @@ async function describe(
     blobBytes: skipped.reduce((rest, { bytes }) => rest - bytes, total.blobBytes),
     missingBlobs: backup.missingBlobs,
     skippedBlobs: [...new Set(skipped.map(({ digest }) => digest))].sort(),
-    needsMigration: Buffer.compare(formatRecord, Uint8Array.of(formatVersion)) !== 0,
+    needsMigration: formatRecord.some((format) => format < formatVersion),
     isReadOnly: configuration.read_only,
     policies: await listEnabledPolicies(store),
     oidcUsers,

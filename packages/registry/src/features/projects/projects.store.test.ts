@@ -23,7 +23,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { formatVersion, install, isInstalled } from "../system/installation.store.ts";
+import { exclusiveFormat, install, isInstalled } from "../system/installation.store.ts";
 import { findUser, setPasswordHash } from "../users/users.store.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import {
@@ -88,7 +88,7 @@ check("the first start makes the public project library and the administrator", 
 
 check("a store of a newer format is refused", async (meta) => {
   await meta.calm.transact(async (transaction) => transaction.put(formatKey(), Uint8Array.of(9)));
-  const refused = { ok: false, error: { code: "format-newer", found: 9, known: formatVersion } };
+  const refused = { ok: false, error: { code: "format-newer", found: 9, known: exclusiveFormat } };
   assert.deepEqual(await isInstalled(meta.store), refused);
   assert.deepEqual(await install(meta.store, { adminPasswordHash: "x", nowMs }), refused);
 });

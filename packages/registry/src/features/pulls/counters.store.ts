@@ -35,6 +35,8 @@ export interface CounterRecord {
   readonly request: number;
   /** The process keeps the list index in step with its pulls and reads staged uploads, unlike 0.3.0. */
   readonly movesRows?: true;
+  /** The newest format that the process can open. Absent up to 0.4.0. */
+  readonly format?: number;
 }
 
 export interface CheckIn {

@@ -9,6 +9,7 @@ import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { exclusiveFormat } from "../system/installation.store.ts";
 import { addCachePulls, putLostCaches } from "./caches.store.ts";
 import {
   type CounterRecord,
@@ -92,6 +93,7 @@ export function createPullCounter(
     writes: 0,
     request: 0,
     movesRows: true,
+    format: exclusiveFormat,
   };
   /** The record as it was last written. */
   let stored: CounterRecord | null = null;

@@ -27,6 +27,12 @@ import { addUser, findUser } from "../users/users.store.ts";
 export const formatVersion = 3;
 
 /**
+ * The layout of format 3, with records that 0.4.0 must not serve. A store gets it only with the first
+ * such record (releases.store.ts), so an upgrade can be rolled back until then.
+ */
+export const exclusiveFormat = 4;
+
+/**
  * The first byte of the format record during a restore (features/backup/restore.store.ts). Every
  * release refuses it as a newer format.
  */
@@ -54,8 +60,8 @@ export async function isInstalled(store: Store): Promise<Result<boolean, FormatF
 
 function checkFormat(value: Uint8Array): Result<boolean, FormatFailure> {
   const found = value[0] ?? 0;
-  if (found >= 1 && found <= formatVersion) return ok(true);
-  return err({ code: "format-newer", found, known: formatVersion });
+  if (found >= 1 && found <= exclusiveFormat) return ok(true);
+  return err({ code: "format-newer", found, known: exclusiveFormat });
 }
 
 /**

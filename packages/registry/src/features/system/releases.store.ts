@@ -1,0 +1,19 @@
+// Keeps registries of 0.4.0 and earlier away from records that they would ignore or could not read.
+
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import { formatKey } from "../../meta/keys.ts";
+import { listCounters } from "../pulls/counters.store.ts";
+import { exclusiveFormat, formatVersion } from "./installation.store.ts";
+
+/** Returns their instance IDs. One that has crashed is listed until the next `rollCall`. */
+export async function listOlderRegistries(reader: Reader): Promise<string[]> {
+  const counters = await listCounters(reader);
+  return counters.filter((each) => each.format === undefined).map((each) => each.instance);
+}
+
+/** From this commit on, an older release refuses to start on the store or to restore its backups. */
+export async function excludeOlderReleases(transaction: Transaction): Promise<void> {
+  const record = await transaction.get(formatKey());
+  if (record?.length === 1 && record[0] === formatVersion)
+    transaction.put(formatKey(), Uint8Array.of(exclusiveFormat));
+}
