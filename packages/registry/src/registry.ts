@@ -24,6 +24,7 @@ import { createPullPolicy } from "./distribution/pull-policy.ts";
 import { listIdleUploads } from "./distribution/uploads/sweep.ts";
 import { createEventConsumers } from "./events/consumer.ts";
 import { createSequencer } from "./events/sequencer.ts";
+import { createAccessReportFeature } from "./features/access-report/index.ts";
 import { createAccountImportFeature } from "./features/account-import/index.ts";
 import type { AdvisoryOptions } from "./features/advisories/advisories.job.ts";
 import { createAdvisoriesFeature } from "./features/advisories/index.ts";
@@ -247,6 +248,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createRolesFeature(),
     createGroupsFeature(deps),
     createRobotsFeature(env, deps),
+    createAccessReportFeature(),
     createAccountImportFeature(),
     createWorkloadIdentityFeature(),
     artifacts,
@@ -478,6 +480,7 @@ function createInstance(
         consumers,
         jobs,
         auth.failedLogins,
+        auth.uses,
         proxyCache.eviction,
         proxyCache.unsentReports,
         ...(older === null ? [] : [older]),
@@ -487,7 +490,7 @@ function createInstance(
       await Promise.all(loops.map((loop) => loop.run(signal)));
     },
     async runForPulls(signal: AbortSignal): Promise<void> {
-      const loops = [pulls.counter, auth.failedLogins, proxyCache.unsentReports];
+      const loops = [pulls.counter, auth.failedLogins, auth.uses, proxyCache.unsentReports];
       await Promise.all([blobCache?.load(), ...loops.map((loop) => loop.run(signal))]);
     },
     async close(): Promise<void> {

@@ -428,6 +428,7 @@ test("many anonymous tokens do not evict cached passwords", () =>
     // Real signatures would be slow and are not under test.
     const tokens = { issue: () => assert.fail(), verify: async () => ok(anonymous) };
     const verification = createVerification(env, {
+      uses: { record: () => {} },
       store,
       tokens,
       secrets: [],

@@ -10,6 +10,7 @@ import type { Configuration } from "../features/configuration/configuration.core
 import { adminId, adminName } from "../features/system/installation.store.ts";
 import type { NoteUser } from "../http/access-log.ts";
 import { clientOf } from "../http/client-address.ts";
+import { type AccountUses, createAccountUses } from "./account-uses.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import { createCurrentConfiguration } from "./current-configuration.ts";
 import { createExternalLogins, type ExternalLogins } from "./external/external-logins.ts";
@@ -136,6 +137,9 @@ export interface Auth {
   /** Writes failed logins to the audit log while it runs. */
   readonly failedLogins: FailedLogins;
 
+  /** Writes the last use of users and robots while it runs. */
+  readonly uses: AccountUses;
+
   /**
    * Hashes a password for storage. Fails with `too-many-requests` if the queue is full. Pass
    * `client` for an unauthenticated request, so that it cannot delay authenticated ones.
@@ -193,6 +197,7 @@ export function createAuth(
   );
   const login = createPasswordLogin(env, { store, passwords, external });
   const failedLogins = createFailedLogins(env, deps);
+  const uses = createAccountUses(env, deps);
   const verification = createVerification(env, {
     store,
     tokens,
@@ -206,6 +211,7 @@ export function createAuth(
     idTokens: createIdTokenLogin(env, external),
     rechecks,
     failedLogins,
+    uses,
   });
   let changes = 0;
   const revalidate = () => {
@@ -232,9 +238,10 @@ export function createAuth(
       return hash.ok ? hash : err(tooMany(busyRetryAfterS));
     },
     unusableHash: passwords.unusable,
-    sessions: createSessions(env, { store, configuration, rechecks }),
+    sessions: createSessions(env, { store, configuration, rechecks, uses }),
     external,
     failedLogins,
+    uses,
     scannedRepository: async (identity: Identity, authorization: string | null) =>
       options.mode === "none" && authorization !== null
         ? scannedRepositoryIn(tokens, authorization)

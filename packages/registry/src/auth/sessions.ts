@@ -18,6 +18,7 @@ import {
 import { findUserById } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
+import type { AccountUses } from "./account-uses.ts";
 import type { CurrentConfiguration } from "./current-configuration.ts";
 import type { Rechecks } from "./external/external-rechecks.ts";
 import { externalRefOf, type Identity } from "./identity.ts";
@@ -55,10 +56,12 @@ export function createSessions(
     store,
     configuration,
     rechecks,
+    uses,
   }: {
     readonly store: Store;
     readonly configuration: CurrentConfiguration;
     readonly rechecks: Rechecks;
+    readonly uses: AccountUses;
   },
 ): Sessions {
   const idleMs = async () => (await configuration.get()).session_timeout * minuteMs;
@@ -93,6 +96,7 @@ export function createSessions(
       const external = externalRefOf(found.identity);
       const standing = external === null ? "unchanged" : await rechecks.standing(external);
       if (typeof standing !== "string") return null;
+      if (isUse) uses.record(found.identity);
       const isDue = nowMs - found.session.usedMs >= unwrittenMs;
       if (isUse && isDue) {
         await useSession(store, name, nowMs).catch((error: unknown) => unnoted(env, error));

@@ -174,7 +174,6 @@ export const featureBytes = {
   backup: 17,
   externalUsers: 18,
   groups: 19,
-  accessReview: 85,
   oidc: 20,
   workloadIdentity: 21,
   retention: 22,

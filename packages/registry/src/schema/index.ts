@@ -2,6 +2,7 @@
 // the portal may import. They are plain JSON Schema (draft 7, which Fastify validates). typebox
 // derives the types at compile time only, so it is never loaded. Names and fields are Harbor's.
 
+export * from "./access-report.ts";
 export * from "./access-token.ts";
 export * from "./account-import.ts";
 export * from "./advisory.ts";

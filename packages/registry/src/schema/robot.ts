@@ -123,3 +123,11 @@ export const permissionsSchema = {
   properties: { system: permissionsList, project: permissionsList },
 } as const;
 export type ApiPermissions = XStatic<typeof permissionsSchema>;
+
+/** A robot that a user created, directly or through another robot. */
+export const userRobotSchema = {
+  type: "object",
+  required: ["id", "name", "disabled"],
+  properties: { id: { type: "integer" }, name: { type: "string" }, disabled: { type: "boolean" } },
+} as const;
+export type ApiUserRobot = XStatic<typeof userRobotSchema>;

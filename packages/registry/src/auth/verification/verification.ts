@@ -8,6 +8,7 @@ import type { Store } from "@sampan/kv/txn";
 import type { LoginFailureReason } from "../../events/event.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import type { AccountUses } from "../account-uses.ts";
 import type { AccountRefused, ProviderUnavailable } from "../external/external-logins.ts";
 import type { Rechecks } from "../external/external-rechecks.ts";
 import type { IdTokenLogin } from "../external/id-token-login.ts";
@@ -59,6 +60,7 @@ export interface VerificationDeps {
   readonly idTokens: IdTokenLogin;
   readonly rechecks: Rechecks;
   readonly failedLogins: Pick<FailedLogins, "record">;
+  readonly uses: Pick<AccountUses, "record">;
 }
 
 export function createVerification(env: Env, deps: VerificationDeps): Verification {
@@ -148,8 +150,13 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
     // After one wait, any verification in flight began after this request did.
     if (same !== undefined) return join(same, presented, hasWaited || isFresh(same));
     const verifying = known === undefined ? afresh(key, presented) : again(key, known, presented);
-    const verified = verifying.finally(() => inFlight.delete(key));
+    const verified = verifying.then(recordUse).finally(() => inFlight.delete(key));
     inFlight.set(key, { verified, clientAddress, ...freshness() });
+    return verified;
+  }
+
+  function recordUse(verified: Verified): Verified {
+    if (verified.ok) deps.uses.record(verified.value);
     return verified;
   }
 

@@ -53,7 +53,7 @@ export function isOfOtherIssuer(group: Group | null, inUse: readonly string[]): 
   return group?.issuer !== undefined && !inUse.includes(group.issuer);
 }
 
-function adminGroupOf(type: GroupType, settings: Settings): GroupFields {
+export function adminGroupOf(type: GroupType, settings: Settings): GroupFields {
   return type === "oidc"
     ? { type, name: settings.oidc_admin_group, dn: "" }
     : { type, name: "", dn: settings.ldap_group_admin_dn };

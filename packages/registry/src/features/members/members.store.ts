@@ -7,7 +7,7 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Entry, Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { idOfRole, type MemberRole, memberRoleOf } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
@@ -133,6 +133,8 @@ export async function listGroupMembers(
 
 export interface Membership extends Assignment {
   readonly project: ProjectName;
+  /** Set if the member is a group. */
+  readonly groupId?: number;
 }
 
 /** The most projects that are listed for one user. */
@@ -144,8 +146,13 @@ export async function listMemberships(
   userId: number,
   limit = membershipsMax,
 ): Promise<Membership[]> {
-  const entries = await reader.scan(memberProjectsRange(userId), { limit });
-  return entries.map(({ key, value }) => {
+  const entries: Entry[] = [];
+  const options = { limit: Math.min(limit, membershipsMax) };
+  for await (const page of scanPages(oneSnapshot(reader), memberProjectsRange(userId), options)) {
+    entries.push(...page);
+    if (entries.length >= limit) break;
+  }
+  return entries.slice(0, limit).map(({ key, value }) => {
     const segments = readKey(key);
     segments.u8();
     segments.u32();

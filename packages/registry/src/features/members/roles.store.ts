@@ -76,11 +76,18 @@ export async function findRoles(
   return [...own, ...ofGroups.filter(({ project }) => asked.has(project))];
 }
 
-/** Returns all roles of the user. A project appears once for each of its memberships. */
-export async function listRoles(reader: Reader, user: UserRef): Promise<Membership[]> {
-  const own = await listMemberships(reader, user.id);
+/**
+ * Returns all roles of the user. A project appears once for each of its memberships. `limit` replaces
+ * the default limits on its own roles and on those of its groups.
+ */
+export async function listRoles(
+  reader: Reader,
+  user: UserRef,
+  limit?: number,
+): Promise<Membership[]> {
+  const own = await listMemberships(reader, user.id, limit);
   const groupIds = groupIdsIn(await reader.get(userKey(user.name)), user);
-  return [...own, ...(await listGroupMemberships(reader, groupIds))];
+  return [...own, ...(await listGroupMemberships(reader, groupIds, limit))];
 }
 
 /** The record under the user's name may belong to a new user with the same name. */

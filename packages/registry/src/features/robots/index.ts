@@ -7,10 +7,11 @@ import type { Feature } from "../../management/feature.ts";
 import { permissionRoutes } from "./permissions.api.ts";
 import { robotRoutes } from "./robots.api.ts";
 import { robotExpiry } from "./robots.health.ts";
+import { userRobotRoutes } from "./user-robots.api.ts";
 
 export function createRobotsFeature(env: Env, { store }: { readonly store: Store }): Feature {
   return {
     healthChecks: bindChecks({ env, store }, [robotExpiry]),
-    routes: [...robotRoutes, ...permissionRoutes],
+    routes: [...robotRoutes, ...permissionRoutes, ...userRobotRoutes],
   };
 }

@@ -446,7 +446,7 @@ function changeBy(context: Context, { identity }: Pick<ApiRequest, "identity">) 
   return { actor: actorOf(identity), nowMs: context.env.clock.now() };
 }
 
-function robotFailed(failure: RobotFailure | CommitFailure): ApiReply {
+export function robotFailed(failure: RobotFailure | CommitFailure): ApiReply {
   switch (failure.code) {
     case "robot-exists":
       return failed("conflict", "a robot with this name already exists");

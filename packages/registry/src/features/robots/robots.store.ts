@@ -39,9 +39,15 @@ export interface Robot {
   /** In the format of auth/robots/robot-secrets.ts. Never logged. */
   readonly secretHash: string;
   readonly creator: { readonly type: "user" | "robot"; readonly id: number };
+  /** The creator's name at the time. Records of 0.4.0 lack this field and the next. */
+  readonly creatorName?: string;
+  /** If a robot created it, the user who created the first robot of that chain. */
+  readonly originUserId?: number;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
+  /** A time on the day of its last recorded use. */
+  readonly usedMs?: number;
   /** The expiry that was last announced. */
   readonly announcedExpiryS?: number;
   /** The fingerprints of the secret before the first import, and of the last imported one. */
@@ -64,6 +70,10 @@ function encodeRobot(record: RobotRecord): Uint8Array {
 
 function robotIn({ birthTs: _, ...robot }: RobotRecord): Robot {
   return robot;
+}
+
+export function decodeRobot(value: Uint8Array): Robot {
+  return robotIn(decodeJson<RobotRecord>(value, limitedVersion));
 }
 
 /** Returns the name as Harbor stores it: `ci`, or `team+ci` in the project `team`. */
@@ -120,8 +130,7 @@ export async function listRobots(reader: Reader, project: RobotProject | null): 
   const range = robotNamesRange(projectIdOf(project));
   const entries = await reader.scan(range, { limit: robotsListedMax });
   const values = await reader.getMany(entries.map(({ value }) => robotKey(decodeNumber(value))));
-  const decode = (value: Uint8Array) => robotIn(decodeJson<RobotRecord>(value, limitedVersion));
-  return values.flatMap((value) => readable(value, decode) ?? []);
+  return values.flatMap((value) => readable(value, decodeRobot) ?? []);
 }
 
 function decodeNumber(value: Uint8Array): number {
@@ -163,7 +172,8 @@ export function createRobot(
       await transaction.lock([projectKey(project.name)]);
     }
     const id = await takeId(transaction, "robot", { project: project?.name, name, actor });
-    const robot: Robot = { ...given, id, createdMs: nowMs, updatedMs: nowMs };
+    const origin = { creatorName: actor, ...(await originOf(transaction, given.creator)) };
+    const robot: Robot = { ...given, ...origin, id, createdMs: nowMs, updatedMs: nowMs };
     const birthTs = String(transaction.startTs);
     transaction.put(robotKey(id), encodeRobot({ ...robot, birthTs }));
     const nameKey = robotNameKey(projectIdOf(project), name);
@@ -171,6 +181,15 @@ export function createRobot(
     addEvent(transaction, robot, { operation: "create", actor, nowMs });
     return ok(robot);
   });
+}
+
+async function originOf(
+  reader: Reader,
+  creator: Robot["creator"],
+): Promise<Pick<Robot, "originUserId">> {
+  const parent = creator.type === "robot" ? await findRecord(reader, creator.id) : null;
+  const originUserId = parent?.creator.type === "user" ? parent.creator.id : parent?.originUserId;
+  return originUserId === undefined ? {} : { originUserId };
 }
 
 /** Omitted fields stay unchanged. */
@@ -216,6 +235,16 @@ export async function replaceSecretHash(
   const record = await findRecord(transaction, id);
   if (record?.secretHash !== from) return;
   transaction.put(robotKey(id), encodeRobot({ ...record, secretHash: to }));
+}
+
+/** A use is not an event, and does not count as an update. */
+export async function putRobotUse(
+  transaction: Transaction,
+  id: number,
+  usedMs: number,
+): Promise<void> {
+  const record = await findRecord(transaction, id);
+  if (record !== null) transaction.put(robotKey(id), encodeRobot({ ...record, usedMs }));
 }
 
 /** Yields the robots of the system and of all projects. */

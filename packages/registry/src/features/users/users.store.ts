@@ -48,6 +48,10 @@ export interface User {
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   readonly updatedMs: number;
+  /** A time on the day of its last recorded use. */
+  readonly usedMs?: number;
+  /** The name of the account that created it. Records of 0.4.0 lack it. */
+  readonly creator?: string;
   /** Absent for a local user. With it, `passwordHash` matches no password. */
   readonly external?: External;
   /** The groups that the provider last reported. Absent for a local user. */
@@ -334,9 +338,9 @@ export function nameIn(value: Uint8Array): string {
 
 /** The transaction must have checked that the name and the email address are free. */
 export async function addUser(transaction: Transaction, creation: UserCreation): Promise<User> {
-  const { actor: _, nowMs, ...given } = creation;
+  const { actor: creator, nowMs, ...given } = creation;
   const id = await takeId(transaction, "user", creation);
-  const user: User = { id, ...given, disabled: false, createdMs: nowMs, updatedMs: nowMs };
+  const user: User = { id, ...given, creator, disabled: false, createdMs: nowMs, updatedMs: nowMs };
   putUser(transaction, { ...user, birthTs: String(transaction.startTs) });
   transaction.put(userIdKey(id), encodeJson(userVersion, { name: user.name }));
   putLookAlikeKeys(transaction, user);
@@ -376,6 +380,16 @@ async function findLookAlikes(reader: Reader, name: string): Promise<User[]> {
 
 export function putUser(transaction: Transaction, record: UserRecord): void {
   transaction.put(userKey(record.name), encodeJson(userVersion, record));
+}
+
+/** A use is not an event, and does not count as an update. */
+export async function putUserUse(
+  transaction: Transaction,
+  id: number,
+  usedMs: number,
+): Promise<void> {
+  const user = await findUserById(transaction, id);
+  if (user !== null) putUser(transaction, { ...user, usedMs });
 }
 
 /** Writes the id index for a user that was stored without one. Used by the migration. */

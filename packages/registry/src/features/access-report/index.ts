@@ -1,0 +1,8 @@
+// The report of which accounts can do what, for access reviews.
+
+import type { Feature } from "../../management/feature.ts";
+import { reportRoutes } from "./report.api.ts";
+
+export function createAccessReportFeature(): Feature {
+  return { routes: reportRoutes };
+}
