@@ -17,7 +17,7 @@ import { childCpuSeconds } from "./cpu-time.mjs";
  * @property {boolean} [mustFail] The command runs with a safeguard removed and must detect that.
  *
  * @typedef {{ passed: number, failed: number, skipped: number }} Counts
- * @typedef {Counts & { name: string, seconds: number, cpuSeconds: number }} Result
+ * @typedef {Counts & { name: string, seconds: number, cpuSeconds: number, failures?: string[] }} Result
  *
  * @typedef {object} Options
  * @property {number} concurrency How many jobs run at the same time.
@@ -111,7 +111,20 @@ async function runJob(job, isLive, { signal, write }) {
   if (isShownNow) write(`\n=== ${title}: output\n${output}`);
   const verdict = counts.failed > 0 ? "FAILED" : "ok";
   write(`=== ${title}: ${verdict} after ${seconds} s (exit code ${exitCode ?? "none"})\n\n`);
-  return { name: job.name, seconds, cpuSeconds, ...counts };
+  const failures = counts.failed > 0 ? failureLines(output) : [];
+  return { name: job.name, seconds, cpuSeconds, failures, ...counts };
+}
+
+/**
+ * Returns the first lines that name a failure, or else the end of the output.
+ *
+ * @param {string} output
+ * @returns {string[]}
+ */
+function failureLines(output) {
+  const named = [...new Set(output.match(/^ *(FAIL|not ok).*/gm))].slice(0, 4);
+  const lines = named.length > 0 ? named : output.trimEnd().split("\n").slice(-4);
+  return lines.map((line) => line.trim().slice(0, 200));
 }
 
 /**
@@ -186,6 +199,8 @@ function renderSummary(results, seconds) {
         row(each.name, [each.seconds, each.cpuSeconds, each.passed, each.failed, each.skipped]),
       ),
     "",
+    // CI services often show only the end of a log.
+    ...results.flatMap(({ failures = [], name }) => failures.map((line) => `${name}: ${line}`)),
     `finished in ${Math.floor(seconds / 60)} min ${seconds % 60} s`,
     `${total("passed")} passed, ${total("failed")} failed, ${total("skipped")} skipped\n`,
   ].join("\n");

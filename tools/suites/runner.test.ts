@@ -53,6 +53,11 @@ for (const [outcome, job, counts] of outcomes) {
   });
 }
 
+test("the end of the output names what failed", async () => {
+  const { output } = await run([shellJob("a", "echo FAIL one.test.ts; echo more; exit 1")]);
+  match(output, /^a: FAIL one\.test\.ts\nfinished in/m);
+});
+
 test("an expected failure counts as passed and is not printed", async () => {
   const script = "echo 4 passed, 1 failed, 0 skipped; exit 1";
   const { exitCode, output, total } = await run([shellJob("a", script, { mustFail: true })]);
