@@ -10,16 +10,20 @@ import { assert } from "@sampan/env";
 const periodMs = 500;
 /** A slow disk, network or CPU needs large batches. */
 const perPeriodMin = 256;
+/** On a starved CPU, large batches make every step of a transaction take a second. */
+const starvedPerPeriodMin = 64;
 
 export class RequestLane<Item> {
   readonly group: number | null;
-  /** Until this time, the lane takes no request while it is full. */
-  floodedUntilMs = 0;
+  /** True if a request was refused on arrival in the current period of a flood. */
+  hasShed = false;
+  /** True in a flood in which the CPU limits the rate, and not a disk or the network. */
+  isStarved = false;
   /** The items before `#head` have been taken. */
   #items: (Item | null)[] = [];
   #head = 0;
   #inFlight = 0;
-  #period = 0;
+  #periodStartMs = Number.NEGATIVE_INFINITY;
   #completed = 0;
   #completedBefore = 0;
 
@@ -39,9 +43,10 @@ export class RequestLane<Item> {
     return this.#inFlight === 0 && this.length === 0;
   }
 
-  /** True if more than one period of work waits. */
+  /** True if enough work is there to keep the lane busy. More would only grow old. */
   get isFull(): boolean {
-    return this.length > this.#perPeriod;
+    const started = this.group === null ? 0 : this.#inFlight;
+    return this.length > 0 && started + this.length > 1.5 * this.#perPeriod;
   }
 
   /** The time that the waiting requests need at the recent rate. */
@@ -50,6 +55,7 @@ export class RequestLane<Item> {
   }
 
   get #perPeriod(): number {
+    if (this.isStarved) return Math.max(starvedPerPeriodMin, this.#completedBefore);
     return Math.max(perPeriodMin, this.#completed, this.#completedBefore);
   }
 
@@ -84,11 +90,11 @@ export class RequestLane<Item> {
   }
 
   end(nowMs: number): void {
-    const period = Math.floor(nowMs / periodMs);
-    if (period !== this.#period) {
-      this.#completedBefore = period === this.#period + 1 ? this.#completed : 0;
+    const elapsedMs = nowMs - this.#periodStartMs;
+    if (elapsedMs >= periodMs) {
+      this.#completedBefore = Math.floor((this.#completed * periodMs) / elapsedMs);
       this.#completed = 0;
-      this.#period = period;
+      this.#periodStartMs = nowMs;
     }
     this.#inFlight -= 1;
     this.#completed += 1;

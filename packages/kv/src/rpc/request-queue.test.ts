@@ -143,8 +143,35 @@ queueTest("a flood of writes is refused on arrival, until it ends", async (scene
   await clock.sleep(1_100);
   void submit(write);
   deepEqual([submit(write), submit({ group: 2 })], ["wait", "served"]);
-  equal((await first).filter((reply) => reply === "served").length, 2 * 256);
+  equal((await first).filter((reply) => reply === "served").length, 1.5 * 256);
+  await clock.sleep(2_200);
   deepEqual(kinds(await burst(700, write)), ["served"]);
+});
+
+queueTest("a flood on a starved CPU is served in batches that end promptly", async (scene) => {
+  const { clock, node, spend, submit } = scene;
+  // A write ends two turns later, and each turn costs 4 ms for each write in flight.
+  let steps: (() => void)[] = [];
+  const step = () => new Promise<void>((resolve) => steps.push(resolve));
+  const run = () =>
+    step()
+      .then(step)
+      .then(() => "served");
+  const latencies: number[] = [];
+  for (let offered = 0; clock.monotonic() < 20_000; await node.env.clock.sleep(11)) {
+    const startMs = clock.monotonic();
+    for (; offered < startMs * 0.625; offered += 1) {
+      void Promise.resolve(submit({ group: 1, run })).then((reply) => {
+        if (reply === "served" && startMs > 10_000) latencies.push(clock.monotonic() - startMs);
+      });
+    }
+    const due = steps;
+    steps = [];
+    spend(4 * due.length);
+    for (const resolve of due) resolve();
+  }
+  const prompt = latencies.filter((ms) => ms < 1_500).length;
+  ok(prompt > 1_000, `${prompt} of 1,250`);
 });
 
 queueTest("streams stop reading in a long turn", async ({ queue, spend, submit }) => {

@@ -45,11 +45,13 @@ const sliceMs = 10;
 const startsPerYield = 32;
 /** A longer turn of the event loop counts as this long, because the process may have been paused. */
 const turnMsMax = 500;
+/** If turns take longer than this on average, the process lacks CPU time. */
+const starvedTurnMs = 50;
 /** A lane that is this far behind serves its newest requests first, whose clients still wait. */
 const behindMs = 1_000;
 /** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
 export const waitMsMax = 4_000;
-/** A flood ends when its lane has not been full for this long. */
+/** A flood ends after a period of this length in which its lane has refused nothing. */
 const floodMs = 2_000;
 /** Streams stop reading when a turn has taken this long, because decoding takes time too. */
 const readingMsMax = 200;
@@ -70,12 +72,17 @@ export class RequestQueue {
   readonly #groups = new Map<number, Lane>();
   /** The lanes in which new work waits, in the order of their turns. */
   readonly #backlog = new Set<Lane>();
+  /** These lanes take no request while they are full. */
+  readonly #flooded = new Set<Lane>();
   readonly #memory = new RequestMemory();
   /** The monotonic start of the current slice, or null if there is none. */
   #sliceStartMs: number | null = null;
   #sliceMs = sliceMs;
   /** A clock that leaves out pauses of the process. It runs while requests wait. */
   #runningMs = 0;
+  /** The latest reading of the monotonic clock. */
+  #nowMs = 0;
+  #meanTurnMs = 0;
   #isDraining = false;
 
   constructor(env: Env) {
@@ -113,9 +120,20 @@ export class RequestQueue {
   }
 
   #sheds(lane: Lane): boolean {
-    if (this.#runningMs >= lane.floodedUntilMs || !lane.isFull) return false;
-    lane.floodedUntilMs = this.#runningMs + floodMs;
+    if (!this.#flooded.has(lane) || !lane.isFull) return false;
+    lane.hasShed = true;
     return true;
+  }
+
+  #markFlooded(lane: Lane): void {
+    this.#flooded.add(lane);
+    lane.hasShed = false;
+    this.#clock.timer(floodMs, () => {
+      if (lane.hasShed) return this.#markFlooded(lane);
+      this.#flooded.delete(lane);
+      lane.isStarved = false;
+      this.#forgetIfIdle(lane);
+    });
   }
 
   #laneOf({ group, stage }: Work<unknown>): Lane {
@@ -132,6 +150,7 @@ export class RequestQueue {
   /** Begins a slice if there is none. Only its timer ends it, which proves that the loop has turned. */
   #hasTime(): boolean {
     const nowMs = this.#clock.monotonic();
+    this.#nowMs = nowMs;
     if (this.#sliceStartMs === null) {
       this.#sliceStartMs = nowMs;
       this.#clock.timer(sliceMs, () => this.#endSlice(nowMs));
@@ -143,12 +162,17 @@ export class RequestQueue {
     this.#sliceStartMs = null;
     const turnMs = this.#clock.monotonic() - startMs;
     this.#runningMs += Math.min(turnMs, turnMsMax);
+    this.#meanTurnMs += (Math.min(turnMs, turnMsMax) - this.#meanTurnMs) / 8;
     // If reading and refusing make the turns long, useful work must still get its part of each.
     const shareMs = this.meter.isOverloaded ? Math.min(turnMs / 2, readingMsMax / 2) : 0;
     this.#sliceMs = Math.max(sliceMs, shareMs);
+    const isStarved = this.#meanTurnMs > starvedTurnMs;
+    for (const lane of this.#flooded) lane.isStarved = isStarved;
     for (const lane of this.#backlog) {
-      const isFlooded = this.#delayMs(lane) > behindMs && lane.backlogMs > waitMsMax;
-      if (isFlooded) lane.floodedUntilMs = this.#runningMs + floodMs;
+      // A starved lane is slower than the least rate that `backlogMs` assumes.
+      const backlogMsMax = isStarved ? waitMsMax / 2 : waitMsMax;
+      const isFlooded = this.#delayMs(lane) > behindMs && lane.backlogMs > backlogMsMax;
+      if (isFlooded && !this.#flooded.has(lane)) this.#markFlooded(lane);
       while (this.#delayMs(lane) > waitMsMax || (isFlooded && lane.isFull))
         this.#settle(lane, lane.takeOldest(), "wait");
       if (lane.length === 0) this.#backlog.delete(lane);
@@ -215,7 +239,7 @@ export class RequestQueue {
     const reply = work.run();
     lane.begin();
     if (!(reply instanceof Promise)) {
-      lane.end(this.#runningMs);
+      lane.end(this.#nowMs);
       this.#forgetIfIdle(lane);
       return reply;
     }
@@ -224,7 +248,7 @@ export class RequestQueue {
     this.#memory.hold(account, bytes);
     const end = () => {
       this.#memory.release(account, bytes);
-      lane.end(this.#runningMs);
+      lane.end(this.#nowMs);
       if (lane.length > 0) void this.#drain();
       else this.#forgetIfIdle(lane);
     };
@@ -233,6 +257,7 @@ export class RequestQueue {
   }
 
   #forgetIfIdle(lane: Lane): void {
-    if (lane.group !== null && lane.isIdle) this.#groups.delete(lane.group);
+    if (lane.group !== null && lane.isIdle && !this.#flooded.has(lane))
+      this.#groups.delete(lane.group);
   }
 }
