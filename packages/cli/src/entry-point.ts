@@ -1,30 +1,68 @@
-// Chooses how much of the command line a process loads. Node never unloads a module, so a server
-// loads only its own command. So does a download, which must start quickly.
+// Chooses how much of the command line a process loads. A frequent command loads only its own code,
+// which halves its start. Node never unloads a module, so this also saves a server's memory.
 
-import type { Command } from "commander";
-import { escapingTerminal } from "./output.ts";
-import { createRoot, exitCodeOf } from "./root-command.ts";
+import type { Noun, Verb } from "./admin/client/verb.ts";
+import { type AddCommands, runProgram } from "./program.ts";
 import type { Terminal } from "./terminal.ts";
+import { addVersion } from "./version.ts";
 
-type AddCommand = (program: Command, terminal: Terminal) => void;
-
-const loneCommands = new Map<string, () => Promise<AddCommand>>([
+/** Any other first argument loads all of main.ts. */
+export const loneCommands = new Map<string, () => Promise<AddCommands>>([
+  ["--version", async () => addVersion],
+  ["version", async () => addVersion],
   ["up", async () => (await import("./host/up.ts")).addUp],
   ["serve", async () => (await import("./host/serve.ts")).addServe],
+  ["supernode", async () => (await import("./host/supernode.ts")).addSupernode],
+  ["agent", async () => (await import("./node/agent.ts")).addAgent],
+  ["swarm", async () => (await import("./node/swarm.ts")).addSwarm],
+  ["preheat", async () => (await import("./host/preheat.ts")).addPreheat],
+  ["kv", async () => (await import("./host/kv.ts")).addKv],
+  ["login", async () => (await import("./admin/session.ts")).addSession],
+  ["whoami", async () => (await import("./admin/session.ts")).addSession],
+  ["doctor", async () => (await import("./doctor/doctor.ts")).addDoctor],
   ["get", async () => (await import("./get/get.ts")).addGet],
+  ["backup", async () => (await import("./backup/backup.ts")).addBackup],
+  ["docs", async () => (await import("./docs.ts")).addDocs],
+  ["project", async () => noun((await import("./admin/projects/project.ts")).projectNoun)],
+  ["repository", async () => noun((await import("./admin/repository.ts")).repositoryNoun)],
+  ["tag", async () => noun((await import("./admin/tag.ts")).tagNoun)],
+  ["trash", async () => noun((await import("./admin/trash/trash.ts")).trashNoun)],
+  ["retention", async () => noun((await import("./admin/retention/retention.ts")).retentionNoun)],
+  ["webhook", async () => noun((await import("./admin/webhooks/webhook.ts")).webhookNoun)],
+  ["scan", async () => noun((await import("./admin/scanning/scan.ts")).scanNoun)],
+  ["member", async () => noun((await import("./admin/member.ts")).memberNoun)],
+  ["robot", async () => noun((await import("./admin/robots/robot.ts")).robotNoun)],
+  ["token", async () => noun((await import("./admin/token.ts")).tokenNoun)],
+  ["quota", async () => noun((await import("./admin/quota.ts")).quotaNoun)],
+  ["gc", async () => noun((await import("./admin/gc.ts")).gcNoun)],
+  ["job", async () => noun((await import("./admin/job.ts")).jobNoun)],
+  ["audit", async () => noun((await import("./admin/audit.ts")).auditNoun)],
+  ["config", async () => noun((await import("./admin/config.ts")).configNoun)],
+  ["registry", async () => noun((await import("./admin/registry.ts")).registryNoun)],
+  [
+    "replication",
+    async () => noun((await import("./admin/replication/replication.ts")).replicationNoun),
+  ],
+  ["advisories", async () => noun((await import("./admin/advisories.ts")).advisoriesNoun)],
+  ["import", async () => noun((await import("./state/import.ts")).importNoun)],
+  ["status", async () => verb((await import("./admin/status.ts")).statusVerb)],
+  ["apply", async () => verb((await import("./state/verbs.ts")).applyVerb)],
+  ["export", async () => verb((await import("./state/verbs.ts")).exportVerb)],
 ]);
 
+async function noun(definition: Noun): Promise<AddCommands> {
+  const { addNoun } = await import("./admin/client/verb.ts");
+  return (program, terminal) => addNoun(program, terminal, definition);
+}
+
+async function verb(definition: Verb): Promise<AddCommands> {
+  const { addVerb } = await import("./admin/client/verb.ts");
+  return (program, terminal) => addVerb(program, terminal, definition);
+}
+
 /** Runs `sampan` with these arguments, as `main` does, and returns the exit code. */
-export async function runSampan(argv: readonly string[], unescaped: Terminal): Promise<number> {
+export async function runSampan(argv: readonly string[], terminal: Terminal): Promise<number> {
   const load = loneCommands.get(argv[0] ?? "");
-  if (load === undefined) return await (await import("./main.ts")).main(argv, unescaped);
-  const terminal = escapingTerminal(unescaped);
-  try {
-    const program = createRoot("sampan", terminal);
-    (await load())(program, terminal);
-    await program.parseAsync([...argv], { from: "user" });
-    return 0;
-  } catch (error) {
-    return exitCodeOf(error, terminal, "sampan");
-  }
+  if (load === undefined) return await (await import("./main.ts")).main(argv, terminal);
+  return await runProgram(await load(), argv, terminal);
 }

@@ -41,7 +41,6 @@ import { trashNoun } from "./admin/trash/trash.ts";
 import { userNoun } from "./admin/user.ts";
 import { vexNoun } from "./admin/vex.ts";
 import { webhookNoun } from "./admin/webhooks/webhook.ts";
-import { acceptYes, addAliases, expandScanHabits } from "./aliases.ts";
 import { addCopy } from "./artifact/copy-options.ts";
 import { addKeygen } from "./artifact/keygen.ts";
 import { addSignAndVerify } from "./artifact/signing-options.ts";
@@ -49,7 +48,6 @@ import { addBackup } from "./backup/backup.ts";
 import { addCompletion } from "./completion.ts";
 import { addDocs } from "./docs.ts";
 import { addDoctor } from "./doctor/doctor.ts";
-import { addFlagAliases } from "./flag-aliases.ts";
 import { addGet } from "./get/get.ts";
 import { addKv } from "./host/kv.ts";
 import { addPreheat } from "./host/preheat.ts";
@@ -60,8 +58,7 @@ import { addSupernode } from "./host/supernode.ts";
 import { addUp } from "./host/up.ts";
 import { addAgent } from "./node/agent.ts";
 import { addSwarm } from "./node/swarm.ts";
-import { escapingTerminal } from "./output.ts";
-import { createRoot, exitCodeOf } from "./root-command.ts";
+import { buildProgram, runProgram } from "./program.ts";
 import { importNoun } from "./state/import.ts";
 import { applyVerb, exportVerb } from "./state/verbs.ts";
 import type { Terminal } from "./terminal.ts";
@@ -72,12 +69,7 @@ export type { Terminal } from "./terminal.ts";
 
 /** Runs the arguments (without the program name) and returns the exit code; see FailureExitCode. */
 export async function main(argv: readonly string[], terminal: Terminal): Promise<number> {
-  try {
-    await createProgram(terminal).parseAsync(expandScanHabits(helpLast(argv)), { from: "user" });
-    return 0;
-  } catch (error) {
-    return exitCodeOf(error, escapingTerminal(terminal), "sampan");
-  }
+  return await runProgram(addCommands, helpLast(argv), terminal);
 }
 
 /** Rewrites `help project create` as `project create --help`; commander's `help` takes one word. */
@@ -86,22 +78,17 @@ function helpLast(argv: readonly string[]): string[] {
   return first === "help" && words.length > 1 ? [...words, "--help"] : [...argv];
 }
 
-export function createProgram(unescaped: Terminal): Command {
-  const terminal = escapingTerminal(unescaped);
-  const program = createRoot("sampan", terminal)
+export function createProgram(terminal: Terminal): Command {
+  return buildProgram(addCommands, terminal);
+}
+
+function addCommands(program: Command, terminal: Terminal): void {
+  program
     .description(
       "Sampan is a container registry, a P2P image distribution system and a distributed " +
         "key-value store.",
     )
     .addHelpText("after", examples);
-  addCommands(program, terminal);
-  addAliases(program);
-  addFlagAliases(program);
-  acceptYes(program);
-  return program;
-}
-
-function addCommands(program: Command, terminal: Terminal): void {
   program.commandsGroup("Run a server:");
   addUp(program, terminal);
   addServe(program, terminal);
