@@ -18,7 +18,7 @@ import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
 import { systemRoutes, systemTabs } from "./pages/system/routes.ts";
 import { tagHistoryRoutes, trashRoutes, trashTabs } from "./pages/undo/routes.ts";
 import { webhookRoutes, webhookTabs } from "./pages/webhooks/routes.ts";
-import { RequireAdmin, RequireUser, SessionRoot } from "./shell/guards.tsx";
+import { RequireAdmin, RequireUser, RequireUserUnlessOpen, SessionRoot } from "./shell/guards.tsx";
 import { Layout } from "./shell/layout.tsx";
 import { ProjectRoot, ProjectTabs } from "./shell/project-layout.tsx";
 import { CrashPage, NotFoundPage } from "./shell/status-pages.tsx";
@@ -81,7 +81,12 @@ export const routes: RouteObject[] = [
     HydrateFallback: () => null,
     children: [
       ...signInRoutes,
-      { Component: Layout, children: [{ ErrorBoundary: CrashPage, children: pages }] },
+      {
+        Component: RequireUserUnlessOpen,
+        children: [
+          { Component: Layout, children: [{ ErrorBoundary: CrashPage, children: pages }] },
+        ],
+      },
     ],
   },
 ];

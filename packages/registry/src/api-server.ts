@@ -3,7 +3,7 @@
 
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { Readable } from "node:stream";
-import { type Env, errorCode, errorMessage, ok, type Result } from "@sampan/env";
+import { type Env, err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
 import { statusTextWith } from "@sampan/oci/model";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
@@ -17,6 +17,7 @@ import { clientAddressOf } from "./http/forwarding.ts";
 import { createOriginOf } from "./http/origin.ts";
 import { overloadMessage, type WriteAdmission } from "./http/write-admission.ts";
 import { createAllowedMethods } from "./management/allowed-methods.ts";
+import { denyAnonymous } from "./management/anonymous-access.ts";
 import { authorize } from "./management/authorization.ts";
 import { headersFor, identifyCaller } from "./management/caller.ts";
 import { failed } from "./management/failure.ts";
@@ -311,6 +312,8 @@ async function admit(
   const identified = await identifyCaller(context, request, isRevalidation);
   if (!identified.ok) return identified;
   const identity = identified.value;
+  const denied = await denyAnonymous(context, operation, identity);
+  if (denied !== null) return err(denied);
   const params = request.params as Record<string, string | undefined>;
   const isName = parseBoolean(request.headers["x-is-resource-name"]);
   await salvageRecords(context, { operation, identity, params, isName });

@@ -275,7 +275,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createSigningFeature(env, signingDeps),
     createVulnerabilityPolicyFeature(env, { store: deps.store, reports: scanning.reports }),
     createUsersFeature(),
-    createConfigurationFeature(),
+    createConfigurationFeature(deps),
     createGcFeature(env, deps, options),
     createTrashSpaceFeature(env, deps, options),
     deps.backup,

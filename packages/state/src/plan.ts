@@ -444,7 +444,7 @@ function unusedLibrary({ projects }: Document, facts: Facts | undefined): Projec
   if (stored === undefined) return undefined;
   if (facts === undefined || facts.rights || facts.projectsWithImages.includes("library"))
     return undefined;
-  const { members = [], ...rest } = omit(stored, ["name", "public"]) as Project;
+  const { members = [], ...rest } = omit(stored, ["name", "public", "internal"]) as Project;
   const isUnused = maskedText(rest) === "{}" && members.every((each) => each.user === user.builtIn);
   return isUnused ? stored : undefined;
 }

@@ -1,7 +1,7 @@
 // Asks the server what a caller who is not a system administrator may do.
 
 import { permissionsOfRole, publicPermissions } from "@sampan/registry/checks";
-import { type ApiPermission, type ApiProject, projectSetting } from "@sampan/registry/schema";
+import { type ApiPermission, type ApiProject, visibilityOf } from "@sampan/registry/schema";
 import { type Api, get, mapConcurrently } from "./api.ts";
 import type { Document } from "./document/document.ts";
 import { subjectOf } from "./entries.ts";
@@ -27,9 +27,8 @@ export async function readRights(
     const whole = new Set(all.filter((each) => !each.repositories).map(nameOf));
     // A caller with a repository limit gets a list that lacks the robots beyond that limit.
     if (!whole.has("robot:list")) unread.add(subjectOf(projectRobot, [name]));
-    const isPublic = projectSetting(metadata, "public");
     if (
-      isPublic &&
+      visibilityOf(metadata) !== "private" &&
       all.every((each) => (publicPermissions as ReadonlySet<string>).has(nameOf(each)))
     )
       foreign.add(name);

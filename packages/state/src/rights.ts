@@ -110,14 +110,19 @@ function needsOfProject(
     (name) =>
       (name !== "name" &&
         name !== "public" &&
+        name !== "internal" &&
         (name !== "shared_name" || action === "update") &&
         (after as Project)[name as "mirror"] !== undefined) ||
       (action === "update" && name === "mirror"),
   );
-  if (action === "update") return ["project:update", isRouted && "/project:create"];
+  const isReserved =
+    settings.public_project_restriction === "adminonly" &&
+    fields.includes("public") &&
+    (after as Project).public === true;
+  if (action === "update") return ["project:update", (isRouted || isReserved) && "/project:create"];
   const isOpen = !rights.isRobot && settings.project_creation_restriction !== "adminonly";
   return [
-    (isRouted || !isOpen) && "/project:create",
+    (isRouted || isReserved || !isOpen) && "/project:create",
     (after as Project).proxy_cache !== undefined && "/registry:list",
   ];
 }

@@ -6,7 +6,6 @@ import {
   type ApiProject,
   modelFilePaths,
   modelType,
-  projectSetting,
   pullCommands,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
@@ -17,6 +16,7 @@ import { api } from "./client/paths.ts";
 import type { ApiResponse } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Call, type Verb, verb } from "./client/verb.ts";
+import { allowsAnonymousPulls } from "./projects/visibility.ts";
 
 const modelWord = { "<MODEL>": "PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST" } as const;
 
@@ -61,7 +61,7 @@ export async function modelFacts(
 /** A project that the caller may not read is private. */
 async function isPublic(server: Call["server"], project: string): Promise<boolean> {
   const { status, body } = await server.ask("GET", api`/projects/${project}`);
-  return status === 200 && projectSetting((body as ApiProject).metadata, "public");
+  return status === 200 && allowsAnonymousPulls(server, body as ApiProject);
 }
 
 /** Reads the type first, to name it in the error. The digest keeps both requests on one artifact. */

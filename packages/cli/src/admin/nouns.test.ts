@@ -54,7 +54,16 @@ test("projects and their contents", async (context) => {
   await sampan("artifact list team-a/app:pack --type image -q", /^$|^sampan: no artifacts/);
   const facts = /type +model\n.*parameters +8\.0B\n.*temperature=0\.6\n.*ollama pull --insecure /s;
   ok(!(await sampan("artifact show team-a/app:llama", facts)).includes("amd64"));
+  await sampan("config set anonymous_access false");
+  await sampan("artifact show team-a/app:llama", /pull +oras copy /);
+  await sampan("config set anonymous_access true");
+  await sampan("project update team-a --internal --public", /either --public or --internal/, {
+    code: 2,
+  });
+  await sampan("project update team-a --internal", /team-a is now internal/);
+  await sampan("search team-a", /project +internal.*repository +internal/s);
   await sampan("project update team-a --private");
+  await sampan("project show team-a", /access +private/);
   await sampan("artifact show team-a/app:llama", /pull +oras copy /);
   await sampan("artifact card team-a/app:pack", /^# Tiny\n\ufffd\]0;title\ufffd\ufffd2J\n$/);
   equal(JSON.parse(await sampan("artifact card team-a/app:pack --json")).text, card);

@@ -4,8 +4,8 @@ import {
   type ApiArtifactSearch,
   type ApiFoundArtifact,
   type ApiSearch,
-  projectSetting,
   searchKinds,
+  visibilityOf,
 } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
@@ -122,16 +122,11 @@ async function findArtifacts(
 function rowsOf({ project, repository }: ApiSearch): string[][] {
   const access = (isPublic: boolean): string => (isPublic ? "public" : "private");
   return [
-    ...project.map(({ name, metadata }) => [
-      name,
-      "project",
-      access(projectSetting(metadata, "public")),
-      "-",
-    ]),
+    ...project.map(({ name, metadata }) => [name, "project", visibilityOf(metadata), "-"]),
     ...repository.map((each) => [
       each.repository_name,
       "repository",
-      access(each.project_public),
+      each.project_internal ? "internal" : access(each.project_public),
       String(each.artifact_count),
     ]),
   ];

@@ -93,6 +93,24 @@ test("a project's administrator exports, applies and prunes its own projects", a
   }
   equal(await sampan("export"), before);
 
+  await sampan("apply -f -", /applied 1/, {
+    input: "settings: {public_project_restriction: adminonly, anonymous_access: false}",
+  });
+  const own = (fields: string) => ({ input: `projects: [{name: own, ${fields}}]` });
+  await alice("apply -f -", /system permission project:create/, {
+    ...own("public: true"),
+    code: 2,
+  });
+  await sampan("apply -f -", /both public and internal/, {
+    ...own("public: true, internal: true"),
+    code: 2,
+  });
+  await alice("apply -f -", /applied 1/, own("internal: true"));
+  await sampan("export", /anonymous_access: false.*name: own\s+internal: true/s);
+  doesNotMatch(await as("bot_labeller")("export"), /name: own/);
+  await alice("apply -f -", /applied 1/, own("internal: false"));
+  await sampan("project show own", /access +private/);
+
   const leaves =
     "projects: [{name: own, members: [{user: alice, role: guest}], labels: [{name: b}]}]";
   await alice("apply -f -", /applied 2/, { input: leaves });

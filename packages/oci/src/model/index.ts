@@ -23,6 +23,7 @@ export type { DistributionError, ErrorEntry, WireError } from "./distribution-er
 export { distributionErrors, errorBody, parseErrorBody } from "./distribution-errors.ts";
 export type { ImageReference, ImageReferenceFailure } from "./image-reference.ts";
 export { formatImageReference, isRegistryHost, parseImageReference } from "./image-reference.ts";
+export { loginRequiredHeader } from "./login-required.ts";
 export type { ImageIndex, ImageManifest, Manifest, ManifestFailure } from "./manifest.ts";
 export {
   manifestBytesMax,

@@ -8,7 +8,7 @@ import { type Digest, parseDigest, parseManifest } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
 import type { RecordStore } from "./record-files.ts";
 import { elapsedSince, mayDelete, needsRestamp } from "./record-times.ts";
-import { isDefinite, isDenial } from "./refusals.ts";
+import { isDefinite, isDenial, isLoginRequired } from "./refusals.ts";
 import { canonicalName } from "./registry-location.ts";
 import type { Caller, FoundManifest, ManifestRequest, Refusal } from "./source.ts";
 
@@ -143,6 +143,7 @@ export class PublicContent {
   /** Deletes the records that a registry's refusal of a tag or digest may apply to. */
   refused(caller: Caller, reference: string, refusal: Refusal): void {
     const { status } = refusal;
+    if (isLoginRequired(refusal)) this.#deleteRegistry(caller);
     // A wrong password or an expired token says nothing about the content.
     if (!isDefinite(refusal) || (status === 401 && caller.credential !== "")) return;
     const repository = canonicalName(caller);
@@ -205,6 +206,13 @@ export class PublicContent {
       const fits = this.#records.size <= recordsMax && this.#contentBytes <= contentBytesMax;
       if (fits && !mayDelete(this.clock, oldest.confirmedMs, this.#options.maxAgeMs)) return;
       this.#delete(oldest);
+    }
+  }
+
+  #deleteRegistry(caller: Caller): void {
+    const prefix = `${canonicalName(caller).split("/", 1)[0]}/`;
+    for (const record of this.#records.values()) {
+      if (record.repository.startsWith(prefix)) this.#delete(record);
     }
   }
 

@@ -7,7 +7,7 @@ import type { Refusal, RefusalCause } from "./source.ts";
 type Caused<Cause extends RefusalCause> = Refusal & { readonly cause: Cause };
 
 /** The registry does not let this client read the repository. */
-type Denied = Caused<"denied" | "wrong-login">;
+type Denied = Caused<"denied" | "wrong-login" | "login-required">;
 /** The registry does not have the content, or serves it to no client. */
 type Gone = Caused<"not-found" | "blocked">;
 /** The registry has not decided: it has failed, or another host has responded in its place. */
@@ -21,6 +21,7 @@ export type SourceResponse<Content> = Result<Content, SourceFailure>;
 const kinds: Readonly<Record<RefusalCause, "denied" | "gone" | "outage" | "declined">> = {
   denied: "denied",
   "wrong-login": "denied",
+  "login-required": "denied",
   "not-found": "gone",
   blocked: "gone",
   outage: "outage",
@@ -63,6 +64,10 @@ export function isOutage(refusal: Refusal): boolean {
 
 export function isWrongLogin(refusal: Refusal): boolean {
   return causeOf(refusal) === "wrong-login";
+}
+
+export function isLoginRequired(refusal: Refusal): boolean {
+  return causeOf(refusal) === "login-required";
 }
 
 /** Returns true if either the image is blocked or deleted, or the client has lost its access. */

@@ -2,7 +2,7 @@
 // nothing, because a maintenance or login page has it too.
 
 import { err, IoError, ok } from "@sampan/env";
-import { parseErrorBody } from "@sampan/oci/model";
+import { loginRequiredHeader, parseErrorBody } from "@sampan/oci/model";
 import {
   type BlobBody,
   describeWebPage,
@@ -48,7 +48,8 @@ export async function readRefusal(response: HttpResponse, isHead = false): Promi
   const head = { ...statusAndWait(response), challenge: response.header("www-authenticate") };
   const body = Buffer.from(await response.bytes(refusalBytesMax)).toString("utf8");
   const errors = parseErrorBody(body).map(({ code, message }) => `${code}: ${message}`);
-  const cause = causeOfStatus(head.status);
+  const needsLogin = head.status === 401 && response.header(loginRequiredHeader) !== null;
+  const cause = needsLogin ? "login-required" : causeOfStatus(head.status);
   const hasHeader =
     head.challenge !== null || response.header("docker-distribution-api-version") !== null;
   if (cause === "outage" || hasHeader || errors.length > 0) {

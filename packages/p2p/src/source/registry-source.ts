@@ -32,7 +32,7 @@ import { isForbiddenAddress } from "./forbidden-addresses.ts";
 import { statusAndWait } from "./http-refusal.ts";
 import { withPatience } from "./patience.ts";
 import { readReferrersPage, referrersQueryOf } from "./referrers.ts";
-import { isDefinite, type SourceResponse, sourceFailure } from "./refusals.ts";
+import { isDefinite, isLoginRequired, type SourceResponse, sourceFailure } from "./refusals.ts";
 import { blobPath, find, read, readPieceHashes } from "./registry-blobs.ts";
 import {
   isDockerHub,
@@ -245,6 +245,8 @@ async function askWithToken(
     ...(await readRefusal(first)),
     challenge: challenge?.replace(faultOfToken, "") ?? null,
   };
+  // Another anonymous token would be refused too.
+  if (request.login === null && isLoginRequired(refused)) return err(refused);
   const token = await tokens.challenged(request, { challenge, sent });
   // The client still gets the challenge, because the token service may respond to it.
   if (!token.ok) return err(tokenRefusal(failure?.refused ? failure : token.error, refused));
@@ -254,6 +256,7 @@ async function askWithToken(
   const isDenied = second.status === 401 || (second.status === 403 && request.login === null);
   if (!isDenied) return ok(second);
   const denied = await readRefusal(second);
+  if (isLoginRequired(denied)) return err({ ...denied, challenge: refused.challenge });
   return err(isDefinite(denied) ? refused : denied);
 }
 

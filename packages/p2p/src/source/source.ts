@@ -9,6 +9,8 @@ export type RefusalCause =
   | "denied"
   /** The login itself is wrong, whichever repository it asks for. */
   | "wrong-login"
+  /** The registry refuses anonymous clients, whichever repository they ask for. */
+  | "login-required"
   | "not-found"
   /** The image is deleted for good, or blocked by a pull policy or by law. */
   | "blocked"

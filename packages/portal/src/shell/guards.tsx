@@ -44,6 +44,11 @@ export function RequireUser(): ReactNode {
   return user !== null || isAdmin ? <Outlet /> : <SignInFirst />;
 }
 
+export function RequireUserUnlessOpen(): ReactNode {
+  const { user, info } = useSession();
+  return user !== null || info.sampan_anonymous_access !== false ? <Outlet /> : <SignInFirst />;
+}
+
 export function RequireAdmin(): ReactNode {
   return useSession().isAdmin ? <Outlet /> : <ForbiddenPage />;
 }

@@ -1,7 +1,7 @@
 // Loads the project in the URL with the user's permissions, and shows its header and tabs.
 
 import { Badge } from "@mantine/core";
-import { type ApiPermission, type ApiProject, projectSetting } from "@sampan/registry/schema";
+import { type ApiPermission, type ApiProject, visibilityOf } from "@sampan/registry/schema";
 import { lazy, type ReactNode, Suspense } from "react";
 import { Outlet, useLocation, useParams } from "react-router";
 import { ApiError, path } from "../api/client.ts";
@@ -101,12 +101,14 @@ export function ProjectTabs(): ReactNode {
   );
 }
 
+const visibilityColors = { private: "gray", internal: "blue", public: "green" } as const;
+
 export function ProjectBadges({ project }: { project: ApiProject }): ReactNode {
   const t = useCommonText();
-  const isPublic = projectSetting(project.metadata, "public");
+  const visibility = visibilityOf(project.metadata);
   return (
     <>
-      <Badge color={isPublic ? "green" : "gray"}>{t(isPublic ? "public" : "private")}</Badge>
+      <Badge color={visibilityColors[visibility]}>{t(visibility)}</Badge>
       {Boolean(project.registry_id) && !project.mirror && (
         <Badge color="blue">{t("proxyCache")}</Badge>
       )}

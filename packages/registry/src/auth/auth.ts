@@ -21,6 +21,7 @@ import {
   accountRefused,
   challengeFor,
   insufficientAccess,
+  loginRequired,
   providerUnavailable,
   readOnly,
   robotEnded,
@@ -32,7 +33,7 @@ import {
   wrongPassword,
 } from "./failure.ts";
 import type { Identity, TokenAccess } from "./identity.ts";
-import { actorOf, anonymous, scannedRepositoryOf } from "./identity.ts";
+import { actorOf, anonymous, isAnonymous, scannedRepositoryOf } from "./identity.ts";
 import type { Lane } from "./passwords/check-queue.ts";
 import type { PasswordChange, PasswordChangeFailure } from "./passwords/password-change.ts";
 import { changePassword } from "./passwords/password-change.ts";
@@ -307,13 +308,12 @@ async function unlessReadOnly(
 
 function checkPermissions(state: AuthState, caller: Caller, need: Need) {
   if (caller.authorization === null) {
-    if (caller.skipsChallenge) return decideVerified(state.store, ok(anonymous), { caller, need });
+    if (caller.skipsChallenge) return decideVerified(state, ok(anonymous), { caller, need });
     return err(challengeFor(caller.origin, need, null));
   }
   const verified = state.verification.verify(caller.authorization, caller.clientAddress);
-  if (!(verified instanceof Promise))
-    return decideVerified(state.store, verified, { caller, need });
-  return verified.then((fresh) => decideVerified(state.store, fresh, { caller, need }));
+  if (!(verified instanceof Promise)) return decideVerified(state, verified, { caller, need });
+  return verified.then((fresh) => decideVerified(state, fresh, { caller, need }));
 }
 
 interface Request {
@@ -321,14 +321,37 @@ interface Request {
   readonly need: Need;
 }
 
-function decideVerified(store: Store, verified: Verified, { caller, need }: Request) {
+function decideVerified(
+  state: AuthState,
+  verified: Verified,
+  request: Request,
+): Checked | Promise<Checked> {
+  const { caller, need } = request;
   if (!verified.ok) return err(verifyFailure(caller.origin, need, verified.error));
   const identity = verified.value;
   caller.noteUser?.(actorOf(identity));
+  // The version check reveals nothing, and clients use it to test the token service.
+  if (!isAnonymous(identity) || need.type === "version")
+    return decide(state.store, identity, request);
+  const decideWith = ({ anonymous_access: isAllowed }: Configuration) =>
+    isAllowed
+      ? decide(state.store, identity, request)
+      : err(loginRequired(caller.origin, need, identity));
+  const configuration = state.configuration.get();
+  return configuration instanceof Promise
+    ? configuration.then(decideWith)
+    : decideWith(configuration);
+}
+
+function decide(
+  store: Store,
+  identity: Identity,
+  { caller, need }: Request,
+): Checked | Promise<Checked> {
   const may = mayDo(store, identity, need);
-  const refusal = () => err(insufficientAccess(caller.origin, need, identity));
-  if (!(may instanceof Promise)) return may ? verified : refusal();
-  return may.then((allowed) => (allowed ? verified : refusal()));
+  const resultOf = (isAllowed: boolean): Checked =>
+    isAllowed ? ok(identity) : err(insufficientAccess(caller.origin, need, identity));
+  return may instanceof Promise ? may.then(resultOf) : resultOf(may);
 }
 
 function mayDo(store: Store, identity: Identity, need: Need): boolean | Promise<boolean> {
@@ -378,9 +401,13 @@ async function issueToken(
   { store, tokens, configuration }: AuthState,
   { identity, scopes, client }: TokenRequest,
 ): Promise<Result<IssuedToken, AuthFailure>> {
+  const { token_expiration: lifeMinutes, anonymous_access: allowsAnonymous } =
+    await configuration.get();
   const access: TokenAccess[] = [];
-  for (const scope of scopes) access.push(await grantedOf(store, identity, scope));
-  const { token_expiration: lifeMinutes } = await configuration.get();
+  // A client can read its token, whose grants would reveal the names of public projects.
+  if (allowsAnonymous || !isAnonymous(identity)) {
+    for (const scope of scopes) access.push(await grantedOf(store, identity, scope));
+  }
   const { name: user, credentialRef = null } =
     identity.type === "anonymous" ? { name: null } : identity;
   // The token stops working with its credential, and the client should know when.

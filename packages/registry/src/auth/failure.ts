@@ -12,7 +12,13 @@ import type { VerifyFailure } from "./verification/verification.ts";
 
 export type AuthFailure =
   /** 401, with the header `WWW-Authenticate: <challenge>`. */
-  | { readonly code: "unauthorized"; readonly message: string; readonly challenge: string }
+  | {
+      readonly code: "unauthorized";
+      readonly message: string;
+      readonly challenge: string;
+      /** Anonymous access is off in the whole registry. */
+      readonly isLoginRequired?: true;
+    }
   /** 403 */
   | { readonly code: "denied"; readonly message: string }
   /** 429: too many wrong guesses, or too many passwords to check at once. */
@@ -144,6 +150,16 @@ export function challengeFor(origin: string, need: Need, error: BearerError | nu
   if (error !== "invalid_token") return { code: "unauthorized", message: missing(need), challenge };
   const message = "the token is invalid or expired";
   return rejected(need, { code: "unauthorized", message, challenge });
+}
+
+/** The challenge is that of a private project, which every client can act on. */
+export function loginRequired(origin: string, need: Need, identity: Identity): AuthFailure {
+  return {
+    code: "unauthorized",
+    message: `${missing(need)}; anonymous access is off`,
+    challenge: challengeText(origin, need, identity.type === "token" ? "insufficient_scope" : null),
+    isLoginRequired: true,
+  };
 }
 
 function missing(need: Need): string {

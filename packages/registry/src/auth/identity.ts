@@ -119,6 +119,11 @@ export function externalRefOf(identity: Identity): ExternalRef | null {
 
 export const anonymous: Identity = { type: "anonymous" };
 
+/** Returns true if the client has sent no credential, or a token that it got without a login. */
+export function isAnonymous(identity: Identity): boolean {
+  return identity.type === "anonymous" || identity.name === null;
+}
+
 /** Returns the name for the audit log: the account's name, or `anonymous`. */
 export function actorOf(identity: Identity): string {
   return identity.type === "anonymous" ? "anonymous" : (identity.name ?? "anonymous");

@@ -187,6 +187,8 @@ export interface AskedProject {
   readonly id: number;
   readonly name: ProjectName;
   readonly public: boolean;
+  /** Every account has the permissions of a public project. */
+  readonly internal?: boolean;
 }
 
 /**
@@ -200,6 +202,7 @@ export function repositoriesFor(
 ): RepositoryFilter {
   if (project?.public && ofPublic.has(permission)) return allRepositories;
   if (subject.type === "anonymous") return noRepositories;
+  if (project?.internal && ofPublic.has(permission)) return allRepositories;
   const limits: (readonly string[] | undefined)[] = [];
   if (subject.type === "user") {
     if (subject.limit && !isWithin(subject.limit, project, permission)) return noRepositories;

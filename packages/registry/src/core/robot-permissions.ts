@@ -195,9 +195,9 @@ export function isWithinLimit(grants: readonly RobotGrant[], filter: RepositoryF
 }
 
 /**
- * Permissions that come from a project being public cannot be granted: they end when it becomes
- * private.
+ * Permissions that come from a project being public or internal cannot be granted: they end when it
+ * becomes private.
  */
 function closed(project: AskedProject): AskedProject {
-  return { ...project, public: false };
+  return { ...project, public: false, internal: false };
 }

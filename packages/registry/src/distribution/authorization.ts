@@ -1,5 +1,6 @@
 // Translates between /v2/ and the permission check.
 
+import { loginRequiredHeader } from "@sampan/oci/model";
 import type { AuthFailure, Caller } from "../auth/auth.ts";
 import type { DistributionContext } from "./context.ts";
 import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
@@ -20,8 +21,11 @@ export async function mayPush({ auth }: DistributionContext, call: Call): Promis
 export function authFailure(failure: AuthFailure): Reply {
   const { code, message } = failure;
   switch (code) {
-    case "unauthorized":
-      return failureReply(code, { message, headers: ["WWW-Authenticate", failure.challenge] });
+    case "unauthorized": {
+      const headers = ["WWW-Authenticate", failure.challenge];
+      if (failure.isLoginRequired) headers.push(loginRequiredHeader, "true");
+      return failureReply(code, { message, headers });
+    }
     case "denied":
       return failureReply(code, { message });
     case "unavailable":

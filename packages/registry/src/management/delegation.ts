@@ -8,7 +8,7 @@ import { actorOf, type Identity } from "../auth/auth.ts";
 import { usesOidcToken } from "../auth/identity.ts";
 import { isAdmin, subjectIn } from "../auth/permissions/permissions.ts";
 import type { AskedProject, RoleGrant } from "../core/rbac.ts";
-import { mayPublish, missingForRole } from "../core/robot-permissions.ts";
+import { missingForRole } from "../core/robot-permissions.ts";
 import type { Assignment } from "../features/members/members.store.ts";
 import { findPermissions, listRoles, withPermissions } from "../features/members/roles.store.ts";
 import { findProjects } from "../features/projects/projects.store.ts";
@@ -170,16 +170,4 @@ export async function denyMemberChange(
   if (missing === null) return null;
   const cause = `it has the permission ${missing}, which ${actorOf(identity)} lacks`;
   return failed("forbidden", `cannot change this member of project ${project.name}: ${cause}`);
-}
-
-/** Returns a 403 reply if making the project public would let the caller pull more than it can. */
-export async function denyPublishing(
-  reader: Reader,
-  identity: Identity,
-  project: AskedProject,
-): Promise<ApiReply | null> {
-  const subject = await subjectIn(reader, identity, project.name);
-  if (mayPublish(subject, project)) return null;
-  const cause = `${actorOf(identity)} cannot pull from all of its repositories`;
-  return failed("forbidden", `cannot make project ${project.name} public: ${cause}`);
 }

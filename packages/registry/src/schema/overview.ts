@@ -37,6 +37,8 @@ const searchRepositorySchema = {
     project_name: { type: "string" },
     project_id: { type: "integer" },
     project_public: { type: "boolean" },
+    /** Present if the project is internal. */
+    project_internal: { type: "boolean" },
     artifact_count: { type: "integer" },
   },
 } as const;

@@ -245,6 +245,8 @@ const proxy = {
 /** These have neither a flag from this table nor a field in a document's metadata. */
 const internal = {
   public: off,
+  /** Every account may pull. Such a project is not `public`, so Harbor's clients see it as private. */
+  internal: off,
   retention_id: { type: "id", default: 0, isReadOnly: true },
   /** The ID that an imported project had in Harbor, whose portal URLs contain it. */
   harbor_project_id: { type: "id", default: 0 },

@@ -89,7 +89,7 @@ export const projectSchema = {
     metadata: {
       type: "object",
       required: ["public"],
-      properties: { public: flag },
+      properties: { public: flag, internal: flag },
       additionalProperties: { type: "string" },
     },
     cve_allowlist: cveAllowlistSchema,

@@ -14,10 +14,13 @@ export const systemInfoSchema = {
     banner_message: { type: "string" },
     /** Not in Harbor, whose `auth_mode` has no value for a registry without authentication. */
     sampan_auth: { type: "string", enum: ["password", "none"] },
+    /** If false, public projects need a login too. */
+    sampan_anonymous_access: { type: "boolean" },
     /** The remaining fields are returned only to authenticated callers. */
     harbor_version: { type: "string" },
     sampan_version: { type: "string" },
     sampan_robot_prefix: { type: "string" },
+    sampan_public_project_restriction: { type: "string" },
     registry_url: { type: "string" },
     external_url: { type: "string" },
     project_creation_restriction: { type: "string" },

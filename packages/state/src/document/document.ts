@@ -468,6 +468,7 @@ const project = object(
   {
     name: projectName,
     public: flag("Anyone can pull"),
+    internal: flag("Every user and robot can pull"),
     proxy_cache: about("The registry that this project caches", name()),
     mirror: withoutDefault(flag("The proxy cache answers for its upstream without a prefix")),
     mirror_host: about(

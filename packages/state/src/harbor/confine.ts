@@ -181,7 +181,13 @@ function deletedProjects({ harbor, current, projects, report }: Scope): Project[
       "Harbor has deleted it; Sampan keeps it, private and without the imported members and robots",
     );
   }
-  return deleted.map((project) => ({ ...project, public: false, members: [], robots: [] }));
+  return deleted.map((project) => ({
+    ...project,
+    public: false,
+    internal: false,
+    members: [],
+    robots: [],
+  }));
 }
 
 function confineRobot({ projects, otherProjects, report }: Scope, robot: Robot): Robot {

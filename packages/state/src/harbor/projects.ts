@@ -54,7 +54,8 @@ export async function claimProjects(
     claims.set(name, pair);
     if (stored === pair || (stored === pending && owner === facts.caller && !repositories))
       continue;
-    const exposes = isPublic(document, name) && !isPublic(harbor, name);
+    const isInternal = document.projects?.some((each) => each.name === name && each.internal);
+    const exposes = (isInternal || isPublic(document, name)) && !isPublic(harbor, name);
     if (harborId !== undefined && (isUnused || (merged.includes(name) && !exposes))) {
       // If only Harbor's project is new, the ledger says which members and robots to withdraw.
       if (!stored?.endsWith(`:${id}`)) await forgetProject(ledger, name);

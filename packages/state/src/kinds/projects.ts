@@ -65,9 +65,10 @@ export const project: Kind<Project> = {
     ...virtual_members.map((key) => ({ kind: project, key, at: ["virtual_members"] })),
   ],
   check(
-    { name, proxy_cache, mirror, shared_name, virtual_members: members },
+    { name, proxy_cache, mirror, shared_name, virtual_members: members, ...value },
     { before, hasImages },
   ) {
+    if (value.public && value.internal) return "a project cannot be both public and internal";
     if (before && before.proxy_cache !== proxy_cache)
       return "proxy_cache can be set only when a project is created";
     if (mirror && proxy_cache === undefined)
@@ -101,7 +102,13 @@ export const project: Kind<Project> = {
       };
       return {
         id,
-        value: { name, public: /^(true|1)$/i.test(metadata?.public), proxy_cache, ...routing },
+        value: {
+          name,
+          public: /^(true|1)$/i.test(metadata?.public),
+          ...(metadata?.internal === "true" && { internal: true }),
+          proxy_cache,
+          ...routing,
+        },
       };
     });
   },
@@ -110,6 +117,7 @@ export const project: Kind<Project> = {
     await call(api, "POST", "/projects", {
       project_name: name,
       public: value.public,
+      ...(value.internal && { metadata: { internal: "true" } }),
       registry_id,
       ...routingOf(value),
       shared_name: value.shared_name,
@@ -127,6 +135,9 @@ export const project: Kind<Project> = {
       await call(api, "DELETE", `/reserved-names?name=${after.name}`);
     await call(api, "PUT", `/projects/${after.name}`, {
       public: after.public === true,
+      ...(fields.includes("internal") && {
+        metadata: { internal: String(after.internal === true) },
+      }),
       ...routingOf(after),
       ...(fields.includes("mirror") && { mirror: after.mirror === true }),
     });

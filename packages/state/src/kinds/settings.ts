@@ -35,6 +35,7 @@ export async function readPublicSettings(scope: Scope): Promise<object> {
   return {
     auth_mode,
     project_creation_restriction,
+    public_project_restriction: info.sampan_public_project_restriction,
     read_only,
     robot_name_prefix: info.sampan_robot_prefix,
   };

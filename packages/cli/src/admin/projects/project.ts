@@ -9,6 +9,8 @@ import {
   type ApiRepository,
   projectSetting,
   projectSettingRows,
+  visibilityMetadata,
+  visibilityOf,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { programName } from "../../program-name.ts";
@@ -41,6 +43,13 @@ import {
   routingOptions,
 } from "./routing.ts";
 import { factsOf, metadataOf, optionsOf, type SettingOptions } from "./setting-options.ts";
+import {
+  allowsAnonymousPulls,
+  checkInternal,
+  chosenVisibility,
+  type VisibilityOptions,
+  visibilityJson,
+} from "./visibility.ts";
 
 const projectWord = { "<PROJECT>": "the project name" } as const;
 
@@ -49,14 +58,17 @@ const generalRows = projectSettingRows.filter(({ group }) => group === "general"
 const plainRows = generalRows.filter(({ key }) => key !== "trash_retention");
 const proxyRows = projectSettingRows.filter(({ group }) => group === "proxy");
 
-type Settings = SettingOptions & RoutingOptions & { readonly trashRetention?: string };
+type Settings = SettingOptions &
+  VisibilityOptions &
+  RoutingOptions & { readonly trashRetention?: string };
 
-const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Settings>({
+const create = verb<{ quota?: number; proxy?: string } & Settings>({
   name: "create",
   words: { "<NAME>": "the project name, as in NAME/app:1.0" },
-  description: "Create a project. Only members can pull from it, unless it is public.",
+  description: "Create a project. Only members can pull from it, unless it is public or internal.",
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
+    { flags: "--internal", means: "allow every user and robot to pull" },
     { flags: "--quota <SIZE>", means: "storage quota, such as 10GiB", parse: parseLimit },
     ...optionsOf(generalRows),
     { flags: "--proxy <REGISTRY>", means: "cache this registry endpoint" },
@@ -72,7 +84,7 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Setti
   ],
   async run(call, name) {
     const { server, options } = call;
-    const isPublic = options.public === true;
+    const visibility = chosenVisibility(options) ?? "private";
     const settings = metadataOf(proxyRows, options);
     if (options.proxy === undefined && Object.keys(settings).length > 0) {
       throw new CommandFailure("the --proxy-* options need --proxy REGISTRY", 2);
@@ -84,19 +96,19 @@ const create = verb<{ public?: boolean; quota?: number; proxy?: string } & Setti
     const project: ApiProjectRequest = {
       project_name: name,
       ...routing,
-      metadata: { public: String(isPublic), ...settings, ...generalMetadata(options) },
+      metadata: { ...visibilityMetadata(visibility), ...settings, ...generalMetadata(options) },
       ...(upstream?.id === undefined ? {} : { registry_id: upstream.id }),
       ...(options.quota === undefined ? {} : { storage_limit: options.quota }),
     };
     await server.demand("POST", api`/projects`, project);
-    const kind = isPublic ? "public" : "private";
+    if (visibility === "internal") await checkInternal(server, name);
     const source = routing?.virtual_members ? "its members" : options.proxy;
     const action = source === undefined ? "push to" : `pull images of ${source} as`;
     const usage = `${action} ${new URL(server.url).host}/${name}/IMAGE:TAG`;
     const quota = options.quota === undefined ? "" : `storage quota: ${limitSize(options.quota)}\n`;
     const routed = routing === null ? "" : `\n${await describeRouting(server, name, routing)}`;
-    const text = `created ${kind} project ${name}\n${quota}${usage}${routed}`;
-    printDone(call, { text, json: { name, public: isPublic }, name });
+    const text = `created ${visibility} project ${name}\n${quota}${usage}${routed}`;
+    printDone(call, { text, json: { name, ...visibilityJson(visibility) }, name });
   },
 });
 
@@ -116,7 +128,7 @@ const list = verb<{ match?: string }>({
       name: ({ name }) => name,
       columns: {
         NAME: ({ name }) => name,
-        ACCESS: accessOf,
+        ACCESS: ({ metadata }) => visibilityOf(metadata),
         REPOSITORIES: ({ repo_count }) => repo_count,
         CREATED: ({ creation_time }) => wholeSeconds(creation_time),
       },
@@ -136,7 +148,7 @@ const show = verb({
     printObject(call, {
       title: name,
       facts: {
-        access: accessOf(project),
+        access: visibilityOf(project.metadata),
         owner: project.owner_name,
         created: wholeSeconds(project.creation_time),
         repositories: summary.repo_count ?? project.repo_count,
@@ -147,21 +159,22 @@ const show = verb({
         "mirror of": project.mirror_host,
         serves: project.virtual_members && (project.virtual_members.join(", ") || "no project"),
         ...proxyFacts(project, summary),
-        charts: helmCommand(call.server, project),
+        charts: await helmCommand(call.server, project),
       },
       json: { ...project, summary },
     });
   },
 });
 
-const update = verb<{ public?: boolean; private?: boolean; yes?: boolean } & Settings>({
+const update = verb<{ yes?: boolean } & Settings>({
   name: "update",
   words: projectWord,
   description:
-    "Make a project public or private, or change its recycle bin, lazy pulls, proxy cache, mirror or " +
-    "virtual members.",
+    "Make a project public, internal or private, or change its recycle bin, lazy pulls, proxy cache, " +
+    "mirror or virtual members.",
   options: [
     { flags: "--public", means: "allow anonymous pulls" },
+    { flags: "--internal", means: "allow every user and robot to pull" },
     { flags: "--private", means: "allow only members to pull" },
     ...optionsOf(generalRows),
     ...optionsOf(proxyRows),
@@ -183,18 +196,19 @@ To change the storage quota, use: sampan quota set`,
     const settings = { ...metadataOf(proxyRows, options), ...generalMetadata(options) };
     const hasSettings = Object.keys(metadataOf(proxyRows, options)).length > 0;
     const routing = routingOf(options);
-    const keepsAccess =
-      Object.keys({ ...settings, ...routing }).length > 0 && !options.public && !options.private;
-    const isPublic = keepsAccess ? undefined : oneOf(options);
+    const visibility = chosenVisibility(options);
+    if (visibility === undefined && Object.keys({ ...settings, ...routing }).length === 0)
+      throw new CommandFailure("nothing to update: pass --public, --internal or --private", 2);
     // The server ignores these settings for other projects.
     if (hasSettings && !(await readProject(server, name)).registry_id) {
       throw new CommandFailure(`${name} is not a proxy cache project, so nothing was changed`);
     }
     if (options.trashRetention) await confirmPeriod(call, options.trashRetention, name);
-    const metadata = isPublic === undefined ? settings : { public: String(isPublic), ...settings };
+    const metadata = { ...(visibility && visibilityMetadata(visibility)), ...settings };
     await server.demand("PUT", api`/projects/${name}`, { metadata, ...routing });
+    if (visibility === "internal") await checkInternal(server, name);
     const lines = [
-      ...(isPublic === undefined ? [] : [`${name} is now ${isPublic ? "public" : "private"}`]),
+      ...(visibility === undefined ? [] : [`${name} is now ${visibility}`]),
       ...(plainRows.some(({ key }) => key in settings) ? [`updated the settings of ${name}`] : []),
       ...(hasSettings ? [`updated the proxy cache settings of ${name}`] : []),
       ...(routing === null ? [] : [await describeRouting(server, name, routing)]),
@@ -219,7 +233,7 @@ To change the storage quota, use: sampan quota set`,
     }
     printDone(call, {
       text: lines.join("\n"),
-      json: { name, public: isPublic, ...settings, ...routing },
+      json: { name, ...(visibility && visibilityJson(visibility)), ...settings, ...routing },
     });
   },
 });
@@ -329,25 +343,12 @@ function proxyFacts({ metadata }: Partial<ApiProject>, { registry }: ApiProjectS
   };
 }
 
-function helmCommand({ url, user }: ServerClient, project: Partial<ApiProject>): string {
+async function helmCommand(server: ServerClient, project: Partial<ApiProject>): Promise<string> {
+  const { url, user } = server;
   const name = /^[\w.@+-]+$/.test(user ?? "") ? user : "USER";
-  const login = user === null || accessOf(project) === "public" ? "" : ` --username ${name}`;
+  const login =
+    user === null || (await allowsAnonymousPulls(server, project)) ? "" : ` --username ${name}`;
   return `helm repo add ${project.name} ${url}/chartrepo/${project.name}${login}`;
-}
-
-function accessOf({ metadata }: Partial<ApiProject>): string {
-  return projectSetting(metadata, "public") ? "public" : "private";
-}
-
-function oneOf({
-  public: open,
-  private: closed,
-}: {
-  public?: boolean;
-  private?: boolean;
-}): boolean {
-  if (open !== closed) return open === true;
-  throw new CommandFailure("nothing to update: pass either --public or --private", 2);
 }
 
 function membersOf(summary: ApiProjectSummary): string {

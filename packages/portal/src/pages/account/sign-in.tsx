@@ -75,10 +75,14 @@ export function SignInPage(): ReactNode {
           </Anchor>
         </Text>
       )}
-      <Divider label={t("or")} />
-      <Button component={Link} to="/projects" variant="default">
-        {t("browsePublic")}
-      </Button>
+      {info.sampan_anonymous_access !== false && (
+        <>
+          <Divider label={t("or")} />
+          <Button component={Link} to="/projects" variant="default">
+            {t("browsePublic")}
+          </Button>
+        </>
+      )}
     </SignInLayout>
   );
 }

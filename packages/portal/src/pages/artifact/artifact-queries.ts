@@ -1,14 +1,10 @@
 // The API paths and queries that the repository and artifact pages share.
 
-import {
-  type ApiArtifact,
-  type ApiLabel,
-  projectSetting,
-  pullCommands,
-} from "@sampan/registry/schema";
+import { type ApiArtifact, type ApiLabel, pullCommands } from "@sampan/registry/schema";
 import { repositoryPath } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
+import { useAllowsAnonymousPulls } from "../../api/visibility.ts";
 import { isUnfinished } from "../../components/values.tsx";
 import { isImage } from "./artifact-facts.ts";
 
@@ -46,7 +42,7 @@ export function usePullCommands(
   repository: string,
 ): (artifact: ApiArtifact, reference: string) => ReturnType<typeof pullCommands> {
   const { registryHost, isPlainHttp } = useSession();
-  const isPrivate = !projectSetting(useProject().project.metadata, "public");
+  const isPrivate = !useAllowsAnonymousPulls();
   const name = `${registryHost}/${repository}`;
   return (artifact, reference) =>
     pullCommands(artifact, { name, reference, isPlainHttp, isPrivate });

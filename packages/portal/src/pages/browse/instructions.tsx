@@ -1,9 +1,9 @@
 // The commands that push to the current project, or that pull if the user cannot push to it.
 
 import { SegmentedControl, Stack, Text } from "@mantine/core";
-import { projectSetting } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { useProject, useSession } from "../../api/session.ts";
+import { useAllowsAnonymousPulls } from "../../api/visibility.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { helmRepoCommand, loginCommand } from "./commands.ts";
 import { useText } from "./messages.ts";
@@ -33,7 +33,7 @@ export function Instructions(): ReactNode {
     docker: [[pull, `docker pull ${prefix}/REPOSITORY:TAG`]],
     helm: [[pull, `helm pull oci://${prefix}/REPOSITORY --version VERSION${flags}`]],
   } as const;
-  const isPublic = projectSetting(project.metadata, "public");
+  const isPublic = useAllowsAnonymousPulls();
   const onlyPulls = isProxy || !can("repository:push");
   const origin = `${isPlainHttp ? "http" : "https"}://${registryHost}`;
   const needsLogin = user !== null && !(onlyPulls && isPublic);

@@ -2,12 +2,18 @@
 
 import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
-import type { ApiProjectRequest, ApiRegistry } from "@sampan/registry/schema";
+import {
+  type ApiProjectRequest,
+  type ApiRegistry,
+  type Visibility,
+  visibilityMetadata,
+} from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { useNavigate } from "react-router";
 import { ApiError, request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
+import { useAllowedVisibilities } from "../../api/visibility.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { isStorageLimit, SizeInput } from "../../components/size-input.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
@@ -38,7 +44,7 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
   const form = useForm({
     initialValues: {
       name: "",
-      isPublic: false,
+      visibility: "private" as Visibility,
       registry: "",
       isVirtual: false,
       members: [] as string[],
@@ -56,7 +62,7 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
   const create = async (): Promise<void> => {
     const body: ApiProjectRequest = {
       project_name: name,
-      metadata: { public: String(form.values.isPublic) },
+      metadata: visibilityMetadata(form.values.visibility),
       ...(form.values.isVirtual
         ? { virtual_members: form.values.members }
         : { storage_limit: quota, registry_id: Number(form.values.registry) || null }),
@@ -87,10 +93,9 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
         maxLength={255}
         {...form.getInputProps("name")}
       />
-      <Checkbox
-        label={common("public")}
-        description={t("publicHint")}
-        {...form.getInputProps("isPublic", { type: "checkbox" })}
+      <VisibilitySelect
+        value={form.values.visibility}
+        onChange={(visibility) => form.setFieldValue("visibility", visibility)}
       />
       {isAdmin && (
         <Checkbox
@@ -129,5 +134,28 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
         </>
       )}
     </FormDialog>
+  );
+}
+
+interface VisibilitySelectProps {
+  readonly value: Visibility;
+  readonly onChange: (value: Visibility) => void;
+}
+
+function VisibilitySelect({ value, onChange }: VisibilitySelectProps): ReactNode {
+  const t = useText();
+  const common = useCommonText();
+  const allowed = useAllowedVisibilities();
+  const needsLogin = useSession().info.sampan_anonymous_access === false;
+  return (
+    <NativeSelect
+      label={t("visibility")}
+      description={
+        value === "public" && needsLogin ? common("anonymousAccessOff") : t(`${value}Hint`)
+      }
+      data={allowed.map((each) => ({ value: each, label: common(each) }))}
+      value={value}
+      onChange={(event) => onChange(event.currentTarget.value as Visibility)}
+    />
   );
 }

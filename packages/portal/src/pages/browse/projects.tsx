@@ -2,7 +2,7 @@
 
 import "./key-figures.css";
 import { Box, Button, SegmentedControl } from "@mantine/core";
-import type { ApiProject, ApiStatistic } from "@sampan/registry/schema";
+import { type ApiProject, type ApiStatistic, visibilities } from "@sampan/registry/schema";
 import { FolderOpen, Plus, SearchX } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useJson, usePage } from "../../api/queries.ts";
@@ -19,8 +19,6 @@ import { useProjectColumns } from "./columns.tsx";
 import { useText } from "./messages.ts";
 import { NewProjectDialog } from "./new-project.tsx";
 
-const visibilities = ["public", "private"] as const;
-
 export function ProjectsPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
@@ -32,6 +30,7 @@ export function ProjectsPage(): ReactNode {
       ...list.query,
       name: list.search.trim().slice(0, 255),
       public: visibility && visibility === "public",
+      q: visibility && `internal=${visibility === "internal"}`,
     },
   });
   const columns = useProjectColumns();

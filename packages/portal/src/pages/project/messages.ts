@@ -59,6 +59,12 @@ export const { useText } = defineMessages(
     privateHint:
       "This project is private. Only its members, robots with permission and system " +
       "administrators can see it.",
+    internalHint:
+      "This project is internal. Every user and robot can browse and pull after signing in.",
+    makeInternal: "Make internal",
+    makeInternalWarning:
+      "Every user and robot will be able to browse and pull everything in {{name}}. " +
+      "Clients that do not sign in will be refused.",
     makePublic: "Make public",
     makePublicWarning:
       "Anyone who can reach the registry will be able to browse and pull everything in " +
@@ -180,6 +186,10 @@ export const { useText } = defineMessages(
     visibility: "访问级别",
     publicHint: "此项目是公开的。任何能访问仓库服务的人无需登录即可浏览和拉取。",
     privateHint: "此项目是私有的。只有项目成员、有权限的机器人账户和系统管理员可以访问。",
+    internalHint: "此项目是内部项目。所有用户和机器人账户登录后均可浏览和拉取。",
+    makeInternal: "设为内部",
+    makeInternalWarning:
+      "所有用户和机器人账户都可以浏览和拉取 {{name}} 中的全部内容，未登录的客户端将被拒绝。",
     makePublic: "设为公开",
     makePublicWarning: "任何能访问仓库服务的人无需登录即可浏览和拉取 {{name}} 中的全部内容。",
     makePrivate: "设为私有",

@@ -1,11 +1,17 @@
 // A project's settings: visibility, quota, proxy cache and deletion.
 
-import { Button, Stack, Text } from "@mantine/core";
-import { type ApiProjectSummary, projectSetting } from "@sampan/registry/schema";
+import { Button, Group, Stack, Text } from "@mantine/core";
+import {
+  type ApiProjectSummary,
+  type Visibility,
+  visibilityMetadata,
+  visibilityOf,
+} from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { path, request } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
+import { useAllowedVisibilities } from "../../api/visibility.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { Section } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
@@ -46,34 +52,47 @@ export function ProjectSettingsPage(): ReactNode {
   );
 }
 
+const actions = { private: "makePrivate", internal: "makeInternal", public: "makePublic" } as const;
+
 function VisibilitySection(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { name, metadata } = useProject().project;
-  const isPublic = projectSetting(metadata, "public");
-  const offered = isPublic ? "makePrivate" : "makePublic";
-  // Fixed when the dialog opens, so that a reload of the project cannot reverse its meaning.
-  const [change, setChange] = useState<typeof offered | null>(null);
-  const body = { metadata: { public: String(change === "makePublic") } };
+  const current = visibilityOf(metadata);
+  const offered = useAllowedVisibilities().filter((each) => each !== current);
+  const needsLogin = useSession().info.sampan_anonymous_access === false;
+  const [change, setChange] = useState<Visibility | null>(null);
   return (
     <Section
       title={t("visibility")}
       actions={
-        <Button variant="default" onClick={() => setChange(offered)}>
-          {t(offered)}
-        </Button>
+        <Group gap="xs">
+          {offered.map((each) => (
+            <Button key={each} variant="default" onClick={() => setChange(each)}>
+              {t(actions[each])}
+            </Button>
+          ))}
+        </Group>
       }
     >
-      <Text size="sm">{t(isPublic ? "publicHint" : "privateHint")}</Text>
+      <Text size="sm">
+        {current === "public" && needsLogin ? common("anonymousAccessOff") : t(`${current}Hint`)}
+      </Text>
       {change && (
         <ConfirmDialog
-          title={t(change)}
-          submitLabel={t(change)}
+          title={t(actions[change])}
+          submitLabel={t(actions[change])}
           success={common("saved")}
-          submit={() => request("PUT", path`/projects/${name}`, { body })}
+          submit={() =>
+            request("PUT", path`/projects/${name}`, {
+              body: { metadata: visibilityMetadata(change) },
+            })
+          }
           onClose={() => setChange(null)}
         >
-          {t(`${change}Warning`, { name })}
+          {t(`${actions[change === "public" && needsLogin ? "internal" : change]}Warning`, {
+            name,
+          })}
         </ConfirmDialog>
       )}
     </Section>

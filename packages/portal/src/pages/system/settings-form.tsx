@@ -58,7 +58,19 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
       onChange={(value) => edit({ [name]: value })}
     />
   );
-  const toggle = (name: "self_registration" | "read_only", disabled = false): ReactNode => (
+  const restriction = (name: `${"project_creation" | "public_project"}_restriction`): ReactNode => (
+    <NativeSelect
+      {...described(name)}
+      data={(["everyone", "adminonly"] as const).map((value) => ({ value, label: t(value) }))}
+      styles={narrow}
+      value={values[name]}
+      onChange={(event) => edit({ [name]: event.currentTarget.value })}
+    />
+  );
+  const toggle = (
+    name: "self_registration" | "anonymous_access" | "read_only",
+    disabled = false,
+  ): ReactNode => (
     <Switch
       {...described(name)}
       disabled={disabled}
@@ -78,18 +90,9 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
         </Section>
         <Section title={t("projects")}>
           <Stack>
-            <NativeSelect
-              {...described("project_creation_restriction")}
-              data={(["everyone", "adminonly"] as const).map((value) => ({
-                value,
-                label: t(value),
-              }))}
-              styles={narrow}
-              value={values.project_creation_restriction}
-              onChange={(event) =>
-                edit({ project_creation_restriction: event.currentTarget.value })
-              }
-            />
+            {toggle("anonymous_access")}
+            {restriction("project_creation_restriction")}
+            {restriction("public_project_restriction")}
             <SizeInput
               {...described("storage_per_project")}
               value={values.storage_per_project}

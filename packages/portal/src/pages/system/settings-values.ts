@@ -9,6 +9,8 @@ export interface Settings {
   readonly session_timeout: number | string;
   readonly token_expiration: number | string;
   readonly project_creation_restriction: string;
+  readonly public_project_restriction: string;
+  readonly anonymous_access: boolean;
   readonly storage_per_project: number;
   readonly host_aliases: string;
   readonly robot_token_duration: number | string;
@@ -26,6 +28,8 @@ export function settingsOf(items: ApiConfiguration): Settings {
     session_timeout: Number(value("session_timeout")),
     token_expiration: Number(value("token_expiration")),
     project_creation_restriction: String(value("project_creation_restriction")),
+    public_project_restriction: String(value("public_project_restriction")),
+    anonymous_access: value("anonymous_access") !== false,
     storage_per_project: Number(value("storage_per_project")),
     host_aliases: String(value("host_aliases") ?? ""),
     robot_token_duration: Number(value("robot_token_duration")),

@@ -1,5 +1,5 @@
-// Lists the projects that a caller may see. Most callers see few of many, so only public projects
-// and those with a role or grant for the caller are read.
+// Lists the projects that a caller may see. Most callers see few of many, so only public and internal
+// projects and those with a role or grant for the caller are read.
 
 import type { Reader } from "@sampan/kv/txn";
 import type { ProjectPermission } from "../../core/permission.ts";

@@ -15,11 +15,13 @@ import {
 import { sendToSyslog } from "../audit/syslog-client.ts";
 import { tieGroups } from "../groups/group-issuers.store.ts";
 import { claimItems, isClaimPath } from "../oidc/claims.core.ts";
+import { denyDuringUpgrade } from "../system/releases.api.ts";
 import {
   absentItems,
   type Configuration,
   checkChange,
   configurationItems,
+  newRestriction,
 } from "./configuration.core.ts";
 import {
   changeConfiguration,
@@ -92,12 +94,18 @@ async function update(
   if (items.read_only === true && context.auth.mode === "none") {
     return failed("bad-request", "cannot turn on read_only while authentication is off");
   }
+  if (items.anonymous_access === false && context.auth.mode === "none") {
+    return failed("bad-request", "cannot turn off anonymous_access while authentication is off");
+  }
   const before = await read(context, readFullConfiguration);
   const after = { ...before, ...items };
   const resaved = newClaimPaths(before, items, await read(context, readClaimPaths));
   const lasting = lastingChange(before, after, resaved);
   const denied = lasting === null ? null : denyIfExpiring(request.identity, lasting);
   if (denied !== null) return denied;
+  const restriction = newRestriction(before, after);
+  const tooEarly = restriction && (await denyDuringUpgrade(context, `change ${restriction}`));
+  if (tooEarly) return tooEarly;
   const { env, store } = context;
   const endpoint = after.audit_log_forward_endpoint;
   if (endpoint !== "" && endpoint !== before.audit_log_forward_endpoint) {

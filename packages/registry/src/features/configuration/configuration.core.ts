@@ -32,6 +32,19 @@ export const configurationItems = {
     means: "Who can create projects: everyone (any logged-in user) or adminonly",
     refuse: oneOf("everyone", "adminonly"),
   },
+  anonymous_access: {
+    default: true,
+    means: "Serve public projects to clients without a login",
+    isAdded: true,
+    isExtra: true,
+  },
+  public_project_restriction: {
+    default: "everyone",
+    means: "Who can make a project public: everyone (its own administrators too) or adminonly",
+    refuse: oneOf("everyone", "adminonly"),
+    isAdded: true,
+    isExtra: true,
+  },
   host_aliases: {
     default: "",
     means: "Other hosts in image names for which all projects answer, such as a replica's source",
@@ -278,4 +291,14 @@ function absentFault(name: string, value: unknown): string | null {
   // Go clients send the zero value for a field that was not set.
   const isOff = value === absentItems[name] || [false, "", 0].some((zero) => value === zero);
   return isOff ? null : "is not supported";
+}
+
+/** Returns an item with which a change restricts access and which release 0.4.0 would ignore, or null. */
+export function newRestriction(before: Configuration, after: Configuration): string | null {
+  const items = ["anonymous_access", "public_project_restriction"] as const;
+  return (
+    items.find(
+      (item) => after[item] !== before[item] && after[item] !== defaultConfiguration[item],
+    ) ?? null
+  );
 }

@@ -15,12 +15,14 @@ import { switchForwarding } from "../audit/forwarding.store.ts";
 import { claimItems } from "../oidc/claims.core.ts";
 import { type GroupFilter, groupFilterFault, groupFilterOf } from "../oidc/group-filter.core.ts";
 import { requireDeclaredHosts } from "../routing/names.store.ts";
+import { excludeOlderReleases } from "../system/releases.store.ts";
 import {
   type BaseConfiguration,
   type Configuration,
   combinationFault,
   configurationItems,
   defaultConfiguration,
+  newRestriction,
   type SentTexts,
 } from "./configuration.core.ts";
 import { type SecretName, secretNames, secretUrlItems } from "./login-items.core.ts";
@@ -146,6 +148,7 @@ export function changeConfiguration(
     if (!kept.ok) return kept;
     if (!isDeepStrictEqual(kept.value, stored)) putSetting(transaction, secretsSetting, kept.value);
     await putItems(transaction, change);
+    if (newRestriction(before, after) !== null) await excludeOlderReleases(transaction);
     const newTexts = Object.entries(texts).filter(([name]) => names.includes(name));
     if (newTexts.length > 0)
       putSetting(transaction, textsSetting, { ...textsBefore, ...Object.fromEntries(newTexts) });

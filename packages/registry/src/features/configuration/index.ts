@@ -1,8 +1,11 @@
 // Settings that administrators change while the registry runs.
 
+import { bindChecks } from "@sampan/env/health";
+import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { configurationRoutes } from "./configuration.api.ts";
+import { registrationOpen } from "./configuration.health.ts";
 
-export function createConfigurationFeature(): Feature {
-  return { routes: configurationRoutes };
+export function createConfigurationFeature({ store }: { readonly store: Store }): Feature {
+  return { routes: configurationRoutes, healthChecks: bindChecks(store, [registrationOpen]) };
 }

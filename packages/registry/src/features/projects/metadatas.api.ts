@@ -2,10 +2,9 @@
 
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
-import { denyPublishing } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import { projectIn, projectParams, reply } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { denyMirrorFilter } from "../routing/refusals.api.ts";
@@ -14,7 +13,8 @@ import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { apiMetadata } from "./project.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
-import { changeProject } from "./projects.store.ts";
+import { changeProject, type ProjectChange } from "./projects.store.ts";
+import { denyVisibility, withoutCurrentVisibility } from "./visibility.api.ts";
 
 // Harbor's path ends with a slash.
 const all = "/api/v2.0/projects/:project/metadatas/";
@@ -126,7 +126,7 @@ async function remove(context: Context, request: ApiRequest<KeyParams>): Promise
   return failed("not-found", `the project has no metadata ${key}`);
 }
 
-/** A null value removes the key. Removing `public` makes the project private. */
+/** A null value removes the key. Removing `public` or `internal` turns it off. */
 async function write(
   context: Context,
   request: ApiRequest,
@@ -141,18 +141,16 @@ async function write(
     ? virtualPolicyProblem({ [key]: value }, projectIn(request))
     : filterChangeProblem(metadata, { [key]: value ?? "" });
   if (problem !== null) return failed("bad-request", problem);
-  if (key === "public" && value === "true") {
-    const refused = await read(context, (reader) =>
-      denyPublishing(reader, request.identity, projectIn(request)),
-    );
-    if (refused !== null) return refused;
-  }
+  const change: Partial<ProjectChange> =
+    key === "public" || key === "internal"
+      ? withoutCurrentVisibility(projectIn(request), { [key]: value === "true" })
+      : { metadata: { [key]: value } };
   const denied =
+    (await denyVisibility(context, request.identity, projectIn(request), change)) ??
     (await denyShorterPeriod(context, request, { [key]: value })) ??
     (await denyMirrorFilter(context, projectIn(request), { [key]: value })) ??
     (await denyWeakening(context, projectIn(request), { metadata: { [key]: value } }));
   if (denied !== null) return denied;
-  const change = key === "public" ? { public: value === "true" } : { metadata: { [key]: value } };
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
   const changed = await changeProject(context.store, { name, ...change, ...by });
   if (changed.ok) return reply(200, null);

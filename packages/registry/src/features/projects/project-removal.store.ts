@@ -390,7 +390,7 @@ async function removeProject(
   transaction.delete(projectKey(name));
   transaction.delete(projectDeletionKey(name));
   transaction.delete(projectIdKey(project.id));
-  if (project.public) transaction.delete(publicProjectKey(name));
+  if (project.public || project.internal) transaction.delete(publicProjectKey(name));
   if (project.registryId !== undefined) unlinkUpstream(transaction, project.registryId, name);
   else reserveName(transaction, name);
   // A virtual project has no repositories whose names would stay reserved.

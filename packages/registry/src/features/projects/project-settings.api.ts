@@ -12,6 +12,7 @@ import type { CveAllowlist, ProjectMetadata } from "./projects.store.ts";
 /** Settings that the request omits are absent. */
 export interface ProjectSettings {
   readonly public?: boolean;
+  readonly internal?: boolean;
   readonly metadata: Readonly<Record<string, string>>;
   readonly cveAllowlist?: CveAllowlist;
 }
@@ -37,9 +38,11 @@ export function readSettings(
   }
   const problem = filterChangeProblem(proxyMetadata ?? {}, metadata);
   if (problem !== null) return err(problem);
-  const { public: flag, ...others } = metadata;
+  const { public: flag, internal, ...others } = metadata;
   const isPublic = flag === undefined ? body.public : flag === "true";
+  if (isPublic && internal === "true") return err("a project cannot be both public and internal");
   return ok({
+    ...(internal === undefined ? {} : { internal: internal === "true" }),
     ...(typeof isPublic === "boolean" ? { public: isPublic } : {}),
     metadata: others,
     ...(body.cve_allowlist ? { cveAllowlist: readAllowlist(body.cve_allowlist) } : {}),

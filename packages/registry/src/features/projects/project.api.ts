@@ -55,9 +55,14 @@ function projectBody(project: Project): ApiProject {
   };
 }
 
-/** Returns the stored metadata together with `public`. */
-export function apiMetadata({ metadata, public: isPublic }: Project) {
-  return { ...metadata, public: isPublic ? "true" : "false" } as const;
+/** Returns the stored metadata together with the visibility. */
+export function apiMetadata({ metadata, public: isPublic, internal }: Project) {
+  if (isPublic) return { ...metadata, public: "true" } as const;
+  return {
+    ...metadata,
+    public: "false",
+    ...(internal && ({ internal: "true" } as const)),
+  } as const;
 }
 
 /** Shows the role with the most permissions. */

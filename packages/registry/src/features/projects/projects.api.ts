@@ -11,7 +11,6 @@ import {
 } from "../../auth/permissions/visible-projects.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { formatTrashPeriod } from "../../core/trash-period.ts";
-import { denyPublishing } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { Condition } from "../../management/filter.ts";
 import { jsonList, jsonTexts } from "../../management/json-list.ts";
@@ -47,6 +46,7 @@ import { deletionQuery, removeProject } from "./project-contents.api.ts";
 import { readSettings } from "./project-settings.api.ts";
 import type { Project } from "./projects.store.ts";
 import { changeProject, findProject, pageProjects } from "./projects.store.ts";
+import { denyVisibility, withoutCurrentVisibility } from "./visibility.api.ts";
 
 const base = "/api/v2.0/projects";
 const one = `${base}/:project`;
@@ -151,6 +151,7 @@ export function projectsOf(reader: Snapshot, seen: readonly Project[] | null): L
     },
     fields: [
       "public",
+      "internal",
       "owner",
       "owner_id",
       "registry_id",
@@ -164,6 +165,7 @@ export function projectsOf(reader: Snapshot, seen: readonly Project[] | null): L
       projects.map((project) => ({
         name: project.name,
         public: project.public,
+        internal: project.internal === true,
         owner: project.owner,
         owner_id: project.ownerId,
         registry_id: project.registryId ?? 0,
@@ -244,7 +246,9 @@ async function create(
   if (problem !== null) return failed("bad-request", problem);
   const routing = await read(context, (reader) => readRouting(reader, request, null));
   if (!routing.ok) return routing.error;
-  const denied = await denyWeakening(context, null, settings.value);
+  const denied =
+    (await denyVisibility(context, identity, null, settings.value)) ??
+    (await denyWeakening(context, null, settings.value));
   if (denied !== null) return denied;
   // Any user of a replication's source may have chosen the name.
   const isChosen = isAdministrator && !body.shared_name && !isFromReplication(request);
@@ -330,12 +334,9 @@ async function update(
   const storage = isAdmin(request.identity) ? request.body.storage_limit || null : null;
   const problem = storage === null ? null : storageLimitProblem(storage);
   if (problem !== null) return failed("bad-request", problem);
-  if (settings.value.public === true) {
-    const refused = await read(context, (reader) =>
-      denyPublishing(reader, request.identity, projectIn(request)),
-    );
-    if (refused !== null) return refused;
-  }
+  const change = withoutCurrentVisibility(projectIn(request), settings.value);
+  const refused = await denyVisibility(context, request.identity, projectIn(request), change);
+  if (refused !== null) return refused;
   const routing = await read(context, (reader) => readRouting(reader, request, projectIn(request)));
   if (!routing.ok) return routing.error;
   const denied =
@@ -353,7 +354,7 @@ async function update(
   if (denied !== null) return denied;
   const changed = await changeProject(context.store, {
     name,
-    ...settings.value,
+    ...change,
     routing: routing.value,
     actor: actorOf(request.identity),
     nowMs: context.env.clock.now(),

@@ -55,6 +55,8 @@ export interface Project extends Routing {
   readonly name: ProjectName;
   /** Anyone may pull. */
   readonly public: boolean;
+  /** Every account may pull. A project is not both public and internal. */
+  readonly internal?: boolean;
   readonly owner: string;
   /** The owner's user ID, or 0 if the owner is not a user, for example a robot. */
   readonly ownerId: number;
@@ -163,7 +165,10 @@ export async function findProjects(
   return projects;
 }
 
-/** In lexical order. With the caller's memberships, this avoids a scan of all projects. */
+/**
+ * Lists the public and the internal projects in lexical order. With the caller's memberships, this
+ * avoids a scan of all projects.
+ */
 export async function listPublicProjects(reader: Reader): Promise<ProjectName[]> {
   const names: ProjectName[] = [];
   for (let after: string | null = null; ; ) {
@@ -199,6 +204,7 @@ export async function pageProjects(
 export interface ProjectCreation {
   readonly name: ProjectName;
   readonly public: boolean;
+  readonly internal?: boolean;
   /** The storage limit; unlimited if absent. It applies only if the project is new. */
   readonly storageLimitBytes?: number;
   readonly metadata?: ProjectMetadata;
@@ -260,6 +266,7 @@ export async function addProject(
     id: await takeId(transaction, "project", { name, actor }),
     name,
     public: creation.public,
+    ...(creation.internal && { internal: true }),
     owner: actor,
     ownerId,
     metadata: withPolicyDefaults({}, metadata),
@@ -287,7 +294,7 @@ export function insertProject(transaction: Transaction, outbox: Outbox, project:
   putProject(transaction, { ...project, birthTs: String(transaction.startTs) });
   transaction.put(projectIdKey(project.id), encodeJson(projectVersion, { name }));
   // Skipped for a private project: a delete writes a tombstone that every list would scan.
-  if (project.public) putIsPublic(transaction, project);
+  if (project.public || project.internal) putIsPublic(transaction, project);
   outbox.add({ type: "project.created", project: name, public: project.public });
 }
 
@@ -310,9 +317,9 @@ function putProject(transaction: Transaction, record: ProjectRecord): void {
 /** Updates the index that `listPublicProjects` reads. */
 export function putIsPublic(
   transaction: Transaction,
-  { name, public: isPublic }: Pick<Project, "name" | "public">,
+  { name, public: isPublic, internal }: Pick<Project, "name" | "public" | "internal">,
 ): void {
-  if (isPublic) transaction.put(publicProjectKey(name), Buffer.alloc(0));
+  if (isPublic || internal) transaction.put(publicProjectKey(name), Buffer.alloc(0));
   else transaction.delete(publicProjectKey(name));
 }
 
@@ -320,6 +327,8 @@ export interface ProjectChange {
   readonly name: ProjectName;
   /** Absent fields, and absent keys of `metadata`, are left unchanged. */
   readonly public?: boolean;
+  /** Turning on one of `public` and `internal` turns off the other. */
+  readonly internal?: boolean;
   readonly routing?: Routing;
   /** A null value removes the key. */
   readonly metadata?: Readonly<Record<string, string | null>>;
@@ -344,12 +353,14 @@ export function changeProject(
     const changed = {
       ...record,
       ...change.routing,
-      public: change.public ?? record.public,
+      public: !change.internal && (change.public ?? record.public),
       metadata: changedMetadata(record.metadata, change.metadata ?? {}),
       cveAllowlist: change.cveAllowlist
         ? replacedAllowlist(record.cveAllowlist, change.cveAllowlist)
         : (change.editAllowlist?.(record.cveAllowlist) ?? record.cveAllowlist),
     };
+    if (!changed.public && (change.internal ?? record.internal)) changed.internal = true;
+    else delete changed.internal;
     if (isDeepStrictEqual(changed, record)) return ok(projectIn(record));
     const taken = await moveMirror(transaction, changed, record.mirrorHost);
     if (taken !== null) return err(taken);
@@ -357,7 +368,8 @@ export function changeProject(
     if (!convertsPushes(changed)) delete changed.lazyPullSinceMs;
     else if (!convertsPushes(record)) changed.lazyPullSinceMs = nowMs;
     putProject(transaction, { ...changed, updatedMs: nowMs });
-    if (changed.public !== record.public) putIsPublic(transaction, changed);
+    if (changed.public !== record.public || changed.internal !== record.internal)
+      putIsPublic(transaction, changed);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "project.updated", project: name, public: changed.public });
     auditPolicyChange(outbox, record, changed);

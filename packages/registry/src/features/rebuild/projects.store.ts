@@ -56,7 +56,7 @@ export async function adoptLibrary(
   if (stored?.id !== 1 || stored.createdMs === createdMs) return false;
   if ((await transaction.scan(repositoriesRange(library, null), { limit: 1 })).length > 0)
     return false;
-  const project = { ...stored, public: false, createdMs };
+  const project = { ...stored, public: false, internal: false, createdMs };
   insertProject(
     transaction,
     createOutbox(transaction, { actor: rebuildActor, occurredMs: nowMs }),

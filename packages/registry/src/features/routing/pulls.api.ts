@@ -6,7 +6,7 @@
 
 import { parseReference, parseTag, type RepositoryName, uncountedHeader } from "@sampan/oci/model";
 import { insufficientAccess } from "../../auth/failure.ts";
-import { grants } from "../../auth/identity.ts";
+import { grants, isAnonymous } from "../../auth/identity.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
@@ -237,8 +237,7 @@ async function isPartOfPush(
 
 /** An agent passes on its client's login only after a 401. A missing signature tag must stay a 404. */
 function needsLogin({ identity, argument }: Call): boolean {
-  const isAnonymous = identity.type === "anonymous" || identity.name === null;
-  return isAnonymous && !argument.startsWith("sha256-");
+  return isAnonymous(identity) && !argument.startsWith("sha256-");
 }
 
 function refusal({ request, repository, identity }: Call): Reply {

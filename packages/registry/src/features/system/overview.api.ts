@@ -150,6 +150,7 @@ async function apiFound(
       project_name: project.name,
       project_id: project.id,
       project_public: project.public,
+      ...(project.internal && { project_internal: true }),
       artifact_count: await countArtifacts(reader, name),
     },
   ];

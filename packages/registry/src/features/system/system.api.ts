@@ -9,7 +9,7 @@ import { read, reply } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiHealth, ApiSystemInfo, ApiVolumes } from "../../schema/index.ts";
 import { healthSchema, systemInfoSchema, volumesSchema } from "../../schema/index.ts";
-import { readConfiguration } from "../configuration/configuration.store.ts";
+import { readFullConfiguration } from "../configuration/configuration.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 
 /** The Harbor version whose API this implements. Clients use it to detect features. */
@@ -130,7 +130,7 @@ async function systemInfo(
   request: ApiRequest,
   { blobs, rootCertificate }: SystemDeps,
 ): Promise<ApiReply> {
-  const configuration = await read(context, readConfiguration);
+  const configuration = await read(context, readFullConfiguration);
   const open: ApiSystemInfo = {
     auth_mode: configuration.auth_mode,
     primary_auth_mode: configuration.primary_auth_mode,
@@ -140,11 +140,13 @@ async function systemInfo(
     self_registration: configuration.self_registration,
     banner_message: configuration.banner_message,
     sampan_auth: context.auth.mode === "none" ? "none" : "password",
+    sampan_anonymous_access: configuration.anonymous_access || context.auth.mode === "none",
   };
   const forAccounts: ApiSystemInfo = {
     ...open,
     sampan_version: context.version,
     sampan_robot_prefix: configuration.robot_name_prefix,
+    sampan_public_project_restriction: configuration.public_project_restriction,
     read_only: configuration.read_only,
   };
   if (request.identity.type === "robot") return reply(200, forAccounts);

@@ -92,7 +92,7 @@ interface CheckContext {
 
 async function checkProjects({ reader, check }: CheckContext): Promise<void> {
   const projects = (await entriesOf(reader, keyPrefixes.project)).map(({ value }) => value);
-  const open = projects.map(decodeProject).filter((project) => project.public);
+  const open = projects.map(decodeProject).filter((project) => project.public || project.internal);
   const names = open.map(({ name }) => name).join(" ");
   const listed = (await listPublicProjects(reader)).join(" ");
   check(listed === names, `the list of public projects has ${listed}, not ${names}`);

@@ -1,0 +1,52 @@
+// Decides whether a caller may make a project public or internal.
+
+import { actorOf, type Identity } from "../../auth/auth.ts";
+import { administersProjects, subjectIn } from "../../auth/permissions/permissions.ts";
+import { mayPublish } from "../../core/robot-permissions.ts";
+import { failed } from "../../management/failure.ts";
+import { type ApiReply, type Context, read } from "../../management/route.ts";
+import { readFullConfiguration } from "../configuration/configuration.store.ts";
+import { denyDuringUpgrade } from "../system/releases.api.ts";
+import type { Project, ProjectChange } from "./projects.store.ts";
+
+type VisibilityChange = Pick<ProjectChange, "public" | "internal">;
+
+/**
+ * Omits a visibility that the project already has, which clients send back with other settings. It then
+ * needs no permission, and cannot reopen a project that a concurrent request has made private.
+ */
+export function withoutCurrentVisibility<Change extends VisibilityChange>(
+  project: Project,
+  change: Change,
+): Change {
+  const rest: Change & { public?: boolean; internal?: boolean } = { ...change };
+  if (project.public && change.public) delete rest.public;
+  if (!project.public && project.internal && change.internal) delete rest.internal;
+  return rest;
+}
+
+/** `project` is null for one that is being created. */
+export async function denyVisibility(
+  context: Context,
+  identity: Identity,
+  project: Project | null,
+  change: VisibilityChange,
+): Promise<ApiReply | null> {
+  if (!change.public && !change.internal) return null;
+  const visibility = change.public ? "public" : "internal";
+  const action = project
+    ? `make project ${project.name} ${visibility}`
+    : `create the project as ${visibility}`;
+  const refusal = (cause: string) => failed("forbidden", `cannot ${action}: ${cause}`);
+  const denied = await read(context, async (reader) => {
+    if (project && !mayPublish(await subjectIn(reader, identity, project.name), project))
+      return refusal(`${actorOf(identity)} cannot pull from all of its repositories`);
+    if (!change.public || administersProjects(identity)) return null;
+    if ((await readFullConfiguration(reader)).public_project_restriction === "everyone")
+      return null;
+    return refusal(
+      "public projects are reserved for system administrators; make it internal instead",
+    );
+  });
+  return denied ?? (change.internal ? denyDuringUpgrade(context, action) : null);
+}
