@@ -38,7 +38,7 @@ export {
 export { type CommitError, type CommitTimes, commit } from "./actions/commit.ts";
 export { flashback } from "./actions/flashback.ts";
 export { flush } from "./actions/flush.ts";
-export { coversFrom, GcScan, type GcStep } from "./actions/gc.ts";
+export { GcScan, type GcStep, overwrittenMax, trimmedFrom } from "./actions/gc.ts";
 export { type GetStep, PointGet } from "./actions/get.ts";
 export { type OnePhaseError, onePhaseCommit, onePhaseModifies } from "./actions/one-phase.ts";
 export type {
@@ -247,6 +247,7 @@ export {
   restoreSource,
   unfinishedRestoreMessage,
 } from "./restore-source.ts";
+export { formOfRow } from "./row-form.ts";
 export {
   collectedMessage,
   type ResolvedTs,

@@ -4,8 +4,9 @@
 // records are removed, except for a rollback exactly at the safe point. The caller feeds in the write
 // CF's rows in ascending order, and periodically writes the result of `take()`, in order.
 //
-// An imported put keeps the version beneath it for a week longer. An index build does not hold the safe
-// point back, and finds the violations of a unique index afterwards, as keys with several versions.
+// An imported put keeps the put beneath it, because an import finds its duplicates afterwards, as keys
+// with several versions, and may pause for any time before that. A week after the import, mere
+// repetitions are removed, as is everything beyond `overwrittenMax` versions.
 
 import type { Modify } from "../modify.ts";
 import { isNewer, RowKey } from "../row-key.ts";
@@ -25,10 +26,13 @@ export type GcStep = "kept" | "removed" | "malformed";
 
 const importRetention = composeTimestamp(7 * 86_400_000, 0);
 
-/** Returns the safe point from which GC removes the versions beneath a put. */
-export function coversFrom(startTs: Timestamp, commitTs: Timestamp): Timestamp {
+/** The most versions that stay beneath an imported put for good. A key with this many may have had more. */
+export const overwrittenMax = 3;
+
+/** Returns the safe point from which GC trims the versions beneath a put, or null unless it is imported. */
+export function trimmedFrom(startTs: Timestamp, commitTs: Timestamp): Timestamp | null {
   // A transaction commits after it starts, so only an import writes equal timestamps.
-  return startTs === commitTs ? commitTs + importRetention : commitTs;
+  return startTs === commitTs ? commitTs + importRetention : null;
 }
 
 export class GcScan {
@@ -46,8 +50,10 @@ export class GcScan {
    */
   #isBroken = false;
   #coveringDelete: Buffer | null = null;
-  /** The `coversFrom` of the key's previous put. */
-  #coveredFrom = timestampMax;
+  /** The key's previous put, if it was imported. */
+  #imported: { readonly trimmedFrom: Timestamp; readonly record: Buffer } | null = null;
+  /** The number of the key's versions that count towards `overwrittenMax`. */
+  #overwritten = 0;
   #retainedUntil = timestampMax;
   #modifies: Modify[] = [];
 
@@ -61,7 +67,7 @@ export class GcScan {
     return this.#modifies.length;
   }
 
-  /** The first safe point that frees a version which was kept beneath an imported put. */
+  /** The first safe point that may free a version which was kept beneath an imported put. */
   get retainedUntil(): Timestamp {
     return this.#retainedUntil;
   }
@@ -85,7 +91,7 @@ export class GcScan {
     }
     switch (this.#record.type) {
       case writeTypeBytes.put:
-        return this.#keepPut(version);
+        return this.#stepPut(version, record);
       case writeTypeBytes.delete:
         this.#isCovered = true;
         this.#coveringDelete = Buffer.from(version);
@@ -102,7 +108,8 @@ export class GcScan {
     }
     this.#coveringDelete = null;
     this.#isCovered = false;
-    this.#coveredFrom = timestampMax;
+    this.#imported = null;
+    this.#overwritten = 0;
     this.#isBroken = false;
     this.#key.clear();
   }
@@ -114,11 +121,18 @@ export class GcScan {
     return taken;
   }
 
-  #keepPut(version: Buffer): GcStep {
-    this.#retainedUntil = earliest(this.#retainedUntil, this.#coveredFrom);
+  #stepPut(version: Buffer, record: Buffer): GcStep {
     const commitTs = readInvertedTimestamp(version, version.length - timestampBytes);
-    this.#coveredFrom = coversFrom(this.#record.startTs, commitTs);
-    this.#isCovered = this.#coveredFrom <= this.#safePoint;
+    const from = trimmedFrom(this.#record.startTs, commitTs);
+    const above = this.#imported;
+    if (above !== null && above.trimmedFrom > this.#safePoint) {
+      this.#retainedUntil = earliest(this.#retainedUntil, above.trimmedFrom);
+    } else if (above !== null) {
+      if (from !== null && haveSameShortValue(above.record, record)) return this.#remove(version);
+      this.#overwritten += 1;
+    }
+    this.#imported = from === null ? null : { trimmedFrom: from, record: Buffer.from(record) };
+    this.#isCovered = from === null || this.#overwritten === overwrittenMax;
     return "kept";
   }
 
@@ -140,4 +154,11 @@ export class GcScan {
     }
     return "removed";
   }
+}
+
+function haveSameShortValue(...records: [Buffer, Buffer]): boolean {
+  const [a, b] = records
+    .map(decodeWrite)
+    .map((write) => (write.ok ? write.value.shortValue : null));
+  return a != null && b != null && Buffer.compare(a, b) === 0;
 }

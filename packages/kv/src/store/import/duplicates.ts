@@ -1,18 +1,17 @@
 // Finds the keys that an import wrote more than once, or wrote over an existing value. TiDB fills a
 // unique index in several batches, each with its own timestamp, and relies on this to find violations.
-// GC keeps these versions for a week (core/actions/gc.ts). After that, the check fails.
+// GC keeps these versions (core/actions/gc.ts). Where it may have removed some, the check fails.
 
 import type { Clock } from "@sampan/env";
 import {
-  coversFrom,
   dataRange,
   decodeVersionKey,
   decodeWrite,
-  earliest,
   type Key,
+  overwrittenMax,
   type Timestamp,
   timestampBytes,
-  timestampMax,
+  trimmedFrom,
   versionKey,
   type Write,
 } from "../../core/index.ts";
@@ -49,8 +48,8 @@ interface Version {
 interface Scanned {
   readonly versions: readonly Version[];
   readonly next: Key | null;
-  /** The safe point from which GC may have removed a duplicate of an imported row. */
-  readonly lostFrom: Timestamp;
+  /** True if GC may have removed some duplicates of a key. */
+  readonly isIncomplete: boolean;
 }
 
 /** A page ends with the key at which it has read this many rows, or found this many versions. */
@@ -62,8 +61,8 @@ const pageBytesMax = 64 * 1024 * 1024;
 
 const indexBuildSource = "internal_lightning_ddl";
 const collectedError =
-  "cannot check for duplicates: rows were imported over a week before the GC safe point; " +
-  "cancel the import or index build, and start it again";
+  `cannot check for duplicates: imports overwrote a key ${overwrittenMax} or more times, over a week ` +
+  "before the GC safe point; start the index build again, or import into an empty table";
 
 /** Returns the first page of duplicates from `startKey` on: by key, and then newest first. */
 export async function findDuplicates(
@@ -78,13 +77,9 @@ export async function findDuplicates(
   const snapshot = deps.engine.snapshot();
   try {
     const rows = { ...dataRange(range.start, range.end), snapshot };
-    const { lostFrom, next, versions } = await scanVersions(deps, rows, request.minCommitTs);
+    const { isIncomplete, next, versions } = await scanVersions(deps, rows, request.minCommitTs);
     const isIndexBuild = context?.requestSource === indexBuildSource;
-    // Lightning gives no start time, so old rows may be those of earlier imports. It holds the safe
-    // point back itself while it runs.
-    const areOwnRows = isIndexBuild || request.minCommitTs > 0n;
-    if (areOwnRows && lostFrom <= deps.safePoint.value)
-      return { keyError: { message: collectedError } };
+    if (isIncomplete) return { keyError: { message: collectedError } };
     if (versions.length > versionsPerPage + versionsPerKeyMax) {
       return { keyError: { message: `a key has more than ${versionsPerKeyMax} versions` } };
     }
@@ -139,11 +134,14 @@ async function scanVersions(
   let own: Version[] = [];
   let name = "";
   let isPast = false;
-  let lostFrom = timestampMax;
+  let isIncomplete = false;
   let rows = 0;
   let next: Key | null = null;
   const endKey = (): void => {
     if (own.length > 1) versions.push(...own);
+    const above = own.at(-1 - overwrittenMax);
+    const from = above === undefined ? null : trimmedFrom(above.write.startTs, above.commitTs);
+    isIncomplete ||= from !== null && from <= deps.safePoint.value;
     own = [];
     isPast = false;
   };
@@ -159,15 +157,13 @@ async function scanVersions(
       name = rowName;
       if (rows > rowsPerPage || versions.length >= versionsPerPage) next = Buffer.from(key);
     }
-    const { startTs, type } = write.value;
+    const { type } = write.value;
     if (next === null && !isPast && (type === "put" || type === "delete")) {
       isPast = commitTs <= minCommitTs;
-      if (!isPast && startTs === commitTs)
-        lostFrom = earliest(lostFrom, coversFrom(startTs, commitTs));
       if (type === "put") own.push({ key: Buffer.from(key), commitTs, write: write.value });
     }
     return next === null && own.length <= versionsPerPage + versionsPerKeyMax;
   });
   endKey();
-  return { versions, next, lostFrom };
+  return { versions, next, isIncomplete };
 }

@@ -51,10 +51,14 @@ async function scan(world: StoreWorld, version: bigint): Promise<readonly string
   return pairs.map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`);
 }
 
-/** Returns the duplicates of an import that began after timestamp 11. */
-async function duplicates(world: StoreWorld, requestSource: string): Promise<readonly string[]> {
+/** Returns the duplicates of an import that began after `minCommitTs`. */
+async function duplicates(
+  world: StoreWorld,
+  requestSource: string,
+  minCommitTs = 11n,
+): Promise<readonly string[]> {
   async function* requests() {
-    const request = { context: { ...context(regionOf(world)), requestSource }, minCommitTs: 11n };
+    const request = { context: { ...context(regionOf(world)), requestSource }, minCommitTs };
     yield copied(DuplicateDetectRequest, request);
   }
   const found: string[] = [];
@@ -320,31 +324,40 @@ test("a damaged import is served or refused, and leaves the store readable", () 
     }),
   ));
 
-test("GC keeps an import's duplicates for a week, after which an index build's check fails", async () => {
-  const day = composeTimestamp(86_400_000, 0);
-  await withStore({ timestamp: () => 30n * day }, async (before) => {
-    await commit(before, 5n, "over", "garbage");
-    await commit(before, 8n, "over", "0");
-    await ingest(before, await write(before, 12n, [pair("over", "1"), pair("twice", "1")]));
-    await ingest(before, await write(before, 13n, [pair("twice", "2")]));
-    await ingest(before, await write(before, 14n, [pair("twice", "2")]));
-    await collect(before, day);
-    const world = await before.restart((engine) => engine);
-    const stop = new AbortController();
-    const running = world.store.run(stop.signal);
-    const check = async (safePoint: bigint) => {
-      world.moveSafePoint(safePoint);
-      await world.world.env.clock.sleep(30_000);
-      return await duplicates(world, "internal_lightning_ddl");
-    };
-    const found = ["over@12=1", "over@8=0", "twice@14=2", "twice@13=2", "twice@12=1"];
-    assert.deepEqual(await check(7n * day + 11n), found);
-    assert.deepEqual(await versions(world, "over"), [12n, 8n]);
-    await assert.rejects(check(7n * day + 12n), /cannot check for duplicates/);
-    assert.deepEqual(await versions(world, "over"), [12n]);
-    await assert.rejects(check(8n * day), /cannot check for duplicates/);
-    assert.deepEqual(await versions(world, "twice"), [14n]);
-    stop.abort();
-    await running;
+for (const [who, source, minCommitTs] of [
+  ["an index build", "internal_lightning_ddl", 11n],
+  ["Lightning", "", 0n],
+] as const) {
+  test(`after any pause, ${who} finds its duplicates, or fails if GC has removed some`, async () => {
+    const day = composeTimestamp(86_400_000, 0);
+    await withStore({ timestamp: () => 30n * day }, async (before) => {
+      await commit(before, 5n, "over", "garbage");
+      await commit(before, 8n, "over", "0");
+      await ingest(before, await write(before, 12n, [pair("over", "1"), pair("twice", "1")]));
+      await ingest(before, await write(before, 13n, [pair("once", "1"), pair("twice", "2")]));
+      await ingest(before, await write(before, 14n, [pair("twice", "2")]));
+      await collect(before, day);
+      const world = await before.restart((engine) => engine);
+      const stop = new AbortController();
+      const running = world.store.run(stop.signal);
+      const check = async (safePoint: bigint) => {
+        world.moveSafePoint(safePoint);
+        await world.world.env.clock.sleep(30_000);
+        return await duplicates(world, source, minCommitTs);
+      };
+      const found = ["over@12=1", "over@8=0", "twice@14=2", "twice@13=2", "twice@12=1"];
+      assert.deepEqual(await check(7n * day + 11n), found);
+      assert.deepEqual(await check(8n * day), found.toSpliced(3, 1));
+
+      for (let n = 0n; n < 6n; n++)
+        await ingest(world, await write(world, 9n * day + n, [pair("often", `${n}`)]));
+      assert.equal((await check(15n * day)).length, 10);
+      await assert.rejects(check(17n * day), /cannot check for duplicates/);
+      assert.equal((await versions(world, "often")).length, 4);
+      await commit(world, 18n * day, "often", "new");
+      assert.deepEqual(await check(19n * day), found.toSpliced(3, 1));
+      stop.abort();
+      await running;
+    });
   });
-});
+}
