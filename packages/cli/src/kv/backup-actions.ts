@@ -30,24 +30,20 @@ import { readVersion } from "../version.ts";
 import { type ClusterOptions, openMs, pdAddresses, transportOf } from "./cluster.ts";
 import { callPd } from "./pd-api.ts";
 
-export type RestoreOptions = StoredOptions & ClusterOptions;
+export type RestoreOptions = StoredOptions &
+  ClusterOptions & { readonly txn?: boolean; readonly raw?: boolean };
 export type AbandonOptions = ClusterOptions & {
   readonly abandon?: boolean;
   readonly yes?: boolean;
 };
-export type BackupOptions = RestoreOptions & {
-  readonly keep?: number;
-  readonly txn?: boolean;
-  readonly raw?: boolean;
-};
+export type BackupOptions = RestoreOptions & { readonly keep?: number };
 
 export async function backUp(
   terminal: Terminal,
   text: string,
   options: BackupOptions,
 ): Promise<void> {
-  if (options.txn === true) rejectUnused({ "--raw": options.raw }, "with --txn");
-  const mode = options.txn === true ? "transactional" : options.raw === true ? "raw" : undefined;
+  const mode = modeOf(options);
   const { access } = await readTarget(terminal, text, storageOptions(options));
   const interrupted = "the backup was interrupted; run it again to start a new one";
   let keys = { transactional: 0, raw: 0 };
@@ -103,6 +99,7 @@ export async function restore(
   text: string,
   options: RestoreOptions,
 ): Promise<void> {
+  const mode = modeOf(options);
   const { access } = await readTarget(terminal, text, storageOptions(options));
   const interrupted = "the restore was interrupted; run it again to resume";
   const { backup, result } = await withDestination(
@@ -115,7 +112,7 @@ export async function restore(
         const admin = createPdAdmin(terminal, options, line.warn);
         const onProgress = (progress: RestoreProgress) => line.show(describeRestore(progress));
         const result = await withCluster(env, terminal, options, (cluster) =>
-          restoreCluster(env, { reader, access: cluster, admin }, { onProgress }, signal),
+          restoreCluster(env, { reader, access: cluster, admin }, { mode, onProgress }, signal),
         );
         return { backup: reader.backup, result };
       } finally {
@@ -153,6 +150,12 @@ export async function abandon(terminal: Terminal, options: AbandonOptions): Prom
   if (id === null) throw new CommandFailure("the cluster has no unfinished restore");
   if (options.json === true) return printJson(terminal, { abandoned: id });
   terminal.out(`abandoned the restore of backup ${id}; some of its keys may be missing\n`);
+}
+
+function modeOf({ raw, txn }: RestoreOptions): "raw" | "transactional" | undefined {
+  if (txn !== true) return raw === true ? "raw" : undefined;
+  rejectUnused({ "--raw": raw }, "with --txn");
+  return "transactional";
 }
 
 /** Omits the cluster's options, so that none is taken for a setting of the same name. */

@@ -40,6 +40,8 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
         "again.",
     )
     .option("--backup <ID>", "the backup to restore [default: the newest]")
+    .option("--txn", "restore the transactional keys of an API V1 backup that has both kinds")
+    .option("--raw", "restore the raw keys of an API V1 backup that has both kinds")
     .option("--abandon", "give up an unfinished restore, and serve the keys written so far")
     .option("--yes", "with --abandon: skip the confirmation prompt");
   addAccess(addClusterOptions(restore, { withKeyspace: false }), { withPassphrase: true })
@@ -48,7 +50,8 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
       if ((location === undefined) !== (options.abandon === true)) {
         throw new CommandFailure("specify either a source or --abandon", 2);
       }
-      if (location === undefined) rejectUnused({ "--backup": options.backup }, "with --abandon");
+      const choices = { "--backup": options.backup, "--txn": options.txn, "--raw": options.raw };
+      if (location === undefined) rejectUnused(choices, "with --abandon");
       else rejectUnused({ "--yes": options.yes }, "without --abandon");
       const { abandon, restore } = await import("./backup-actions.ts");
       if (location === undefined) await abandon(terminal, options);

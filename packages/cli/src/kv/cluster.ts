@@ -180,8 +180,8 @@ export async function withKeys<Value>(
 }
 
 /**
- * Returns the requested mode, or else detects it. An API V1 cluster holds only one kind of key, and
- * a Sampan store rejects a raw read if it holds transactional data.
+ * Returns the requested mode, or else detects it. A Sampan store rejects a raw read if it holds
+ * transactional data, unless the cluster has both kinds.
  */
 export async function keyModeOf(
   client: KvClient,
@@ -190,6 +190,8 @@ export async function keyModeOf(
   if (raw === true && txn === true)
     throw new CommandFailure("--raw and --txn cannot be used together", 2);
   if (raw === true || txn === true) return txn === true ? "transactional" : "raw";
+  const kinds = await client.keyKinds();
+  if (kinds?.isMixed) return kinds.mode;
   try {
     await client.raw.get("?");
     return "raw";

@@ -139,6 +139,8 @@ function rangeOf({ end, hex = false, prefix, start }: RuleFlags): KeyRange | nul
 /** Never guesses: a rule in the wrong encoding covers other keys, or none. */
 async function modeOf(client: KvClient, flags: RuleFlags): Promise<KeyMode> {
   const given = flags.raw || flags.txn ? await keyModeOf(client, flags) : null;
+  const kinds = await client.keyKinds();
+  if (kinds?.isMixed) return given ?? kinds.mode;
   const stored = flags.keyspace === undefined ? await storedMode(client) : null;
   if (given !== null && stored !== null && given !== stored) {
     const flag = given === "raw" ? "--raw" : "--txn";

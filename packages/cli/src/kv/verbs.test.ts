@@ -7,8 +7,12 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { createNodeEnv } from "@sampan/env/node";
+import { openRocksEngine } from "@sampan/kv/engine/rocksdb";
+import { createWriteBatch } from "@sampan/kv/engine/write-batch";
 import { main } from "../main.ts";
 import { createTestTerminal, type TestTerminal } from "../testing/terminal.ts";
+import { ruleFromFlags } from "./rule-input.ts";
 
 let root = "";
 let pd = "";
@@ -16,6 +20,10 @@ let node: { readonly terminal: TestTerminal; readonly ended: Promise<number> };
 
 before(async () => {
   root = await mkdtemp(join(tmpdir(), "sampan-kv-verbs-"));
+  await startNode();
+});
+
+async function startNode(): Promise<void> {
   const environment = {
     SAMPAN_DATA: join(root, "data"),
     SAMPAN_PD_LISTEN: "127.0.0.1:0",
@@ -27,7 +35,7 @@ before(async () => {
   node = { terminal, ended: main(["kv", "up"], terminal) };
   await terminal.printed("Stop with Ctrl-C");
   pd = /placement driver +(\S+)/.exec(terminal.output())?.[1] ?? "";
-});
+}
 
 after(async () => {
   node.terminal.stop();
@@ -158,4 +166,35 @@ test("kv keyspace: keyspaces are created and listed, and a taken or bad name fai
   assert.equal(JSON.parse((await kv("keyspace", "list", "--json")).out)[1].name, "orders");
   const page = await fetch(`http://${pd}/pd/api/v2/keyspaces?limit=1`);
   assert.match(await page.text(), /"next_page_token":"1"/);
+});
+
+test("kv: with a stray raw key, commands use the cluster's own kind, and a backup has both", async () => {
+  await kv("put", "own", "1", "--txn");
+  node.terminal.stop();
+  await node.ended;
+  const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+  const engine = await openRocksEngine(env, { directory: join(root, "data", "kv") });
+  const batch = createWriteBatch();
+  batch.put("default", Buffer.from("zstray"), Buffer.from("2"));
+  // A single node does not search for strays, so the field that reports them is added to its record.
+  const recordKey = Buffer.of(1, 1);
+  const record = (await engine.get("raft", recordKey, null)) ?? assert.fail();
+  batch.put("raft", recordKey, Buffer.concat([record, Buffer.from("\x2a\x04some")]));
+  await engine.write(batch, { sync: true });
+  await engine.close();
+  await startNode();
+
+  assert.equal((await kv("get", "own")).out, "1\n");
+  assert.equal((await kv("get", "stray", "--raw")).out, "2\n");
+  for (const txn of [false, true]) {
+    const rule = await ruleFromFlags(createTestTerminal(), "o", {
+      pd,
+      count: "1",
+      prefix: "o",
+      txn,
+    });
+    assert.equal(rule.start_key, "6f00000000000000f8");
+  }
+  const { keys } = JSON.parse((await kv("backup", join(root, "mixed"), "--json")).out);
+  assert.deepEqual([keys.raw, keys.transactional > 0], [1, true]);
 });

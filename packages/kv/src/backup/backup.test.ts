@@ -11,14 +11,24 @@ import { Backoffer } from "../client/routing/backoffer.ts";
 import { createHandlerTransport } from "../client/testing/handler-transport.ts";
 import { openNode } from "../client/testing/node.ts";
 import { createPassingClock } from "../client/testing/passing-clock.ts";
-import { type ApiVersion, composeTimestamp, physicalMs } from "../core/index.ts";
+import {
+  type ApiVersion,
+  composeTimestamp,
+  type KeyMode,
+  physicalMs,
+  versionKey,
+} from "../core/index.ts";
 import { createMemoryEngine } from "../engine/memory.ts";
+import { createWriteBatch } from "../engine/write-batch.ts";
 import { KV } from "../proto/etcdserverpb.ts";
 import { Op } from "../proto/kvrpcpb.ts";
 import { GroupMode, ResourceGroup } from "../proto/resource-manager.ts";
+import { allRows } from "../store/key-mode/sample-rows.ts";
+import { putStoreRecord, readStoreRecord } from "../store/store-records.ts";
 import { openClusterAccess } from "./cluster-access.ts";
 import type { CallPd } from "./pd-settings.ts";
 import { readRawRows, writeRawRows } from "./raw-rows.ts";
+import { type RawFamily, rawFamilies } from "./records.ts";
 import { type RestoreOptions, restoreCluster } from "./restore.ts";
 import { abandonRestore } from "./restore-target.ts";
 import { createClusterSource, type SourceOptions } from "./source.ts";
@@ -26,10 +36,16 @@ import { readTransactionalRows, writeTransactionalRows } from "./transactional-r
 
 const { signal } = new AbortController();
 type Destination = ReturnType<typeof createMemoryDestination>;
+type MemoryEngine = ReturnType<typeof createMemoryEngine>;
 type TestCluster = Awaited<ReturnType<typeof startCluster>>;
 
-async function startCluster(env: Env, apiVersion: ApiVersion, closers: (() => Promise<void>)[]) {
-  const node = await openNode(env, { engine: createMemoryEngine(env, {}) }, { apiVersion });
+async function startCluster(
+  env: Env,
+  apiVersion: ApiVersion,
+  closers: (() => Promise<void>)[],
+  engine = createMemoryEngine(env, {}),
+) {
+  const node = await openNode(env, { engine }, { apiVersion });
   await node.listenAt("pd.test:1", "store.test:1");
   const transport = createHandlerTransport((at) => (at === "pd.test:1" ? node.pd : node.store));
   const endpoints = ["pd.test:1"];
@@ -52,6 +68,22 @@ async function startCluster(env: Env, apiVersion: ApiVersion, closers: (() => Pr
   return {
     access,
     admin,
+    /** Returns a copy of the data that also has these raw rows, and whose own kind is `mode`. */
+    async mixedCopy(mode: KeyMode, rows: readonly (readonly [RawFamily, Buffer])[]) {
+      const copy = createMemoryEngine(env, {});
+      await (await openNode(env, { engine: copy }, { apiVersion })).close();
+      const batch = createWriteBatch();
+      for (const family of rawFamilies) {
+        const stored = engine.iterate(family, { ...allRows, reverse: false, snapshot: null });
+        while (await stored.next()) batch.put(family, stored.key, stored.value);
+        stored.close();
+      }
+      for (const [family, key] of rows) batch.put(family, key, Buffer.from("raw"));
+      const record = (await readStoreRecord(copy)) ?? assert.fail();
+      putStoreRecord(batch, { ...record, mode, strays: "some" });
+      await copy.write(batch, { sync: true });
+      return copy;
+    },
     etcd: transport.connect("pd.test:1").client(KV),
     async connect(keyspace?: string): Promise<KvClient> {
       const options = { endpoints, ...(keyspace !== undefined && { keyspace }) };
@@ -93,7 +125,7 @@ async function startCluster(env: Env, apiVersion: ApiVersion, closers: (() => Pr
 
 interface World {
   readonly env: Env;
-  start(apiVersion?: ApiVersion): Promise<TestCluster>;
+  start(apiVersion?: ApiVersion, engine?: MemoryEngine): Promise<TestCluster>;
   pass(ms: number): Promise<void>;
 }
 
@@ -105,7 +137,8 @@ function scenario(name: string, body: (world: World) => Promise<void>): void {
     const env = { ...real, clock };
     const closers: (() => Promise<void>)[] = [];
     try {
-      const start = (apiVersion: ApiVersion = "v1") => startCluster(env, apiVersion, closers);
+      const start = (apiVersion: ApiVersion = "v1", engine?: MemoryEngine) =>
+        startCluster(env, apiVersion, closers, engine);
       await body({ env, start, pass: clock.pass });
     } finally {
       for (const close of closers.reverse()) await close();
@@ -268,9 +301,8 @@ scenario("raw keys of API V1 are restored to their column families", async ({ st
   for (const family of ["default", "write"] as const) {
     await writeRawRows(source.access, { family, rows: [rowOf(family)] }, signal);
   }
-  await assert.rejects(source.backUp(), /specify --txn or --raw/);
   const target = await start();
-  await target.restore((await source.backUp({ mode: "raw" })).destination);
+  await target.restore((await source.backUp()).destination);
   for (const family of ["default", "write"] as const) {
     const { value: rows } = await readRawRows(target.access, family, signal).next();
     assert.deepEqual(rows, [rowOf(family)]);
@@ -472,3 +504,53 @@ scenario(
     }
   },
 );
+
+for (const [mode, other] of [
+  ["transactional", "raw"],
+  ["raw", "transactional"],
+] as const) {
+  scenario(
+    `a mostly ${mode} cluster is backed up whole, and restored by kind`,
+    async ({ start }) => {
+      const pairs = { long: "v".repeat(1_000), short: "v" };
+      const plain = await start();
+      await put(await plain.connect(), pairs);
+      const strays = [Buffer.from("zx"), versionKey(Buffer.from("lookalike"), 1n)];
+      const rows = strays.map((key) => ["default", key] as const);
+      const source = await start("v1", await plain.mixedCopy(mode, rows));
+      const warnings: string[] = [];
+      const onWarning = (text: string) => void warnings.push(text);
+      const { destination } = await source.backUp({ onWarning });
+      assert.equal(warnings.length, 0);
+
+      const targets = { raw: await start(), transactional: await start() };
+      const result = await targets[mode].restore(destination);
+      assert.deepEqual(result.keys, { [mode]: 2, [other]: 0 });
+      assert.match(`${result.warnings}`, new RegExp(`also has ${other} keys .2.`));
+      const interrupted = targets[other].restore(destination, {
+        mode: other,
+        onProgress: ({ phase }) => assert.notEqual(phase, "writing", "interrupted"),
+      });
+      await assert.rejects(interrupted, /interrupted/);
+      await assert.rejects(targets[other].restore(destination), /holds a part of the/);
+      await targets[other].restore(destination, { mode: other });
+      assert.deepEqual(await dump(await targets.transactional.connect()), pairs);
+      const { raw } = await targets.raw.connect();
+      for (const key of strays) assert.equal(`${await raw.get(key.subarray(1))}`, "raw");
+
+      const part = await source.backUp({ mode, onWarning });
+      assert.match(`${warnings}`, new RegExp(`only the ${mode} ones`));
+      await assert.rejects((await start()).restore(part.destination, { mode: other }), /has no/);
+    },
+  );
+}
+
+scenario("unreadable stray transactions do not stop the backup of raw keys", async ({ start }) => {
+  const plain = await start();
+  await put(await plain.connect(), { k: "v" });
+  const source = await start("v1", await plain.mixedCopy("raw", [["write", Buffer.from("za")]]));
+  const warnings: string[] = [];
+  const { backup } = await source.backUp({ onWarning: (text) => void warnings.push(text) });
+  assert.equal(backup.records, 1);
+  assert.match(`${warnings}`, /lacks transactional keys/);
+});

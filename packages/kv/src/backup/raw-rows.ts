@@ -4,12 +4,13 @@ import { errorCode, errorMessage } from "@sampan/env";
 import type { WireRange } from "../client/key-space.ts";
 import { keyAfter } from "../client/keys.ts";
 import { scanRawRegion } from "../client/raw/raw-scan.ts";
+import { formOfRow, timestampBytes } from "../core/index.ts";
 import type { KvPair } from "../proto/kvrpcpb.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { pageRowsMax, type RawFamily, type Row, rawFamilies } from "./records.ts";
 
-/** A scan does not return TTLs, so each key takes a request. This many are in flight. */
-const ttlRequestsMax = 64;
+/** Where each key takes a request, as for its TTL, this many are in flight. */
+const keyRequestsMax = 64;
 
 /** Yields the keys of one column family in order. Each page is a separate read. */
 export async function* readRawRows(
@@ -28,10 +29,44 @@ export async function* readRawRows(
       yield rows;
       continue;
     }
-    for (let start = 0; start < rows.length; start += ttlRequestsMax) {
-      yield await withExpiry(access, rows.slice(start, start + ttlRequestsMax), signal);
+    for (let start = 0; start < rows.length; start += keyRequestsMax) {
+      yield await withExpiry(access, rows.slice(start, start + keyRequestsMax), signal);
     }
   }
+}
+
+/** In a cluster with both kinds of keys, a raw scan also lists the stored rows of transactions. */
+export async function withoutTransactions(
+  access: ClusterAccess,
+  rows: readonly Row[],
+  signal: AbortSignal,
+): Promise<Row[]> {
+  const kept: Row[] = [];
+  for (let start = 0; start < rows.length; start += keyRequestsMax) {
+    const slice = rows.slice(start, start + keyRequestsMax);
+    const omitted = await Promise.all(slice.map((row) => isTransactional(access, row, signal)));
+    kept.push(...slice.filter((_, at) => !omitted[at]));
+  }
+  return kept;
+}
+
+/** A row whose form proves nothing is a long value if its user key has a version or a lock. */
+async function isTransactional(
+  access: ClusterAccess,
+  { kind, key, value }: Pick<Row, "kind" | "key" | "value">,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const record = kind === "default" ? null : Buffer.from(value);
+  const form = formOfRow(kind, Buffer.concat([Buffer.from("z"), key]), record);
+  if (form !== "either") return form === "transactional";
+  const start = Buffer.from(key.subarray(0, -timestampBytes));
+  const range = { start, end: Buffer.concat([start, Buffer.alloc(timestampBytes + 1, 0xff)]) };
+  // Most values have a version. It is read again because a commit may have just replaced the lock.
+  for (const family of ["write", "lock", "write"] as const) {
+    const [pair] = await readPage(access, { family, range, wanted: 1 }, signal);
+    if (pair && (await isTransactional(access, { ...pair, kind: family }, signal))) return true;
+  }
+  return false;
 }
 
 /** Omits the keys that have been deleted or have expired since the scan. */

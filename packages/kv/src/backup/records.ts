@@ -2,6 +2,7 @@
 
 import type { FileItem, RecordItem } from "@sampan/backup/source";
 import { IoError } from "@sampan/env";
+import { type KeyMode, parseKeyMode } from "../core/index.ts";
 
 export const recordFormat = 1;
 /** The most rows that a backup reads with one request. */
@@ -19,6 +20,10 @@ export interface Row {
   readonly value: Uint8Array;
   /** Unix time in seconds, or 0 if the key never expires. */
   readonly expiresAtS: bigint;
+}
+
+export function modeOfRow({ kind }: Row): KeyMode {
+  return kind === "transactional" ? kind : "raw";
 }
 
 /** The first byte of a record's key is an index into this list. */
@@ -53,6 +58,8 @@ export interface ClusterRecord {
   /** V1TTL counts as V1. */
   readonly apiVersion: "v1" | "v2";
   readonly keyspaces: readonly KeyspaceRecord[];
+  /** The own kind of an API V1 cluster, if the backup has both kinds of keys. */
+  readonly mainMode?: KeyMode;
   /** Absent if there are none, and in backups of Sampan 0.2.0. */
   readonly pd?: PdSettings;
 }
@@ -90,13 +97,15 @@ export function decodeCluster({ path, content }: FileItem): ClusterRecord {
     Number.isInteger(each?.id) && typeof each?.name === "string";
   if (path !== clusterPath || (apiVersion !== "v1" && apiVersion !== "v2")) throw malformed("file");
   if (!Array.isArray(keyspaces) || !keyspaces.every(isKeyspace)) throw malformed(clusterPath);
-  if (pd === undefined) return { apiVersion, keyspaces };
+  const mainMode = parseKeyMode(parsed?.mainMode);
+  const cluster = { apiVersion, keyspaces, ...(mainMode && { mainMode }) };
+  if (pd === undefined) return cluster;
   const isValid =
     haveTexts(pd?.ruleBundles, ["group_id"]) &&
     haveTexts(pd.labelRules, ["id"]) &&
     haveTexts(pd.resourceGroups, ["name", "value"]);
   if (!isValid) throw malformed(clusterPath);
-  return { apiVersion, keyspaces, pd };
+  return { ...cluster, pd };
 }
 
 /** Returns whether the value is a list of objects in which these fields are strings. */

@@ -4,7 +4,13 @@
 import type { BackupReader } from "@sampan/backup";
 import { IoError } from "@sampan/env";
 import type { KeyMode } from "../core/index.ts";
-import { type ClusterRecord, decodeCluster, decodeRow, recordFormat } from "./records.ts";
+import {
+  type ClusterRecord,
+  decodeCluster,
+  decodeRow,
+  modeOfRow,
+  recordFormat,
+} from "./records.ts";
 
 /** With the limit on a backup's size, these also bound the number of split keys. */
 const regionBytesDefault = 64 * 2 ** 20;
@@ -12,6 +18,8 @@ const regionKeysMax = 640_000;
 
 export interface RestorePlan extends ClusterRecord {
   readonly keys: Readonly<Record<KeyMode, number>>;
+  /** The keys that are not restored, because an API V1 cluster takes only one kind. */
+  readonly omitted?: { readonly mode: KeyMode; readonly keys: number };
   readonly hasTtl: boolean;
   readonly splitKeys: Readonly<Record<KeyMode, readonly Uint8Array[]>>;
 }
@@ -43,8 +51,9 @@ export async function planRestore(
     for (const item of items) {
       if (item.type === "file") cluster = decodeCluster(item);
       if (item.type !== "record") continue;
-      const { kind, key, value, expiresAtS } = decodeRow(item);
-      const mode = kind === "transactional" ? kind : "raw";
+      const row = decodeRow(item);
+      const { key, value, expiresAtS } = row;
+      const mode = modeOfRow(row);
       keys[mode] += 1;
       hasTtl ||= expiresAtS !== 0n;
       if (region.bytes >= regionBytes || region.keys >= regionKeysMax) {
@@ -62,4 +71,21 @@ export async function planRestore(
     throw new IoError("corrupt", message);
   }
   return { ...cluster, keys, hasTtl, splitKeys };
+}
+
+/** Narrows the plan to the wanted kind of keys, or else to the main kind of a backup that has two. */
+export function selectKind(plan: RestorePlan, wanted: KeyMode | undefined): RestorePlan {
+  if (wanted !== undefined && (plan.apiVersion === "v2" || plan.keys[wanted] === 0)) {
+    const why = plan.apiVersion === "v2" ? "is of API V2" : `has no ${wanted} keys`;
+    throw new IoError("refused", `the backup ${why}; leave out --txn and --raw`);
+  }
+  const kept = wanted ?? plan.mainMode;
+  if (kept === undefined || plan.keys.raw === 0 || plan.keys.transactional === 0) return plan;
+  const mode = kept === "raw" ? "transactional" : "raw";
+  return {
+    ...plan,
+    keys: { ...plan.keys, [mode]: 0 },
+    splitKeys: { ...plan.splitKeys, [mode]: [] },
+    omitted: { mode, keys: plan.keys[mode] },
+  };
 }

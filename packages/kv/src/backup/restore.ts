@@ -3,6 +3,7 @@
 
 import type { BackupReader } from "@sampan/backup";
 import type { Env } from "@sampan/env";
+import { readKeyKinds } from "../client/key-kinds.ts";
 import { RegionClient } from "../client/region-client.ts";
 import type { KeyMode, Timestamp } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
@@ -12,10 +13,11 @@ import {
   decodeRow,
   type KeyspaceRecord,
   keyspaceIdOf,
+  modeOfRow,
   type Row,
   withKeyspaceId,
 } from "./records.ts";
-import { checkOrigin, planRestore, type RestorePlan } from "./restore-plan.ts";
+import { checkOrigin, planRestore, type RestorePlan, selectKind } from "./restore-plan.ts";
 import {
   checkCompatible,
   checkEmpty,
@@ -54,17 +56,19 @@ export interface RestoreOptions {
   readonly onProgress?: (progress: RestoreProgress) => void;
   /** The amount of data for each region that is split off in advance. */
   readonly regionBytes?: number;
+  /** The kind to restore from an API V1 backup that has both. The default is its cluster's own. */
+  readonly mode?: KeyMode | undefined;
 }
 
 export interface RestoreResult {
-  /** The numbers of keys in the backup. */
+  /** The numbers of keys in the backup, without a kind that was left out. */
   readonly keys: Readonly<Record<KeyMode, number>>;
   /** The raw keys that this run skipped because their TTL had run out. */
   readonly expiredKeys: number;
   /** The keys that an earlier run had written. */
   readonly resumedKeys: number;
   readonly keyspaces: readonly string[];
-  /** PD's settings that the backup has and the cluster did not take. */
+  /** What the backup has and the cluster did not take. */
   readonly warnings: readonly string[];
 }
 
@@ -81,7 +85,7 @@ type MapKey = (key: Uint8Array) => Uint8Array;
 export async function restoreCluster(
   env: Env,
   deps: RestoreDeps,
-  { onProgress, regionBytes }: RestoreOptions,
+  { mode, onProgress, regionBytes }: RestoreOptions,
   signal: AbortSignal,
 ): Promise<RestoreResult> {
   const { reader, access } = deps;
@@ -90,7 +94,13 @@ export async function restoreCluster(
   const resumeAt = await readProgress(env, access, backupId);
   if (resumeAt === null) await checkEmpty(env, access, signal);
   const onRead = (done: number) => onProgress?.({ phase: "checking", done, total });
-  const plan = await planRestore(reader, { regionBytes, onRead }, signal);
+  const plan = selectKind(await planRestore(reader, { regionBytes, onRead }, signal), mode);
+  const { omitted } = plan;
+  const otherFlag = omitted?.mode === "raw" ? "--raw" : "--txn";
+  // The saved position counts the keys of one kind.
+  if (omitted && resumeAt && (await readKeyKinds(env, access))?.mode === omitted.mode) {
+    throw refuse(`it holds a part of the ${omitted.mode} keys; finish that with ${otherFlag}`);
+  }
   if (resumeAt === null) {
     // Reading the backup may have taken long.
     await checkEmpty(env, access, signal);
@@ -106,6 +116,10 @@ export async function restoreCluster(
   const mapKey = await restoreKeyspaces(deps, plan);
   const warnings: string[] = [];
   const warn = (text: string) => void warnings.push(text);
+  if (omitted) {
+    const remedy = `restore them into another cluster with ${otherFlag}`;
+    warn(`the backup also has ${omitted.mode} keys (${omitted.keys}); ${remedy}`);
+  }
   // The rules come first, so that the keys are written to the stores where they belong.
   const { call: callPd } = deps.admin;
   if (plan.pd && callPd) await writePdSettings(env, { access, callPd, warn }, plan.pd, signal);
@@ -116,14 +130,14 @@ export async function restoreCluster(
 
   let done = resumedKeys;
   let expiredKeys = 0;
-  for await (const round of readRounds(reader, { skipped: resumedKeys, mapKey })) {
+  for await (const round of readRounds(reader, plan, { skipped: resumedKeys, mapKey })) {
     signal.throwIfAborted();
     const writes = round.map((batch) => writeBatch(env, access, batch, signal));
     await Promise.allSettled(writes);
     for (const write of writes) expiredKeys += await write;
     for (const { length } of round) done += length;
     await saveProgress(env, access, { backupId, records: done });
-    onProgress?.({ phase: "writing", done, total });
+    onProgress?.({ phase: "writing", done, total: total - (omitted?.keys ?? 0) });
   }
   await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
   const keyspaces = plan.keyspaces.map(({ name }) => name);
@@ -180,6 +194,7 @@ async function splitRegions(
 /** Yields the records after the first `skipped`, in batches whose rows are of one kind. */
 async function* readRounds(
   reader: BackupReader,
+  { omitted }: RestorePlan,
   { skipped, mapKey }: { readonly skipped: number; readonly mapKey: MapKey },
 ): AsyncGenerator<Row[][]> {
   let round: Row[][] = [];
@@ -187,8 +202,9 @@ async function* readRounds(
   let position = 0;
   for await (const items of reader.items()) {
     for (const item of items) {
-      if (item.type !== "record" || ++position <= skipped) continue;
+      if (item.type !== "record") continue;
       const row = decodeRow(item);
+      if (modeOfRow(row) === omitted?.mode || ++position <= skipped) continue;
       const bytes = row.key.length + row.value.length;
       let batch = round.at(-1) ?? [];
       const fits = batch.length < batchRowsMax && batchBytes + bytes <= batchBytesMax;

@@ -2,15 +2,16 @@
 // transaction reads them, so locks are resolved. Raw keys have no versions to read at a timestamp.
 
 import type { BackupSession, BackupSource, Item } from "@sampan/backup/source";
-import { type Env, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import { type KeyKinds, readKeyKinds } from "../client/key-kinds.ts";
 import { readRestoreMarks } from "../client/restore-marks.ts";
 import { readSafePoint } from "../client/txn-store/safe-point.ts";
 import { keepServiceSafePoint } from "../client/txn-store/service-safe-point.ts";
 import { type KeyMode, physicalMs } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { type CallPd, readPdSettings } from "./pd-settings.ts";
-import { findRawFamilies, readRawRows } from "./raw-rows.ts";
-import { encodeCluster, encodeRow, type RawFamily, recordFormat } from "./records.ts";
+import { findRawFamilies, readRawRows, withoutTransactions } from "./raw-rows.ts";
+import { encodeCluster, encodeRow, type RawFamily, rawFamilies, recordFormat } from "./records.ts";
 import { readTransactionalRows } from "./transactional-rows.ts";
 
 export interface SourceOptions {
@@ -20,7 +21,7 @@ export interface SourceOptions {
   readonly mode?: KeyMode | undefined;
   /** Without it, the backup has none of the settings that TiDB keeps in PD. */
   readonly callPd?: CallPd;
-  /** Called for each kind of PD's data that the backup leaves out. */
+  /** Called for each kind of data that the backup leaves out. */
   readonly onWarning?: (text: string) => void;
   /** Called with the number of keys of each kind that have been read. */
   readonly onProgress?: (keys: Readonly<Record<KeyMode, number>>) => void;
@@ -47,19 +48,33 @@ async function openSession(
   }
   const timestamp = await access.txn.timestamps.next();
   // The kinds are detected after the timestamp is taken, or the first keys could be missed.
-  const kinds = await findKinds(access, options.mode, signal);
+  const recorded = await readKeyKinds(env, access);
+  const kinds = await findKinds(access, { mode: options.mode, recorded }, signal);
+  const isMixed = recorded?.isMixed === true;
+  const mainMode = options.mode === undefined && recorded?.isMixed ? recorded.mode : null;
   // PD's settings have no versions, so they are read as close to the timestamp as possible.
   const { callPd, onWarning: warn = () => undefined } = options;
   const pd = callPd && (await readPdSettings(env, { access, callPd, warn }));
+  if (isMixed && mainMode === null) {
+    const remedy = "to back up both, leave out --txn and --raw";
+    warn(
+      `the cluster has both kinds of keys, and this backup only the ${options.mode} ones; ${remedy}`,
+    );
+  }
   const hold = await keepServiceSafePoint(env, access, timestamp);
 
   async function* items(): AsyncGenerator<readonly Item[]> {
     const keys = { transactional: 0, raw: 0 };
     if (kinds.transactional) {
-      for await (const rows of readTransactionalRows(env, access, timestamp, signal)) {
-        keys.transactional += rows.length;
-        options.onProgress?.(keys);
-        yield rows.map(encodeRow);
+      try {
+        for await (const rows of readTransactionalRows(env, access, timestamp, signal)) {
+          keys.transactional += rows.length;
+          options.onProgress?.(keys);
+          yield rows.map(encodeRow);
+        }
+      } catch (error) {
+        if (mainMode !== "raw" || !isBlockedByRawKey(error)) throw error;
+        warn(`the backup lacks transactional keys that cannot be read: ${errorMessage(error)}`);
       }
       // The hold expires if PD is unreachable for minutes, and a store may then drop versions.
       if (timestamp < (await readSafePoint(env, access))) {
@@ -68,14 +83,18 @@ async function openSession(
     }
     await hold.remove();
     for (const family of kinds.raw) {
-      for await (const rows of readRawRows(access, family, signal)) {
+      for await (const page of readRawRows(access, family, signal)) {
+        const rows = isMixed ? await withoutTransactions(access, page, signal) : page;
         keys.raw += rows.length;
         options.onProgress?.(keys);
         yield rows.map(encodeRow);
       }
     }
     // Keyspaces are listed last, so that the list includes those of all keys that were read.
-    yield [encodeCluster({ apiVersion, keyspaces: await access.keyspaces(), ...(pd && { pd }) })];
+    const keyspaces = await access.keyspaces();
+    yield [
+      encodeCluster({ apiVersion, keyspaces, ...(mainMode && { mainMode }), ...(pd && { pd }) }),
+    ];
   }
 
   return {
@@ -95,12 +114,15 @@ async function openSession(
 
 async function findKinds(
   access: ClusterAccess,
-  mode: KeyMode | undefined,
+  { mode, recorded }: { readonly mode: KeyMode | undefined; readonly recorded: KeyKinds | null },
   signal: AbortSignal,
 ): Promise<{ readonly transactional: boolean; readonly raw: readonly RawFamily[] }> {
   if (access.apiVersion === "v2") {
     if (mode === undefined) return { transactional: true, raw: ["default"] };
     throw refuse("with API V2, a backup has both kinds of keys; leave out --txn and --raw");
+  }
+  if (recorded?.isMixed) {
+    return { transactional: mode !== "raw", raw: mode === "transactional" ? [] : rawFamilies };
   }
   const raw = mode === "transactional" ? mode : await findRawFamilies(access, signal);
   if (raw === "transactional") {
@@ -108,10 +130,15 @@ async function findKinds(
     return { transactional: true, raw: [] };
   }
   // Upstream TiKV serves a raw scan of transactional data, whose records are in these two families.
-  if (mode === undefined && raw.some((family) => family !== "default")) {
+  if ((mode ?? recorded?.mode) !== "raw" && raw.some((family) => family !== "default")) {
     throw refuse("its keys may be transactional or raw; specify --txn or --raw");
   }
   return { transactional: false, raw };
+}
+
+/** No transaction can scan past a raw key that is a region's boundary, or in `write` or `lock`. */
+function isBlockedByRawKey(error: unknown): boolean {
+  return /cannot decode the region boundary|malformed/.test(errorMessage(error));
 }
 
 function refuse(why: string): IoError {

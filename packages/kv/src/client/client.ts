@@ -11,6 +11,7 @@ import type { KeyMode, Timestamp } from "../core/index.ts";
 import { KeyspaceState } from "../proto/keyspacepb.ts";
 import { type ClusterHealth, readClusterHealth } from "./cluster-health.ts";
 import { type ClusterStatus, readClusterStatus } from "./cluster-status.ts";
+import { type KeyKinds, readKeyKinds } from "./key-kinds.ts";
 import { KeySpace, type KeyspaceId } from "./key-space.ts";
 import { type Bytes, bytesOf } from "./keys.ts";
 import { RawClient } from "./raw/raw-client.ts";
@@ -162,6 +163,12 @@ export class KvClient {
    */
   store(): ClusterStore {
     return new ClusterStore(this.#env, { ...this.#parts, placement: this.#placement });
+  }
+
+  /** Returns the kinds of keys in an API V1 cluster, or null if PD has no record of them. */
+  keyKinds(): Promise<KeyKinds | null> {
+    const { retryTimeoutMs } = this.#parts;
+    return readKeyKinds(this.#env, { placement: this.#placement, retryTimeoutMs });
   }
 
   /** Lists and splits regions. An API V1 cluster has keys of one mode; a keyspace has both. */

@@ -139,7 +139,7 @@ const mixedKeys = stateCheck(
           'to delete, key by key, the rows in the column families "write" and "lock" that are not yours.';
     const message =
       "The cluster has both raw and transactional keys. It serves both, but range deletions are " +
-      "slow, some large regions cannot split, and `sampan kv` needs --txn for transactional keys.";
+      "slow, some large regions cannot split, and a restore needs a cluster for each kind.";
     return [{ object: "keys", message, remedy: steps }];
   },
 );

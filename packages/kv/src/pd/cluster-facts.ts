@@ -116,6 +116,12 @@ export class ClusterFacts {
     return this.refusal(keys);
   }
 
+  current(): FactsReply {
+    const { mode } = this.#facts;
+    const vote = this.#vote?.id ?? 0;
+    return { ...this.#facts, mode: mode ?? this.#reportedMode(), isRecorded: mode !== null, vote };
+  }
+
   exchange(report: FactsReport): Promise<FactsReply> {
     return this.#mutex.run(async () => {
       const { regions, stores } = this.#deps;
@@ -131,14 +137,7 @@ export class ClusterFacts {
         await this.#decide(report);
         await this.#openVote(report);
       }
-      const { mode } = this.#facts;
-      const vote = this.#vote?.id ?? 0;
-      return {
-        ...this.#facts,
-        mode: mode ?? this.#reportedMode(),
-        isRecorded: mode !== null,
-        vote,
-      };
+      return this.current();
     });
   }
 

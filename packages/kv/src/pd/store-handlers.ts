@@ -3,6 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import {
+  type FactsReply,
   lostStoreMessage,
   type Operator,
   parseApiVersion,
@@ -98,6 +99,8 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       return { ...report, nowMs: BigInt(report.nowMs), earliestMs: BigInt(report.earliestMs) };
     }),
     ExchangeFacts: headers.checked(async (request) => {
+      // A client gives no store ID, and only reads.
+      if (request.storeId === 0n) return factsResponse(deps.facts.current());
       const apiVersion = parseApiVersion(request.apiVersion);
       if (apiVersion === null) throw new CallRefused("invalid-argument", "unknown API version");
       const reply = await deps.facts.exchange({
@@ -109,14 +112,7 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
         isWrite: request.isWrite,
         vote: Number(request.vote),
       });
-      const { isMixed, isRecorded, mode, vote } = reply;
-      return {
-        apiVersion: reply.apiVersion ?? "",
-        mode: mode ?? "",
-        isMixed,
-        isRecorded,
-        vote: BigInt(vote),
-      };
+      return factsResponse(reply);
     }),
     // Not counted as a heartbeat: the regions of a store that fails every start must move
     // elsewhere.
@@ -261,4 +257,8 @@ function encodeOperator(operator: Operator): OperatorMessage {
 
 function sameKey(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
+}
+
+function factsResponse({ apiVersion, mode, vote, ...flags }: FactsReply) {
+  return { ...flags, apiVersion: apiVersion ?? "", mode: mode ?? "", vote: BigInt(vote) };
 }

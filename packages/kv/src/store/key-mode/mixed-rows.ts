@@ -10,6 +10,7 @@ import {
   decodeLock,
   decodeVersionKey,
   decodeWrite,
+  formOfRow,
   type KeyMode,
   timestampMax,
   versionKey,
@@ -21,7 +22,6 @@ import type { Context, DeleteRangeRequest } from "../../proto/kvrpcpb.ts";
 import type { Rejected } from "../commands.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
 import { clipRange, type RegionGuard } from "../regions/region-guard.ts";
-import { formOfRow } from "./sample-rows.ts";
 import type { StoreMode } from "./store-mode.ts";
 
 interface MixedRowsDeps {

@@ -1,15 +1,8 @@
 // Tells raw from transactional data by its form, for a cluster that has no record of it yet. The
 // column family proves nothing, because raw clients may write to all three.
 
-import {
-  decodeDataKey,
-  decodeLock,
-  decodeVersionKey,
-  decodeWrite,
-  type KeyMode,
-  regionRange,
-} from "../../core/index.ts";
-import type { Engine, Family } from "../../engine/engine.ts";
+import { formOfRow, type KeyMode, regionRange } from "../../core/index.ts";
+import type { Engine } from "../../engine/engine.ts";
 
 export const allRows = regionRange({ startKey: Buffer.alloc(0), endKey: null });
 
@@ -30,13 +23,4 @@ export async function sampleRows(engine: Engine, rowsMax: number): Promise<KeyMo
   // A transaction's long value always has a lock or a version that refers to it.
   if (counts.transactional === 0) return counts.raw + counts.either === 0 ? null : "raw";
   return counts.raw > counts.transactional ? "raw" : "transactional";
-}
-
-/** `record` is the value of a row in `lock` or `write`, or null to judge by the key alone. */
-export function formOfRow(family: Family, key: Buffer, record: Buffer | null): KeyMode | "either" {
-  if (!(family === "lock" ? decodeDataKey(key) : decodeVersionKey(key)).ok) return "raw";
-  if (record === null) return "either";
-  return (family === "lock" ? decodeLock(record) : decodeWrite(record)).ok
-    ? "transactional"
-    : "raw";
 }

@@ -128,6 +128,7 @@ for (const [kind, rawKeys] of [
       }
       await Promise.all(cluster.stores.map((store) => cluster.losePower(store, 10)));
       await env.clock.sleep(5_000);
+      assert.deepEqual(await client.keyKinds(), { mode: kind, isMixed: true });
       assert.equal(`${await client.raw.get("x")}`, "tea");
       assert.equal(`${await (await client.begin()).get("a")}`, "1");
 

@@ -3,9 +3,9 @@
 
 import type { Clock } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { KeyMode } from "../../core/index.ts";
+import { formOfRow, type KeyMode } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { allRows, formOfRow } from "./sample-rows.ts";
+import { allRows } from "./sample-rows.ts";
 
 const sliceRows = 1_000;
 const pauseMs = 10;
