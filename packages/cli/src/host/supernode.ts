@@ -39,15 +39,23 @@ export function addSupernode(program: Command, terminal: Terminal): void {
   token.addHelpText("after", examples);
   supernode
     .command("keys")
-    .summary("create the keys of a new P2P cluster")
+    .summary("create or rotate the keys of a P2P cluster")
     .description(
       "Create the keys of a new P2P cluster. Give the directory to every supernode with " +
         "--cluster-keys. Nodes that have its authority.crt and join.key can join at any time " +
         "with --join-keys.",
     )
-    .argument("<DIR>", "a new or empty directory")
-    .addHelpText("after", "\nExamples:\n  sampan supernode keys ./p2p-keys")
-    .action((directory: string) => createKeys(terminal, directory));
+    .argument("<DIR>", "a new or empty directory, or with --rotate the one that has the keys")
+    .option("--rotate", "replace the keys; supernodes that get the files switch without a restart")
+    .option(
+      "--revoke",
+      "with --rotate, end the old keys, tokens and join keys at once, after a leak",
+    )
+    .addHelpText(
+      "after",
+      "\nExamples:\n  sampan supernode keys ./p2p-keys\n  sampan supernode keys ./p2p-keys --rotate",
+    )
+    .action((directory: string, options: KeysOptions) => writeKeys(terminal, directory, options));
   addCache(supernode, terminal, "supernode");
 }
 
@@ -82,13 +90,31 @@ type TokenOptions = SettingsOptions & {
   readonly json?: boolean;
 };
 
-async function createKeys(terminal: Terminal, directory: string): Promise<void> {
+interface KeysOptions {
+  readonly rotate?: boolean;
+  readonly revoke?: boolean;
+}
+
+async function writeKeys(
+  terminal: Terminal,
+  directory: string,
+  { rotate, revoke = false }: KeysOptions,
+): Promise<void> {
+  if (revoke && !rotate) throw new CommandFailure("--revoke needs --rotate", 2);
   const { createNodeEnv } = await import("@sampan/env/node");
-  const { createClusterKeys } = await import("@sampan/server/roles/join-token");
+  const { createClusterKeys, rotateClusterKeys } = await import("@sampan/server/roles/join-token");
   const env = createNodeEnv({ service: "supernode", log: { level: "error", format: "pretty" } });
-  const isCreated = await createClusterKeys(env, directory).catch((error: unknown) => {
+  const fail = (error: unknown): never => {
     throw new CommandFailure(errorMessage(error));
-  });
+  };
+  if (rotate) {
+    const id = await rotateClusterKeys(env, directory, revoke).catch(fail);
+    terminal.out(
+      `wrote the new swarm CA ${id} to ${directory}; give all its files to each supernode\n`,
+    );
+    return;
+  }
+  const isCreated = await createClusterKeys(env, directory).catch(fail);
   if (!isCreated) {
     throw new CommandFailure(`cannot create keys in ${directory}: it is not empty; choose another`);
   }

@@ -46,7 +46,8 @@ export function addEvict(swarm: Command, terminal: Terminal): void {
 }
 
 const notes = `
-If the cluster has several supernodes, run this on each of them.
+The other supernodes follow within seconds; on those of release 0.4.0 or earlier, run this too.
+The token with which the node joined stops working.
 
 Examples:
   sampan swarm evict 3f9a

@@ -114,7 +114,7 @@ export class PieceVerifier {
    * includes the stored pieces that follow.
    */
   batch(piece: PieceIndex): HashBatch | null {
-    return this.#signed.batch(piece) ?? this.#sign(piece);
+    return this.#signed.currentBatch(piece, this.#signer) ?? this.#sign(piece);
   }
 
   #sign(first: PieceIndex): HashBatch | null {

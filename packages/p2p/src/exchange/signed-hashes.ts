@@ -3,7 +3,7 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import type { Verifier } from "../identity/identity.ts";
+import type { Signer, Verifier } from "../identity/identity.ts";
 
 export const hashBytes = 32;
 
@@ -40,6 +40,18 @@ export class SignedHashes {
   /** Returns the batch that contains this piece's hash, or null if it has not arrived. */
   batch(piece: PieceIndex): HashBatch | null {
     return this.#batches[piece] ?? null;
+  }
+
+  /**
+   * Like `batch`, for sending. Peers reject the signature of a replaced key, so a supernode signs such a
+   * batch again. An agent returns null, and its peer then asks a supernode.
+   */
+  currentBatch(piece: PieceIndex, signer: Signer | null): HashBatch | null {
+    const batch = this.batch(piece);
+    if (batch === null) return null;
+    const signed = { ...this.#blob, ...batch };
+    if (!this.#verifier.isOutdated?.(signed, batch.signature)) return batch;
+    return signer && Object.assign(batch, { signature: signer.hashes(signed) });
   }
 
   /** Returns null if the signed hash has not arrived. */

@@ -41,11 +41,18 @@ export function readCertificate(certificate: X509Certificate): CertifiedNode | n
   return { node, role, startsMs: Date.parse(validFrom), expiresMs: Date.parse(validTo) };
 }
 
-/** Returns null unless the CA issued this certificate to a node. Both are PEM. Dates are not checked. */
+/** Splits a text of several certificates or keys. */
+export function pemBlocks(text: string): string[] {
+  return text.match(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g) ?? [];
+}
+
+/** Returns null unless a CA in `authority` issued this certificate to a node. Dates are not checked. */
 export function readIssued(pem: string, authority: string): CertifiedNode | null {
   try {
     const certificate = new X509Certificate(pem);
-    const isIssued = isIssuedBy(certificate, new X509Certificate(authority));
+    const isIssued = pemBlocks(authority).some((each) =>
+      isIssuedBy(certificate, new X509Certificate(each)),
+    );
     return isIssued ? readCertificate(certificate) : null;
   } catch {
     return null;

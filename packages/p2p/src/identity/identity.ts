@@ -4,13 +4,16 @@
 //   cluster/authority.key, authority.crt   the CA: ECDSA P-256, valid for ten years
 //   cluster/signing.key                    Ed25519, signs tickets and piece hashes
 //   cluster/join.key                       32 bytes, the MAC key of join tokens
+//   cluster/lineage.key, next.key          earlier CAs, and a rotation in progress (key-directory.ts)
 //   cluster/NODE.evicted                   empty, marks an evicted node
+//   cluster/nodes.json                     versions of evictions, and the nodes' tokens (eviction-list.ts)
 //
 // An agent stores node.key, node.crt and the cluster's public keys in its own directory. A node's
 // ID is the hash of its public key, so recognizing a node needs no membership list.
 
 import type { Result } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
+import type { Endorsement } from "../wire/key-messages.ts";
 import type { NodeRole } from "../wire/link.ts";
 import type { MessageOf, NodeId } from "../wire/messages.ts";
 
@@ -21,7 +24,7 @@ export interface NodeIdentity {
   /** The certificate and its private key, as PEM. */
   readonly certificate: string;
   readonly key: string;
-  /** The cluster's CA certificate, as PEM. */
+  /** The cluster's CA certificate, as PEM. During a rotation, the other accepted one follows it. */
   readonly authority: string;
   readonly verifier: Verifier;
   /** Milliseconds since the epoch. */
@@ -76,6 +79,8 @@ export interface Verifier {
     now: number,
   ): Result<Ticket, TicketFault>;
   hashes(hashes: PieceHashes, signature: Uint8Array): boolean;
+  /** Returns true if hashes that were once valid have the signature of a key that no longer signs. */
+  isOutdated?(hashes: PieceHashes, signature: Uint8Array): boolean;
   digest(blob: VerifiedBlob, signature: Uint8Array): boolean;
   /** Reads a ticket's opening without verifying it. Returns 0 if the ticket is malformed. */
   openingOf(ticket: Uint8Array): number;
@@ -98,6 +103,8 @@ export interface Signer {
 export interface Registrar {
   /** Returns why the node may not connect, or null if it may. */
   refusal(node: NodeId): string | null;
+  /** Returns the chain from the earlier CAs to the one that issues certificates now. */
+  endorsements?(): readonly Endorsement[];
   /** Idempotent for the same token and key, because the first response may have been lost. */
   admit(join: MessageOf<"join">): Result<MessageOf<"joined">, string>;
   /** Renews an agent's certificate. An expired one must be from this supernode (issuer-id.ts). */

@@ -1,39 +1,32 @@
 // An agent's cluster membership: it joins once, saves its credentials, and renews its certificate
-// by its key, also after it has expired. Its directory holds:
-//
-//   node.key        ECDSA P-256, created before the first request and never replaced
-//   authority.crt   the trusted CA
-//   signing.pub     verifies tickets and piece hashes
-//   node.crt        written last, so if it exists, the others do too
+// by its key, also after it has expired or the cluster's keys were rotated.
 
 import { X509Certificate } from "node:crypto";
 import { hostname } from "node:os";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { Mutex } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { dialInTime } from "../wire/dial-in-time.ts";
 import { requestToJoin } from "../wire/join-link.ts";
-import type { Link } from "../wire/link.ts";
-import type { MessageOf } from "../wire/messages.ts";
+import type { Dialer, Link } from "../wire/link.ts";
+import { request } from "../wire/request.ts";
 import { createDialer } from "../wire/tls-link.ts";
+import { foreignCertificate } from "../wire/tls-peer.ts";
+import { fingerprintOf, pemBlocks, publicKeyBytes, readIssued } from "./certificate.ts";
 import {
-  fingerprintOf,
-  isIssuedBy,
-  publicKeyBytes,
-  readCertificate,
-  readIssued,
-} from "./certificate.ts";
+  type AgentIdentity,
+  type Credentials,
+  openKey,
+  readSavedIdentity,
+  requireIdentity,
+  saveCredentials,
+} from "./credentials.ts";
+import { isEviction } from "./evictions.ts";
 import type { NodeIdentity } from "./identity.ts";
 import { tokenFromJoinKeys } from "./join-keys.ts";
 import { type ReadToken, readJoinToken } from "./join-token.ts";
 import { readFiles, replaceFiles } from "./key-files.ts";
-import {
-  createNodeKey,
-  type KeyPair,
-  readKeyPair,
-  writeJoin,
-  writePrivateKey,
-  writeRejoin,
-} from "./node-key.ts";
+import { type KeyPair, writeJoin, writeRejoin } from "./node-key.ts";
 import { createVerifier } from "./signing.ts";
 import { dateFault, isRenewalDue } from "./validity.ts";
 
@@ -55,6 +48,8 @@ export interface ClusterMember {
    * returns the `host:port` addresses to try.
    */
   run(supernodes: () => readonly string[], signal: AbortSignal): Promise<void>;
+  /** Returns a dialer whose links to supernodes bring this node the cluster's new keys. */
+  followKeys?(dialer: Dialer): Dialer;
 }
 
 /** The wall clock can step, so it is read at intervals, which grow while renewals fail. */
@@ -62,6 +57,8 @@ const checkBackoff = { firstMs: 5_000, maxMs: 30_000 };
 /** If the clocks differ, even a new certificate seems due. While valid, it is kept this long. */
 const keptMsMin = 3_600_000;
 const answerMs = 10_000;
+/** Identifies the last token or join keys that this node was started with. */
+const invitationFile = "invitation";
 
 /**
  * Loads the saved identity, or joins through the supernode if there is none. Throws IoError
@@ -74,59 +71,47 @@ export async function joinCluster(
 ): Promise<ClusterMember> {
   const key = await openKey(options.directory);
   const saved = await readSavedIdentity(options.directory, key);
-  const { joinKeys } = options;
+  const { directory, joinKeys } = options;
   const token =
     joinKeys === undefined ? options.token || null : await tokenFromJoinKeys(env, joinKeys);
-  if (saved === null || mustJoin(env, saved, { token, joinKeys })) {
-    const identity = await join(env, { ...options, token, key }, signal);
-    return new Member(env, { ...options, key, identity });
+  const read = readJoinToken(token ?? "", env.clock.now());
+  const used = (await readFiles(directory, [invitationFile]))?.[invitationFile];
+  const invitation = read.ok ? invitationOf(read.value, options) : used;
+  // A token of another cluster moves the node there. One that the node has seen before is from before a
+  // rotation instead.
+  const moves =
+    saved === null || (read.ok && invitation !== used && !trusts(saved, read.value.authority));
+  const joinAnew = () => join(env, { ...options, token, key }, signal);
+  let identity = moves ? await joinAnew() : saved;
+  // An operator's token also replaces an expired certificate, which only its issuer renews. The token may
+  // be revoked because of another node, so the renewal below is tried too.
+  if (!moves && read.ok && joinKeys === undefined && saved.expiresMs < env.clock.now()) {
+    identity = await joinAnew().catch((error: unknown) => {
+      if (errorCode(error) === "refused" && !isEviction(errorMessage(error))) return saved;
+      throw error;
+    });
   }
-  const member = new Member(env, { ...options, key, identity: saved });
+  if (identity !== saved) await saveCredentials(directory, identity);
+  if (invitation !== undefined && invitation !== used) {
+    // A member also starts on a full disk.
+    await replaceFiles(directory, { [invitationFile]: invitation }).catch(() => undefined);
+  }
+  const member = new Member(env, { ...options, key, identity });
   // The node starts even if this fails: it can serve from its cache and from the registries.
-  if (!isValid(env, saved)) await member.renewAtAny([options.address], signal);
+  if (identity === saved && !isValid(env, identity))
+    await member.renewAtAny([options.address], signal);
   return member;
 }
 
-async function openKey(directory: string): Promise<KeyPair> {
-  const saved = await readFiles(directory, ["node.key"]);
-  if (saved !== null) return readKeyPair(saved["node.key"]);
-  const key = await createNodeKey();
-  await replaceFiles(directory, { "node.key": writePrivateKey(key.privateKey) });
-  return key;
+/** Join keys make a new token each time, so their CA identifies them. */
+function invitationOf({ authority, id }: ReadToken, { joinKeys }: JoinOptions): string {
+  return joinKeys === undefined ? id : Buffer.from(authority).toString("hex");
 }
 
-/** Returns null if the node never joined, or if its files are damaged or from two clusters. */
-async function readSavedIdentity(directory: string, key: KeyPair): Promise<NodeIdentity | null> {
-  const certificate = await readFiles(directory, ["node.crt"]);
-  if (certificate === null) return null;
-  const others = await readFiles(directory, ["authority.crt", "signing.pub"]);
-  if (others === null) return null;
-  try {
-    return identityOf(key, {
-      type: "joined",
-      certificate: certificate["node.crt"],
-      authority: others["authority.crt"],
-      signingKey: others["signing.pub"],
-    });
-  } catch {
-    // Joining again replaces all three files.
-    return null;
-  }
-}
-
-/**
- * A valid token of another cluster moves the node there. An operator's token also replaces an
- * expired certificate, which only its issuer renews, and only with the feature `renewal`.
- */
-function mustJoin(
-  env: Env,
-  saved: NodeIdentity,
-  { token, joinKeys }: Pick<JoinOptions, "token" | "joinKeys">,
-): boolean {
-  const read = token === null ? null : readJoinToken(token, env.clock.now());
-  if (read === null || !read.ok) return false;
-  if (!authorityOf(saved).equals(read.value.authority)) return true;
-  return joinKeys === undefined && saved.expiresMs < env.clock.now();
+function trusts({ authority }: NodeIdentity, fingerprint: Uint8Array): boolean {
+  return pemBlocks(authority).some((pem) =>
+    fingerprintOf(new X509Certificate(pem)).equals(fingerprint),
+  );
 }
 
 function authorityOf({ authority }: NodeIdentity): Buffer {
@@ -142,12 +127,12 @@ interface Joining extends JoinOptions {
   readonly key: KeyPair;
 }
 
-async function join(env: Env, joining: Joining, signal: AbortSignal): Promise<NodeIdentity> {
-  const { address, directory, key } = joining;
+async function join(env: Env, joining: Joining, signal: AbortSignal): Promise<AgentIdentity> {
+  const { address, key } = joining;
   const token = requireValidToken(env, joining.token);
-  const request = { address, authority: token.authority, name: hostname() };
-  const joined = await requestToJoin(env, { ...request, join: writeJoin(token.text, key) }, signal);
-  const identity = await saveIdentity(directory, key, joined);
+  const target = { address, authority: token.authority, name: hostname() };
+  const joined = await requestToJoin(env, { ...target, join: writeJoin(token.text, key) }, signal);
+  const identity = requireIdentity(key, joined);
   env.log.info("joined the cluster", { node: identity.node, supernode: address });
   return identity;
 }
@@ -163,50 +148,20 @@ function requireValidToken(env: Env, text: string | null): ReadToken {
   return read.value;
 }
 
-async function saveIdentity(
-  directory: string,
-  key: KeyPair,
-  joined: MessageOf<"joined">,
-): Promise<NodeIdentity> {
-  const identity = identityOf(key, joined);
-  if (identity === null)
-    throw new IoError(
-      "refused",
-      "the supernode sent a certificate that is not valid for this node",
-    );
-  await replaceFiles(directory, {
-    "authority.crt": joined.authority,
-    "signing.pub": joined.signingKey,
-    "node.crt": joined.certificate,
-  });
-  return identity;
-}
-
-/** Returns null if the key, the certificate and the CA do not match. */
-export function identityOf(key: KeyPair, joined: MessageOf<"joined">): NodeIdentity | null {
-  const certificate = new X509Certificate(joined.certificate);
-  const node = readCertificate(certificate);
-  const issued = isIssuedBy(certificate, new X509Certificate(joined.authority));
-  if (node === null || !issued || !certificate.checkPrivateKey(key.privateKey)) return null;
-  return {
-    ...node,
-    certificate: joined.certificate,
-    key: writePrivateKey(key.privateKey),
-    authority: joined.authority,
-    verifier: createVerifier(joined.signingKey),
-  };
-}
-
 interface MemberDeps extends Pick<JoinOptions, "joinKeys"> {
   readonly directory: string;
   readonly key: KeyPair;
-  readonly identity: NodeIdentity;
+  readonly identity: AgentIdentity;
 }
 
 class Member implements ClusterMember {
   readonly #env: Env;
   readonly #deps: MemberDeps;
-  #identity: NodeIdentity;
+  readonly #supernodeLinks = new Set<Link>();
+  readonly #saves = new Mutex();
+  #identity: AgentIdentity;
+  /** How far the credentials are in the cluster's rotations, or 0 if that is unknown. */
+  #step = 0;
   /** On the monotonic clock. */
   #renewedMs = Number.NEGATIVE_INFINITY;
   #loggedFailure: string | null = null;
@@ -215,6 +170,10 @@ class Member implements ClusterMember {
     this.#env = env;
     this.#deps = deps;
     this.#identity = deps.identity;
+    this.#identity = {
+      ...deps.identity,
+      verifier: createVerifier(() => this.#identity.signingKey),
+    };
   }
 
   identity(): NodeIdentity {
@@ -228,6 +187,53 @@ class Member implements ClusterMember {
       failures = hasFailed ? failures + 1 : 0;
       await this.#env.clock.sleep(backoffMs(checkBackoff, failures), signal).catch(() => undefined);
     }
+    // The agent must not exit during a write.
+    await this.#saves.run(async () => undefined);
+  }
+
+  followKeys(dialer: Dialer): Dialer {
+    return {
+      dial: async (address, expected, signal) => {
+        if (expected.role !== "supernode") return await dialer.dial(address, expected, signal);
+        const link = await dialer.dial(address, expected, signal).catch(async (error: unknown) => {
+          // The keys may have been rotated while this node was away.
+          if (!errorMessage(error).includes(foreignCertificate)) throw error;
+          await this.#renewAt(address, signal).catch((cause: unknown) => {
+            throw errorCode(cause) === "refused" ? cause : error;
+          });
+          return await dialer.dial(address, expected, signal);
+        });
+        this.#follow(link);
+        return link;
+      },
+    };
+  }
+
+  #follow(link: Link): void {
+    this.#supernodeLinks.add(link);
+    void link.closed.then(() => this.#supernodeLinks.delete(link));
+    link.intercept?.("credentials", (credentials) => {
+      if (credentials.step <= this.#step) return;
+      this.#adopt(credentials, credentials.step).catch((error: unknown) => {
+        this.#env.log.warn("cannot store the cluster's new keys", { reason: errorMessage(error) });
+      });
+    });
+    this.#report(link);
+  }
+
+  #report(link: Link): void {
+    link.review?.();
+    const publicKey = publicKeyBytes(this.#deps.key.publicKey);
+    if (link.supports("rotation")) link.send({ type: "key-step", step: this.#step, publicKey });
+  }
+
+  /** The credentials apply before they are stored, because the next message may already need them. */
+  async #adopt(credentials: Credentials, step: number): Promise<void> {
+    const { directory, key } = this.#deps;
+    this.#identity = { ...requireIdentity(key, credentials), verifier: this.#identity.verifier };
+    this.#step = step;
+    for (const link of this.#supernodeLinks) this.#report(link);
+    await this.#saves.run(() => saveCredentials(directory, credentials));
   }
 
   #isDue(): boolean {
@@ -241,9 +247,7 @@ class Member implements ClusterMember {
     let reason = "no supernode is known";
     for (const address of addresses) {
       try {
-        this.#identity = await this.#renew(address, signal);
-        this.#renewedMs = this.#env.clock.monotonic();
-        this.#loggedFailure = null;
+        await this.#renewAt(address, signal);
         return true;
       } catch (error) {
         if (signal.aborted) return false;
@@ -258,20 +262,33 @@ class Member implements ClusterMember {
     return false;
   }
 
-  async #renew(address: string, signal: AbortSignal): Promise<NodeIdentity> {
+  async #renewAt(address: string, signal: AbortSignal): Promise<void> {
+    const { authority } = this.#identity;
+    const renewed = await this.#requestRenewal(address, signal);
+    // A slow response must not bring back keys that were replaced meanwhile.
+    if (authority === this.#identity.authority) await this.#adopt(renewed, 0);
+    this.#renewedMs = this.#env.clock.monotonic();
+    this.#loggedFailure = null;
+  }
+
+  async #requestRenewal(address: string, signal: AbortSignal): Promise<Credentials> {
     const { directory, joinKeys, key } = this.#deps;
-    const request = {
+    const rejoin = {
       address,
       authority: authorityOf(this.#identity),
       name: hostname(),
       join: writeRejoin(this.#identity.certificate, key),
     };
     try {
-      return await saveIdentity(directory, key, await requestToJoin(this.#env, request, signal));
+      return await requestToJoin(this.#env, rejoin, signal);
     } catch (error) {
-      if (isValid(this.#env, this.#identity)) {
-        if (errorCode(error) === "version") return await this.#renewOverLink(address, signal);
-      } else if (joinKeys !== undefined && errorCode(error) !== "unreachable") {
+      const code = errorCode(error);
+      const isCurrent = isValid(this.#env, this.#identity);
+      if (isCurrent && code === "version") return await this.#renewOverLink(address, signal);
+      // Outdated join keys must not take a working member back to a supernode with revoked keys.
+      const isCutOff =
+        !isCurrent || code === "refused" || (this.#step === 0 && this.#supernodeLinks.size === 0);
+      if (isCutOff && joinKeys !== undefined && code !== "unreachable") {
         // The supernode is an older one, did not issue the certificate, or has new keys.
         const token = await tokenFromJoinKeys(this.#env, joinKeys);
         return await join(this.#env, { address, directory, key, token }, signal);
@@ -281,8 +298,8 @@ class Member implements ClusterMember {
   }
 
   /** For a supernode without the feature `renewal`. This link displaces the agent's for a moment. */
-  async #renewOverLink(address: string, signal: AbortSignal): Promise<NodeIdentity> {
-    const { directory, key } = this.#deps;
+  async #renewOverLink(address: string, signal: AbortSignal): Promise<Credentials> {
+    const { key } = this.#deps;
     const introduction = { name: hostname(), address: "", zone: "" };
     const dialer = createDialer(
       this.#env,
@@ -293,29 +310,10 @@ class Member implements ClusterMember {
     const link = await dialInTime(this.#env, dialer, dial, signal);
     try {
       const publicKey = publicKeyBytes(key.publicKey);
-      const joined = await ask(this.#env, link, { type: "renew", publicKey });
-      return await saveIdentity(directory, key, joined);
+      link.receive(() => undefined);
+      return await request(this.#env, link, { type: "renew", publicKey }, "joined");
     } finally {
       link.close("renewed");
     }
   }
-}
-
-async function ask(
-  env: Env,
-  link: Link,
-  request: MessageOf<"renew">,
-): Promise<MessageOf<"joined">> {
-  const timer = env.clock.timer(answerMs, () => link.close("timed out waiting for a response"));
-  const answer = new Promise<MessageOf<"joined"> | null>((resolve) => {
-    link.receive((message) => {
-      if (message.type === "joined") resolve(message);
-    });
-    void link.closed.then(() => resolve(null));
-  });
-  link.send(request);
-  const joined = await answer;
-  timer.cancel();
-  if (joined === null) throw new IoError("refused", await link.closed);
-  return joined;
 }

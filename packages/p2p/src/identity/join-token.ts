@@ -48,6 +48,8 @@ export function writeJoinToken(env: Env, { lifeMs, authority, key }: JoinTokenOp
 export interface ReadToken {
   /** The token without any whitespace added by copying. */
   readonly text: JoinToken;
+  /** The nonce in hexadecimal, which identifies the token without revealing it. */
+  readonly id: string;
   /** Milliseconds since the epoch. */
   readonly expiresMs: number;
   readonly authority: Uint8Array;
@@ -73,7 +75,8 @@ export function readJoinToken(text: string, now: number): Result<ReadToken, stri
     );
   }
   const authority = bytes.subarray(expiresBytes + nonceBytes, macStart);
-  return ok({ text: token, expiresMs, authority });
+  const id = bytes.toString("hex", expiresBytes, expiresBytes + nonceBytes);
+  return ok({ text: token, id, expiresMs, authority });
 }
 
 /** Verifies a token on a supernode. Returns null if it is valid, or else a message for the user. */

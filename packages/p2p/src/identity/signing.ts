@@ -20,6 +20,7 @@ import { assert, err, ok } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import { parseSwarmId } from "../wire/file-id.ts";
 import type { NodeId } from "../wire/messages.ts";
+import { pemBlocks } from "./certificate.ts";
 import {
   clockSkewMs,
   type PieceHashes,
@@ -61,9 +62,9 @@ export function createSigner(key: string): Signer {
   };
 }
 
-/** `key` is the Ed25519 public key as PEM. */
-export function createVerifier(key: string): Verifier {
-  const good = new GoodSignatures(createPublicKey(key));
+/** `keys` are the accepted Ed25519 public keys as PEM. The first is the one that signs now. */
+export function createVerifier(keys: string | (() => string)): Verifier {
+  const good = new AcceptedKeys(typeof keys === "string" ? () => keys : keys);
   return {
     ticket: (bytes, expected, now) => {
       const content = bytes.subarray(0, -signatureBytes);
@@ -75,6 +76,8 @@ export function createVerifier(key: string): Verifier {
       return fault === null ? ok(ticket) : err(fault);
     },
     hashes: (hashes, signature) => good.has(hashesContent(hashesPrefix, hashes), signature),
+    isOutdated: (hashes, signature) =>
+      good.hasRotated && !good.current[0]?.has(hashesContent(hashesPrefix, hashes), signature),
     digest: (blob, signature) =>
       good.has(hashesContent(digestPrefix, { ...blob, first: 0 }), signature),
     openingOf: (ticket) =>
@@ -163,6 +166,42 @@ function hashesContent(prefix: string, { digest, bytes, first, hashes }: PieceHa
 
 function withPrefix(prefix: string, ...parts: Uint8Array[]): Buffer {
   return Buffer.concat([Buffer.from(prefix), ...parts]);
+}
+
+class AcceptedKeys {
+  readonly #read: () => string;
+  readonly #firstPem: string;
+  #pem: string;
+  #keys: readonly GoodSignatures[];
+
+  /** Throws if a key is malformed. */
+  constructor(read: () => string) {
+    this.#read = read;
+    this.#firstPem = read();
+    this.#pem = this.#firstPem;
+    this.#keys = parseKeys(this.#pem);
+  }
+
+  get current(): readonly GoodSignatures[] {
+    const pem = this.#read();
+    if (pem !== this.#pem) this.#keys = parseKeys(pem);
+    this.#pem = pem;
+    return this.#keys;
+  }
+
+  /** False while this process has accepted only one key. */
+  get hasRotated(): boolean {
+    return this.current.length > 1 || this.#pem !== this.#firstPem;
+  }
+
+  has(content: Uint8Array, signature: Uint8Array): boolean {
+    return this.current.some((key) => key.has(content, signature));
+  }
+}
+
+function parseKeys(pem: string): GoodSignatures[] {
+  const [first = pem, ...others] = pemBlocks(pem);
+  return [first, ...others].map((key) => new GoodSignatures(createPublicKey(key)));
 }
 
 /** Caches valid signatures. A verification takes 0.1 ms, and a cache hit a hundredth of that. */

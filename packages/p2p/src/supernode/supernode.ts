@@ -56,6 +56,8 @@ export interface Supernode {
   /** Runs until the signal aborts, then closes every link. */
   run(signal: AbortSignal): Promise<void>;
   status(): SupernodeStatus;
+  /** Returns the addresses of the other supernodes, at less cost than `status`. */
+  others?(): readonly string[];
   /** Returns the connected agents. */
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
@@ -243,6 +245,7 @@ export function createSupernode(
       ]);
     },
     status: () => statusOf(deps, links, swarms, roster),
+    others: () => roster.addresses,
     activity: () => activity.status(),
     release: (digest) => swarms.release(digest),
     nodes() {

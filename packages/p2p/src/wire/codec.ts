@@ -33,11 +33,13 @@ import {
   form,
   headerBytesMax,
   nameBytesMax,
+  pem,
   request,
   ticket,
 } from "./forms.ts";
 import { holderForms } from "./holder-messages.ts";
 import { imageForms } from "./image-messages.ts";
+import { keyForms } from "./key-messages.ts";
 import { loginForms } from "./login-messages.ts";
 import {
   frameBytesMax,
@@ -79,7 +81,6 @@ const codec = text(featureNameBytesMax);
 const pieces = list(u32, piecesMax);
 const publicKey = bytes(512);
 const signature = bytes(128);
-const pem = text(16 * 1024);
 const address = text(300);
 const zone = text(nameBytesMax);
 const peers = list(encodedOnce(record<PeerAddress>({ node: nodeId, address, zone })), peersMax);
@@ -107,6 +108,7 @@ const forms: Forms<ControlMessage> = {
   ...divisionForms,
   ...fileForms,
   ...imageForms,
+  ...keyForms,
   ...loginForms,
   ...referrersForms,
   ...holderForms,

@@ -76,6 +76,8 @@ export const allFeatures = [
   "renewal",
   /** An agent and a supernode tell each other their time. */
   "clock",
+  /** Nodes follow a rotation of the cluster's keys, and supernodes share their evictions. */
+  "rotation",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -3,7 +3,7 @@
 // import those two files.
 //
 // Type numbers: 1-63 links and blobs, 64-79 files, 80-95 preheat and recorded starts, 112-127 logins,
-// 128-129 referrers.
+// 128-129 referrers, 200-219 keys.
 
 import { bytes, type Field, type Fields, record, text, u32 } from "./fields.ts";
 
@@ -38,3 +38,4 @@ export const channel = u32;
 export const request = u32;
 export const ticket = bytes(512);
 export const credential = text(headerBytesMax);
+export const pem = text(16 * 1024);

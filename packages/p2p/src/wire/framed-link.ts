@@ -40,8 +40,10 @@ const closingMs = 2_000;
 export interface Renewals {
   /** Returns this node's certificate if the peer has not seen it yet. */
   takeOwn(): string | null;
-  /** Returns null unless the cluster's CA issued the certificate. */
+  /** Takes the peer's new certificate. Returns null unless the cluster's CA issued it. */
   read(certificate: string): CertifiedNode | null;
+  /** Returns false if the CA of the peer's last certificate is no longer accepted. */
+  isTrusted(): boolean;
 }
 
 export interface FramedLinkOptions {
@@ -82,7 +84,7 @@ export class FramedLink implements Link {
   #features: ReadonlySet<Feature> | null = null;
   #greeted: ((error: IoError | null) => void) | null = null;
   #handle: ((message: Message) => void) | null = null;
-  #renew: ((message: MessageOf<"renew">) => void) | null = null;
+  #intercepted: Map<MessageType, (message: Message) => void> | null = null;
   /** The close reason, or null while the link is open. */
   #reason: string | null = null;
   #timer: Timer | null = null;
@@ -176,9 +178,20 @@ export class FramedLink implements Link {
     this.#stream.resume();
   }
 
-  /** Routes certificate renewal requests to `renew` instead of the receiver. */
-  answerRenewals(renew: (message: MessageOf<"renew">) => void): void {
-    this.#renew = renew;
+  intercept<Type extends MessageType>(
+    type: Type,
+    handle: (message: MessageOf<Type>) => void,
+  ): void {
+    this.#intercepted ??= new Map();
+    this.#intercepted.set(type, handle as (message: Message) => void);
+  }
+
+  review(): void {
+    const { renewals } = this.#options;
+    if (renewals?.isTrusted() === false) this.close("the cluster's CA was replaced");
+    const certificate =
+      this.#hello !== null && this.supports("renewal") ? renewals?.takeOwn() : null;
+    if (certificate) this.send({ type: "certificate", certificate });
   }
 
   /** Processes received bytes. The caller may reuse the chunk afterwards. */
@@ -290,8 +303,7 @@ export class FramedLink implements Link {
     else if (message.type === "pong") this.#lastPong = Math.max(this.#lastPong, message.number);
     else if (message.type === "clock") this.#clocks.received(message.nowMs);
     else if (message.type === "certificate") this.#onCertificate(message);
-    else if (message.type === "renew" && this.#renew !== null) this.#renew(message);
-    else this.#handle?.(message);
+    else (this.#intercepted?.get(message.type) ?? this.#handle)?.(message);
   }
 
   #onCertificate({ certificate }: MessageOf<"certificate">): void {
@@ -333,8 +345,7 @@ export class FramedLink implements Link {
   }
 
   #checkAlive(): void {
-    const certificate = this.supports("renewal") ? this.#options.renewals?.takeOwn() : null;
-    if (certificate) this.send({ type: "certificate", certificate });
+    this.review();
     if (this.#expiresMs !== null && this.#env.clock.now() > this.#expiresMs) {
       this.close("the certificate of the other side has expired");
       return;
@@ -368,6 +379,7 @@ export class FramedLink implements Link {
 export const unauthenticatedMessages: ReadonlySet<MessageType> = new Set([
   "features",
   "hello",
+  "ask-endorsements",
   "join",
   "rejoin",
   "bye",

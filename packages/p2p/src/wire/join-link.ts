@@ -2,23 +2,25 @@
 
 import { X509Certificate } from "node:crypto";
 import { createSecureContext, type TLSSocket } from "node:tls";
-import { type Env, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
 import {
   type CertifiedNode,
   fingerprintOf,
   isIssuedBy,
   readCertificate,
 } from "../identity/certificate.ts";
+import { leadsTo } from "../identity/endorsements.ts";
 import { dateFault } from "../identity/validity.ts";
 import { negotiatingProtocol } from "./features.ts";
 import type { MessageOf } from "./messages.ts";
+import { request } from "./request.ts";
 import { connectTls, readBytes } from "./tls-link.ts";
 import { linkOver, protocolOptions } from "./tls-peer.ts";
 
 export interface JoinRequest {
   /** `host:port` of a supernode. */
   readonly address: string;
-  /** The fingerprint of the CA that must have issued the supernode's certificate. */
+  /** The fingerprint of the CA that issued the supernode's certificate, or of an earlier one. */
   readonly authority: Uint8Array;
   readonly join: MessageOf<"join" | "rejoin">;
   /** This node's host name, for display. */
@@ -38,14 +40,15 @@ export async function requestToJoin(
   const buffer = Buffer.allocUnsafeSlow(readBytes);
   const options = { secureContext, buffer, ALPNProtocols: [negotiatingProtocol] };
   const { socket } = await connectTls(env, address, signal, options);
-  const supernode = supernodeOf(socket, authority);
+  const issued = join.type === "join" ? "the join token" : "this node's certificate";
+  const foreign = new IoError(
+    "untrusted",
+    `${address} is not a supernode of the cluster that issued ${issued}`,
+  );
+  const supernode = supernodeOf(socket);
   if (supernode === null) {
     socket.destroy();
-    const issued = join.type === "join" ? "the join token" : "this node's certificate";
-    throw new IoError(
-      "untrusted",
-      `${address} is not a supernode of the cluster that issued ${issued}`,
-    );
+    throw foreign;
   }
   // A new node may join before its clock is set. A member must not swap its certificate for one
   // from a clock that is ahead.
@@ -58,36 +61,40 @@ export async function requestToJoin(
   const introduction = { name, address: "", zone: "" };
   const link = linkOver(env, socket, supernode, { dialed: true, introduction });
   await link.greet();
-  if (join.type === "rejoin" && !link.supports("renewal")) {
-    link.close("join finished");
-    const next = "upgrade it, or join again with a new token";
-    throw new IoError("version", `${address} renews only valid certificates: ${next}`);
-  }
-  const joined = new Promise<MessageOf<"joined">>((resolve) => {
-    link.receive((message) => {
-      if (message.type === "joined") resolve(message);
-    });
-  });
-  link.send(join);
-  const refused = link.closed.then((reason) => {
-    throw new IoError("refused", `${address} refused to let this node join: ${reason}`);
-  });
+  link.receive(() => undefined);
+  const refused = (error: unknown): never => {
+    throw new IoError(
+      "refused",
+      `${address} refused to let this node join: ${errorMessage(error)}`,
+    );
+  };
   try {
-    return await Promise.race([joined, refused]);
+    if (!fingerprintOf(supernode.authority).equals(authority)) {
+      if (!link.supports("rotation")) throw foreign;
+      const response = await request(env, link, { type: "ask-endorsements" }, "endorsements").catch(
+        () => null,
+      );
+      if (!leadsTo(response?.chain ?? [], authority, supernode.authority)) throw foreign;
+    }
+    if (join.type === "rejoin" && !link.supports("renewal")) {
+      const next = "upgrade it, or join again with a new token";
+      throw new IoError("version", `${address} renews only valid certificates: ${next}`);
+    }
+    return await request(env, link, join, "joined").catch(refused);
   } finally {
-    refused.catch(() => undefined);
     link.close("join finished");
   }
 }
 
-/** Returns null unless the peer has a supernode certificate from the CA with this fingerprint. */
-function supernodeOf(socket: TLSSocket, fingerprint: Uint8Array): CertifiedNode | null {
+/** Returns null unless the peer shows a supernode's certificate and its CA, which may be any. */
+function supernodeOf(
+  socket: TLSSocket,
+): (CertifiedNode & { readonly authority: X509Certificate }) | null {
   const shown = socket.getPeerCertificate(true);
   const issuer = shown.issuerCertificate?.raw;
   if (issuer === undefined) return null;
   const authority = new X509Certificate(issuer);
   const certificate = new X509Certificate(shown.raw);
-  if (!fingerprintOf(authority).equals(fingerprint)) return null;
   const node = isIssuedBy(certificate, authority) ? readCertificate(certificate) : null;
-  return node?.role === "supernode" ? node : null;
+  return node?.role === "supernode" ? { ...node, authority } : null;
 }

@@ -17,6 +17,7 @@ import type { Link, LinkServer } from "./link.ts";
 import type { NodeId } from "./messages.ts";
 import {
   contextOptions,
+  foreignCertificate,
   handshakeMs,
   linkOver,
   type Peer,
@@ -45,7 +46,7 @@ export interface LinkServerOptions {
 }
 
 export interface TlsLinkServer extends LinkServer {
-  /** Closes the links that the registrar now rejects. Call it when the eviction list changes. */
+  /** Closes the links that are no longer accepted. Call it when the eviction list or the CA changes. */
   review(): void;
 }
 
@@ -91,6 +92,7 @@ class Acceptor {
   /** Unauthenticated connections by remote address and port, oldest first. */
   readonly #arriving = new Map<string, Socket>();
   readonly #links = new Set<FramedLink>();
+  readonly #firstAuthority: string;
   #nodes = 0;
   #identity: NodeIdentity;
 
@@ -99,6 +101,7 @@ class Acceptor {
     this.#connectionsMax = connectionsMax;
     this.#deps = deps;
     this.#identity = deps.identity();
+    this.#firstAuthority = this.#identity.authority;
     this.server = createServer({
       ...contextOptions(this.#identity),
       ALPNProtocols: [negotiatingProtocol, dataLinkProtocol],
@@ -130,6 +133,7 @@ class Acceptor {
     for (const link of this.#links) {
       const refusal = this.#deps.registrar?.refusal(link.node) ?? null;
       if (refusal !== null) link.close(refusal);
+      else link.review();
     }
   }
 
@@ -156,9 +160,14 @@ class Acceptor {
     const peer = this.#peerOf(socket);
     if (peer.type === "node") {
       // The certificate may have changed during the handshake, so it is always sent once.
-      const renewals = renewalsOf(this.#deps.identity);
+      // So may the CA, so after a rotation the peer's certificate is verified again.
+      const renewals = renewalsOf(this.#deps.identity, {
+        ...peer,
+        authority: this.#firstAuthority,
+      });
       const link = linkOver(this.#env, socket, peer.node, { ...this.#linkOptions(), renewals });
-      void this.#greet(link, () => this.#open(link, remoteName(socket)));
+      if (!renewals.isTrusted()) link.close(foreignCertificate);
+      else void this.#greet(link, () => this.#open(link, remoteName(socket)));
       return;
     }
     const unauthenticated = { node: "" as NodeId, role: "agent", expiresMs: Infinity } as const;
@@ -202,7 +211,7 @@ class Acceptor {
     });
     const { registrar, onLink } = this.#deps;
     if (registrar !== undefined) {
-      link.answerRenewals((renew) => {
+      link.intercept("renew", (renew) => {
         const renewed = registrar.renew(link.node, renew);
         if (renewed.ok) link.send(renewed.value);
         else link.close(renewed.error);
@@ -216,6 +225,10 @@ class Acceptor {
       link.close("timed out waiting for a join request"),
     );
     void link.closed.then(() => timer.cancel());
+    link.intercept("ask-endorsements", () => {
+      link.send({ type: "endorsements", chain: registrar.endorsements?.() ?? [] });
+      link.intercept("ask-endorsements", () => link.close("malformed: repeated request"));
+    });
     link.receive((message) => {
       if (message.type !== "join" && message.type !== "rejoin") return;
       const joined = message.type === "join" ? registrar.admit(message) : registrar.rejoin(message);

@@ -2,7 +2,7 @@
 // and memory-link.ts in one process for tests.
 
 import type { Feature } from "./features.ts";
-import type { Message, MessageOf, NodeId } from "./messages.ts";
+import type { Message, MessageOf, MessageType, NodeId } from "./messages.ts";
 
 export type NodeRole = "supernode" | "agent";
 
@@ -38,6 +38,13 @@ export interface Link {
    * from `handle` is a bug and ends the process.
    */
   receive(handle: (message: Message) => void): void;
+  /** Routes one type of message to `handle` instead of the receiver. */
+  intercept?<Type extends MessageType>(
+    type: Type,
+    handle: (message: MessageOf<Type>) => void,
+  ): void;
+  /** Sends this node's new certificate, and closes the link if the peer's CA is no longer accepted. */
+  review?(): void;
   /** Sends a ping. The result tells whether the peer has answered it, and thus read all earlier messages. */
   ping?(): () => boolean;
   /** Sends the reason to the peer and closes the link. Idempotent. */

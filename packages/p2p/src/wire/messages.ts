@@ -15,6 +15,7 @@ import type { FileMessage } from "./file-messages.ts";
 import type { RequestNumber } from "./forms.ts";
 import type { HolderMessage } from "./holder-messages.ts";
 import type { ImageMessage } from "./image-messages.ts";
+import type { KeyMessage } from "./key-messages.ts";
 import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 import type { ReferrersMessage } from "./referrers-messages.ts";
@@ -85,6 +86,7 @@ export interface PeerAddress {
 
 export type Message =
   | ConditionMessage
+  | KeyMessage
   | FileMessage
   | ImageMessage
   | LoginMessage
@@ -119,7 +121,7 @@ export type Message =
   /** The sender's new certificate as PEM, which keeps the link open after the old one expires. */
   | { readonly type: "certificate"; readonly certificate: string }
 
-  // The only two requests that a node without a certificate may send, to a supernode.
+  // A node without a certificate may send these two requests to a supernode.
   | {
       readonly type: "join";
       readonly token: string;

@@ -57,7 +57,7 @@ export function createDialer(
         dialed: true,
         introduction: introduction(),
         address,
-        renewals: renewalsOf(identity, shown),
+        renewals: renewalsOf(identity, { ...peer, authority: shown.authority }, shown),
       });
       inlet.take = (chunk) => link.take(chunk);
       await greet(link, address, signal);

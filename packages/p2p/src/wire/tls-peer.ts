@@ -37,11 +37,14 @@ export function contextOptions(identity: TlsIdentity): SecureContextOptions {
 }
 
 export type Peer =
-  | { readonly type: "node"; readonly node: CertifiedNode }
+  | { readonly type: "node"; readonly node: CertifiedNode; readonly certificate: string }
   /** The peer presented no certificate. */
   | { readonly type: "stranger" }
   /** The peer's certificate is invalid. `reason` is sent to the peer. `node` is set if only its dates are. */
   | { readonly type: "refused"; readonly reason: string; readonly node?: CertifiedNode };
+
+/** Nodes match on this reason to notice that they have missed a rotation, so it must not change. */
+export const foreignCertificate = "the node's certificate does not belong to this cluster";
 
 const dateErrors = ["CERT_HAS_EXPIRED", "CERT_NOT_YET_VALID"];
 
@@ -65,14 +68,29 @@ export function peerOf(env: LinkEnv, socket: TLSSocket, own: TlsIdentity): Peer 
     node = readIssued(certificate.toString(), own.authority);
   }
   if (node === null) {
-    return { type: "refused", reason: "the node's certificate does not belong to this cluster" };
+    return { type: "refused", reason: foreignCertificate };
   }
   const reason = dateFault(node, nowMs);
-  return reason === null ? { type: "node", node } : { type: "refused", reason, node };
+  if (reason !== null) return { type: "refused", reason, node };
+  return { type: "node", node, certificate: certificate.toString() };
 }
 
-/** `shown` is the identity of the handshake, if that is known. */
-export function renewalsOf(identity: () => TlsIdentity, shown?: TlsIdentity): Renewals {
+/**
+ * `peer` has the peer's certificate and the CAs with which it was verified. `shown` is this node's identity
+ * in the handshake, if that is known.
+ */
+export function renewalsOf(
+  identity: () => TlsIdentity,
+  peer: Pick<TlsIdentity, "certificate" | "authority">,
+  shown?: TlsIdentity,
+): Renewals {
+  let verified = peer;
+  const read: Renewals["read"] = (certificate) => {
+    const { authority } = identity();
+    const node = readIssued(certificate, authority);
+    if (node !== null) verified = { certificate, authority };
+    return node;
+  };
   let last = shown?.certificate;
   return {
     takeOwn() {
@@ -81,7 +99,9 @@ export function renewalsOf(identity: () => TlsIdentity, shown?: TlsIdentity): Re
       last = certificate;
       return certificate;
     },
-    read: (certificate) => readIssued(certificate, identity().authority),
+    read,
+    isTrusted: () =>
+      verified.authority === identity().authority || read(verified.certificate) !== null,
   };
 }
 

@@ -20,6 +20,21 @@ const trafficSchema = {
 } as const;
 export type ApiP2pTraffic = XStatic<typeof trafficSchema>;
 
+const swarmCaSchema = {
+  type: "object",
+  required: ["id", "stage", "waiting_for"],
+  properties: {
+    /** The fingerprint of the newest CA. */
+    id: text,
+    creation_time: time,
+    /** The old CA issues certificates while the new one is `announced`, and is accepted until `done`. */
+    stage: { type: "string", enum: ["announced", "active", "done"] },
+    old_id: text,
+    waiting_for: { type: "array", items: text },
+  },
+} as const;
+export type ApiSwarmCa = XStatic<typeof swarmCaSchema>;
+
 const supernodeSchema = {
   type: "object",
   required: [
@@ -49,11 +64,12 @@ const supernodeSchema = {
     active_downloads: integer,
     cache_bytes: integer,
     cache_limit_bytes: integer,
-    /** This and the next three are absent before release 0.5.0. */
+    /** This and the next four are absent before release 0.5.0. */
     version: text,
     /** True if the disk leaves the cache no room for layers. */
     cache_full: boolean,
     ca_expiry_time: time,
+    ca: swarmCaSchema,
     unreachable_supernodes: { type: "array", items: text },
     /** Since `start_time`. */
     received_bytes: trafficSchema,

@@ -111,7 +111,8 @@ export async function openAgent(
   const zone = config.zone ?? "";
   const features = featuresOf(config).filter((name) => name !== "preheat" || parts.acceptsPreheat);
   const introduction = (): Introduction => ({ name: hostname(), address, zone, features });
-  const dialer = createDialer(env, identity, introduction);
+  const tls = createDialer(env, identity, introduction);
+  const dialer = member.followKeys?.(tls) ?? tls;
   const { node, verifier } = identity();
   const socket = config.runtimeSocket?.replace(/^unix:\/\//, "");
   const runtime = socket ? (await import("./cri.ts")).createImageService(socket) : undefined;

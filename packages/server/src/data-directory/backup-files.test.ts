@@ -11,7 +11,14 @@ test("a backup has the cluster's keys and evictions, but no temporary files", as
   const cluster = join(root, "cluster");
   assert.deepEqual(await readBackupFiles({ cluster }), []);
   await mkdir(cluster);
-  const names = ["0a.evicted", "authority.crt", "join.key"];
+  const names = [
+    "0a.evicted",
+    "authority.crt",
+    "join.key",
+    "lineage.key",
+    "next.key",
+    "nodes.json",
+  ];
   for (const name of [...names, "join.key.new"]) await writeFile(join(cluster, name), name);
   assert.deepEqual(
     await readBackupFiles({ cluster }),

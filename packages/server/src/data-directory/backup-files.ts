@@ -3,16 +3,30 @@
 
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import type { FileItem } from "@sampan/backup/source";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import type { DataDirectory } from "./data-directory.ts";
 
 /** Excludes the temporary files of a write in progress. */
-const namePattern = /^[\w-]+\.(?:key|crt|evicted)$/;
+const namePattern = /^[\w-]+\.(?:key|crt|evicted|json)$/;
+const readsMax = 10;
 
 export async function readBackupFiles({
   cluster,
 }: Pick<DataDirectory, "cluster">): Promise<FileItem[]> {
+  // A rotation replaces the keys one by one, so only two equal readings are a complete set.
+  const keysOf = (files: FileItem[]) => files.filter(({ path }) => /\.(?:key|crt)$/.test(path));
+  let last = await readOnce(cluster);
+  for (let reads = 1; reads < readsMax; reads++) {
+    const files = await readOnce(cluster);
+    if (isDeepStrictEqual(keysOf(files), keysOf(last))) return files;
+    last = files;
+  }
+  throw new IoError("io", `cannot back up the keys in ${cluster}: they keep changing; try again`);
+}
+
+async function readOnce(cluster: string): Promise<FileItem[]> {
   const files: FileItem[] = [];
   try {
     const names = (await readdir(cluster).catch(unlessMissing)) ?? [];

@@ -75,9 +75,10 @@ async function open(context: TestContext, tokenFile = `\ufeff${token}\r\n`) {
       return true;
     },
   };
+  const keys = { rotate: async () => ({ ok: false, error: "the keys are read-only" }) as const };
   await openJobPorts(
     env,
-    { config: resolved.value.config, dataDirectory, preheater, report: () => ({}) },
+    { config: resolved.value.config, dataDirectory, keys, preheater, report: () => ({}) },
     closers,
   );
   const call = async (method: string, path: string, body?: unknown, bearer = token) => {

@@ -3,18 +3,21 @@
 //   GET /healthy    POST, GET /oapi/v1/jobs    GET, DELETE /oapi/v1/jobs/ID    Harbor 2.12 and later
 //   GET /_ping      POST, GET /preheats        GET, DELETE /preheats/ID        earlier releases
 //
-// `GET /status` is Sampan's own. A registry reads it for its P2P page.
+// `GET /status` and `POST /ca/rotate` are Sampan's own, for a registry's P2P page and `sampan keys`.
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { err, ok, type Result } from "@sampan/env";
+import type { ClusterSync } from "@sampan/p2p/identity";
 import type { Preheater } from "@sampan/p2p/supernode";
+import { formatKeyStatus } from "../supernode/key-status.ts";
 import { parseJob, parseLegacyJob } from "./job-request.ts";
 import { formatJob, formatLegacyJob } from "./job-response.ts";
 
 export interface JobApiDeps {
   readonly preheater: Preheater;
   readonly token: string;
+  readonly keys: Pick<ClusterSync, "rotate">;
   readonly report: () => object;
 }
 
@@ -50,7 +53,7 @@ export async function serveJobApi(
 }
 
 async function route(
-  { preheater, token, report }: JobApiDeps,
+  { keys, preheater, token, report }: JobApiDeps,
   request: IncomingMessage,
 ): Promise<Reply> {
   const { authorization } = request.headers;
@@ -65,6 +68,7 @@ async function route(
   if (path === "/status") {
     return request.method === "GET" ? { status: 200, body: report() } : wrongMethod("GET");
   }
+  if (path === "/ca/rotate") return await rotateCa(keys, request);
   const [, base, id] = /^\/(oapi\/v1\/jobs|preheats)(?:\/(\d{1,15}))?\/?$/.exec(path) ?? [];
   if (base === undefined) return failure(404, "not found; jobs are at /oapi/v1/jobs");
   const { format, parse } = base === "preheats" ? legacy : current;
@@ -90,6 +94,21 @@ async function route(
   const started = preheater.start(job.value);
   if (started.ok) return show(started.value);
   return failure(started.error.type === "busy" ? 429 : 422, started.error.message);
+}
+
+async function rotateCa(
+  keys: Pick<ClusterSync, "rotate">,
+  request: IncomingMessage,
+): Promise<Reply> {
+  if (request.method !== "POST") return wrongMethod("POST");
+  const body = await readJson(request);
+  if (!body.ok) return body.error;
+  const revoke = (body.value as { revoke?: unknown } | null)?.revoke;
+  if (typeof revoke !== "boolean") return failure(422, "revoke must be true or false");
+  const started = await keys.rotate(revoke);
+  return started.ok
+    ? { status: 200, body: formatKeyStatus(started.value) }
+    : failure(409, started.error);
 }
 
 function hasToken(authorization: string | undefined, token: string): boolean {

@@ -4,6 +4,7 @@
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
+import type { ClusterSync } from "@sampan/p2p/identity";
 import type { Preheater } from "@sampan/p2p/supernode";
 import type { Closers } from "../closers.ts";
 import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
@@ -17,6 +18,7 @@ export interface JobPortsDeps {
   readonly config: Config;
   readonly dataDirectory: string;
   readonly preheater: Preheater;
+  readonly keys: Pick<ClusterSync, "rotate">;
   readonly report: () => object;
 }
 
@@ -27,12 +29,12 @@ const drainMs = 1_000;
 
 /** Registers its resources with `closers`. Throws an IoError if `preheatListen` cannot be served. */
 export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closers): Promise<void> {
-  const { config, dataDirectory, preheater, report } = deps;
+  const { config, dataDirectory, keys, preheater, report } = deps;
   const handlerFor = (readToken: () => Promise<string>): RequestListener => {
     return (request, response) => {
       Promise.all([import("./job-api.ts"), readToken()])
         .then(([{ serveJobApi }, token]) =>
-          serveJobApi({ preheater, token, report }, request, response),
+          serveJobApi({ keys, preheater, token, report }, request, response),
         )
         .catch((error: unknown) => {
           env.log.warn("a request to the job API failed", { reason: errorMessage(error) });

@@ -7,7 +7,7 @@ import { type Config, formatAddress } from "../config/config.ts";
 import { readAdvertisedAddress } from "../supernode/advertised-address.ts";
 import { findClusterKeys } from "../supernode/cluster-keys.ts";
 
-export { createClusterKeys } from "@sampan/p2p/identity";
+export { createClusterKeys, rotateClusterKeys } from "@sampan/p2p/identity";
 
 export interface JoinTokenOptions {
   readonly config: Config;

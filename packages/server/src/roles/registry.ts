@@ -15,6 +15,7 @@ import type { NodeEnv } from "@sampan/env/node";
 import {
   createAccessLog,
   createRegistry,
+  createSwarmKeys,
   type HttpHandler,
   type Registry,
   scaleCaches,
@@ -124,6 +125,7 @@ export async function runRegistry(
       kv: createKvSource(local.value),
     };
     let colocated: ColocatedPreheater | null = null;
+    const swarmKeys = createSwarmKeys(env, infrastructure);
     const swarm = createPreheatSwarm(role.config, () => colocated);
     let schedule: ScheduledBackups | null = null;
     const backupHost = {
@@ -145,7 +147,7 @@ export async function runRegistry(
     const referenceClocks = listReferenceClocks(role.config, local.value, opened.value.state);
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
-      { ...deps, referenceClocks, describeServer: () => describeForBundle(env, parts) },
+      { ...deps, swarmKeys, referenceClocks, describeServer: () => describeForBundle(env, parts) },
       registryOptions(role, local.value),
     );
     closers.add("registry", () => registry.close());

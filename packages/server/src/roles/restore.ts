@@ -8,7 +8,7 @@
 // `metadataOnly` does that, and records lost commits, so that newer blobs stay until a rebuild.
 
 import { existsSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type BackupReader, openBackup, openDestination } from "@sampan/backup";
 import type { BlobItem, FileItem } from "@sampan/backup/source";
@@ -202,7 +202,11 @@ async function checkRecords(
 async function writeKeys(directory: DataDirectory, files: readonly FileItem[]): Promise<void> {
   if (files.length === 0) return;
   await mkdir(directory.cluster, { mode: 0o700, recursive: true });
+  const own = await readFile(join(directory.cluster, "authority.key")).catch(() => null);
+  const hasOtherKeys = own !== null && !files.some(({ content }) => own.equals(content));
   for (const { path, content } of files) {
+    // An unfinished rotation in the backup must not replace later keys.
+    if (hasOtherKeys && path === "cluster/next.key") continue;
     const file = join(directory.path, path);
     // A key that has survived the loss of the metadata is at least as new as the backup's.
     if (!existsSync(file)) await writeFileDurably(file, content);

@@ -2,23 +2,37 @@
 
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import type { Env } from "@sampan/env";
+import { type Env, ok } from "@sampan/env";
 import { MiB, play, type VirtualSupernode } from "@sampan/p2p/agent/testing";
+import type { KeyStatus } from "@sampan/p2p/identity";
 import { createMemoryPieces } from "@sampan/p2p/pieces";
 import { allFeatures, type Feature, type MemoryNetwork, type NodeId } from "@sampan/p2p/wire";
 import { viewOfSupernode } from "../supernode/p2p-source.ts";
 import { createSwarmMonitor } from "./swarm-monitor.ts";
 
 const minuteMs = 60_000;
+const firstKeys: KeyStatus = {
+  id: "a",
+  createdMs: null,
+  stage: "done",
+  oldId: null,
+  waitingFor: [],
+};
 
 /** Returns a function that lets time pass, and then lists the supernode's findings. */
-function watch(env: Env, { supernode, address }: VirtualSupernode, evicted = new Set<string>()) {
+function watch(
+  env: Env,
+  { supernode, address }: VirtualSupernode,
+  evicted = new Set<string>(),
+  status = () => firstKeys,
+) {
   const running = {
     ...supernode,
     address,
     listen: address,
     version: "1.2.3",
-    caExpiresMs: env.clock.now() + 365 * 86_400_000,
+    keys: { status, rotate: async () => ok(status()) },
+    caExpiresMs: () => env.clock.now() + 365 * 86_400_000,
     isEvicted: (node: string) => evicted.has(node),
     createToken: () => "",
   };
@@ -117,4 +131,15 @@ test("a node's clock is reported while it differs by more than a minute", () =>
       cluster.jumpWallClock("node", -0.9 * byMs);
       deepEqual(await after(minuteMs), []);
     }
+  }));
+
+test("a rotation of the CA is reported from its 15th minute until it ends", () =>
+  play(async (cluster) => {
+    const { env } = cluster.world;
+    let status: KeyStatus = { ...firstKeys, stage: "announced", createdMs: env.clock.now() };
+    const after = watch(env, cluster.supernode(), new Set(), () => status);
+    deepEqual(await after(14 * minuteMs), []);
+    deepEqual(await after(2 * minuteMs), ["swarm-ca-rotation supernode:8002"]);
+    status = { ...status, stage: "done" };
+    deepEqual(await after(0), []);
   }));

@@ -6,6 +6,7 @@ import { createChunkRelease } from "@sampan/env/chunk-release";
 import { parseAddress } from "@sampan/env/parse";
 import {
   authorityExpiresMs,
+  ClusterSync,
   isNodeId,
   openCluster,
   openExistingCluster,
@@ -27,6 +28,7 @@ import {
   featuresOf,
   type Introduction,
   isFileId,
+  type Link,
 } from "@sampan/p2p/wire";
 import { openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
@@ -69,11 +71,7 @@ export async function openSupernode(
   closers: Closers,
 ): Promise<RunningSupernode> {
   const { compose, config, directory } = parts;
-  const issuerId = await openIssuerId(env, directory.path);
-  const cluster =
-    config.clusterKeys === null
-      ? await openCluster(env, directory.cluster, issuerId)
-      : await openExistingCluster(env, config.clusterKeys, directory.cluster, issuerId);
+  const cluster = await openKeys(env, parts);
   const cacheOptions = { config, directory: directory.pieces, bytesMax: config.supernodeCache };
   const cache = await openNodeCache(env, cacheOptions, closers);
   const { followRemovals, pieces, privateContent, publicContent, unsentPulls } = cache;
@@ -136,9 +134,16 @@ export async function openSupernode(
       upstreams: config.upstreams,
     },
   );
+  const review = (): void => server.review();
+  const supernodes = () => supernode.others?.() ?? [];
+  const keys = new ClusterSync(env, { cluster, introduction, supernodes, review });
+  const onLink = (link: Link): void => {
+    keys.accept(link);
+    supernode.accept(link);
+  };
   const server = await createLinkServer(
     env,
-    { identity, introduction, onLink: (link) => supernode.accept(link), registrar: cluster },
+    { identity, introduction, onLink, registrar: cluster },
     { listen: formatAddress(parts.listen) },
   ).catch((error: unknown) => {
     const what = `${errorMessage(error)}; choose another with --supernode-listen`;
@@ -153,7 +158,8 @@ export async function openSupernode(
     address,
     listen: server.address,
     version: parts.version,
-    caExpiresMs: authorityExpiresMs(identity()),
+    keys,
+    caExpiresMs: () => authorityExpiresMs(identity()),
     isEvicted: (node) => isNodeId(node) && cluster.refusal(node) !== null,
     createToken: (lifeMs) => cluster.createToken(lifeMs),
     status: () => supernode.status(),
@@ -161,11 +167,23 @@ export async function openSupernode(
     activity: () => supernode.activity(),
     preheat: supernode.preheat,
     run: async (signal) => {
-      const evictions = cluster.followEvictions(() => server.review(), signal);
-      await Promise.all([supernode.run(signal), evictions, followRemovals(supernode, signal)]);
+      const evictions = cluster.followEvictions(review, signal);
+      await Promise.all([
+        supernode.run(signal),
+        keys.run(signal),
+        evictions,
+        followRemovals(supernode, signal),
+      ]);
     },
   };
   const jobs = { config, dataDirectory: directory.path, preheater: supernode.preheat };
-  await openJobPorts(env, { ...jobs, report: () => reportOf(running) }, closers);
+  await openJobPorts(env, { ...jobs, keys, report: () => reportOf(running) }, closers);
   return running;
+}
+
+async function openKeys(env: Env, { config, directory }: SupernodeDeps) {
+  const issuerId = await openIssuerId(env, directory.path);
+  return config.clusterKeys === null
+    ? await openCluster(env, directory.cluster, issuerId)
+    : await openExistingCluster(env, config.clusterKeys, directory.cluster, issuerId);
 }

@@ -1,5 +1,6 @@
 // Reports a supernode's nodes and swarms to the management API.
 
+import { err, ok } from "@sampan/env";
 import type { NodeActivity, ReceivedBytes } from "@sampan/p2p/supernode";
 import type { P2pSource } from "@sampan/registry";
 import type {
@@ -9,6 +10,7 @@ import type {
   ApiSupernodeReport,
 } from "@sampan/registry/schema";
 import { type SwarmView, viewOfSupernodes } from "@sampan/registry/swarm-health";
+import { formatKeyStatus } from "./key-status.ts";
 import type { RunningSupernode } from "./running-supernode.ts";
 
 /** `current` returns null while no supernode runs. It starts after the registry. */
@@ -17,6 +19,10 @@ export function createP2pSource(current: () => RunningSupernode | null): P2pSour
     status() {
       const supernode = current();
       return supernode === null ? {} : { supernode: summarize(supernode) };
+    },
+    async rotateCa(revoke) {
+      const started = (await current()?.keys.rotate(revoke)) ?? err("the supernode is not running");
+      return started.ok ? ok(null) : started;
     },
     nodes: () =>
       (current()?.activity().nodes ?? []).map((node) => ({
@@ -92,7 +98,8 @@ function summarize(supernode: RunningSupernode): ApiSupernode {
     cache_limit_bytes: cache.bytesMax,
     version: supernode.version,
     cache_full: isCacheFull,
-    ca_expiry_time: new Date(supernode.caExpiresMs).toISOString(),
+    ca_expiry_time: new Date(supernode.caExpiresMs()).toISOString(),
+    ca: formatKeyStatus(supernode.keys.status()),
     unreachable_supernodes: [...unreachableSupernodes],
     received_bytes: trafficOf(receivedBytes),
   };

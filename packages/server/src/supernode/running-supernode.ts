@@ -1,5 +1,6 @@
 // A supernode as the rest of its process sees it.
 
+import type { ClusterSync } from "@sampan/p2p/identity";
 import type {
   LinkedNode,
   Preheater,
@@ -12,7 +13,8 @@ export interface RunningSupernode {
   readonly address: string;
   readonly listen: string;
   readonly version: string;
-  readonly caExpiresMs: number;
+  readonly keys: Pick<ClusterSync, "status" | "rotate">;
+  caExpiresMs(): number;
   isEvicted(node: string): boolean;
   /** Creates a join token that expires after `lifeMs`. */
   createToken(lifeMs: number): string;

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { assert, type Env } from "@sampan/env";
 import { type Cluster, openCluster } from "../authority.ts";
+import { identityOf } from "../credentials.ts";
 import type { NodeIdentity } from "../identity.ts";
-import { identityOf } from "../join-cluster.ts";
 import { createNodeKey, writeJoin } from "../node-key.ts";
 
 export interface TestCluster {

@@ -1,6 +1,7 @@
 // The sources of infrastructure status. The server implements them, because the registry imports
 // neither the P2P code nor the cluster client.
 
+import type { Result } from "@sampan/env";
 import type {
   ApiKvStatus,
   ApiKvStore,
@@ -14,6 +15,8 @@ export interface P2pSource {
   status(): ApiP2pStatus;
   nodes(): readonly ApiP2pNode[];
   downloads(): readonly ApiP2pDownload[];
+  /** Starts a rotation of the swarm's CA. The error is one line for the operator. */
+  rotateCa?(revoke: boolean): Promise<Result<null, string>>;
 }
 
 /** The supernodes that run apart from the registry. */

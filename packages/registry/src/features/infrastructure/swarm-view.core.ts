@@ -13,7 +13,7 @@ export interface UnreachableSupernode {
 
 export interface SwarmView {
   readonly nodes: readonly ViewedNode[];
-  readonly supernodes: readonly Pick<ApiSupernode, "address" | "version" | "cache_full">[];
+  readonly supernodes: readonly Pick<ApiSupernode, "address" | "version" | "cache_full" | "ca">[];
   readonly unreachable: readonly UnreachableSupernode[];
   /** Infinity if no node reports it. */
   readonly caExpiresMs: number;

@@ -161,7 +161,7 @@ const caExpiry: SwarmCheck = {
   name: "swarm-ca-expiry",
   severity: "error",
   description: "The P2P cluster's CA expires within 180 days (warning) or 14 days (error).",
-  remedy: "Create keys with `sampan supernode keys DIR`, and join the agents again.",
+  remedy: "Run `sampan keys rotate swarm-ca`.",
   isLocal: true,
   async run({ clock, view }) {
     const leftMs = (await view()).caExpiresMs - clock.now();
@@ -169,11 +169,30 @@ const caExpiry: SwarmCheck = {
     const when = leftMs > 0 ? `expires in ${roughDuration(leftMs)}` : "has expired";
     const message = `The P2P cluster's CA ${when}. Nodes cannot connect without a valid one.`;
     const remedy =
-      "Run `sampan supernode keys DIR`, restart each supernode with `--cluster-keys DIR`, and join " +
-      "each agent again with the command that `sampan supernode token --cluster-keys DIR` prints.";
+      "Run `sampan keys rotate swarm-ca`. With `--cluster-keys`, or if the CA has expired, run " +
+      "`sampan supernode keys DIR --rotate` and copy the files to each supernode.";
     const severity = leftMs > caMs.error ? "warning" : "error";
     return [{ object: "authority.crt", message, remedy, severity }];
   },
+};
+
+const rotationMsMax = 15 * 60_000;
+
+const caRotation: SwarmCheck = {
+  name: "swarm-ca-rotation",
+  severity: "warning",
+  description: "A rotation of the P2P cluster's CA is unfinished after 15 minutes.",
+  remedy:
+    "Upgrade, start or evict the nodes that it waits for, or give a supernode the new key files.",
+  isLocal: true,
+  run: async ({ clock, view }) =>
+    (await view()).supernodes.flatMap(({ address, ca }) => {
+      const sinceMs = Date.parse(ca?.creation_time ?? "");
+      if (!ca || ca.stage === "done" || Math.abs(clock.now() - sinceMs) < rotationMsMax) return [];
+      const why = ca.waiting_for.join("; ") || "see its log";
+      const message = `The supernode ${address} still accepts the old CA: ${why}.`;
+      return { object: address, message, remedy: caRotation.remedy, sinceMs, page };
+    }),
 };
 
 const supernodeUnreachable: SwarmCheck = {
@@ -201,6 +220,7 @@ export const swarmChecks: readonly SwarmCheck[] = [
   cacheFull,
   clockSkew,
   caExpiry,
+  caRotation,
   supernodeUnreachable,
 ];
 

@@ -1,0 +1,48 @@
+import { deepEqual, rejects } from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { NodeId } from "../wire/messages.ts";
+import { openEvictionList } from "./eviction-list.ts";
+import { evictNode, readEvicted, readmitNode } from "./evictions.ts";
+import { createRotatingCluster } from "./testing/rotating-cluster.ts";
+
+test("an eviction on any supernode applies on all, and so does its undoing", async (context) => {
+  const { agent, supernode, turn } = await createRotatingCluster(context);
+  const [a, b] = [await supernode("a"), await supernode("b")];
+  const [token, otherToken] = [a.token(), a.token()];
+  const evicted = await agent("evicted", { address: a.address, token });
+  const { node } = evicted.identity();
+  await evictNode(b.directory, node);
+  await turn();
+  const added = await supernode("added");
+  await turn();
+  for (const { address } of [a, b, added]) {
+    await rejects(evicted.connect(address), /was evicted/);
+    await rejects(agent("new-key", { address, token }), /the join token is revoked/);
+  }
+  await agent("other", { address: b.address, token: otherToken });
+
+  await b.cluster.evictions.save();
+  await b.stop();
+  await readmitNode(added.directory, node);
+  await turn();
+  const { address, directory } = await supernode("b");
+  await rejects(agent("new-key", { address, token }), /the join token is revoked/);
+  await turn();
+  deepEqual([...(await readEvicted(directory))], []);
+  await evicted.connect(a.address);
+  await agent("new-key", { address, token });
+});
+
+test("an eviction outlasts a change from a clock that was ahead, and a damaged nodes.json", async (context) => {
+  const { env, keys } = await createRotatingCluster(context);
+  const node = "a".repeat(32) as NodeId;
+  const readmitted = [{ node, version: 2 * env.clock.now(), isEvicted: false, token: "" }];
+  const list = await openEvictionList(env, keys);
+  await list.merge(readmitted);
+  await evictNode(keys, node);
+  await list.merge(readmitted);
+  await writeFile(join(keys, "nodes.json"), "{");
+  deepEqual([...(await openEvictionList(env, keys)).nodes], [node]);
+});
