@@ -201,6 +201,12 @@ blobs:
     # Size of each pod's disk cache of large blobs, such as `20GiB`; off by default. It uses the node's ephemeral storage.
     diskCache: ""
 
+masterKey:
+  # Secret with the master key, which encrypts the stored keys. Keep a copy outside the cluster.
+  existingSecret: ""
+  # Key of the master key file in that Secret.
+  existingSecretKey: master-key
+
 backup:
   # Back up the registry to S3 on a schedule.
   enabled: false

@@ -12,6 +12,7 @@ import { configNoun } from "./admin/config.ts";
 import { gcNoun } from "./admin/gc.ts";
 import { groupNoun } from "./admin/group.ts";
 import { jobNoun } from "./admin/job.ts";
+import { keysNoun } from "./admin/keys.ts";
 import { labelNoun } from "./admin/label.ts";
 import { ldapNoun } from "./admin/ldap.ts";
 import { memberNoun } from "./admin/member.ts";
@@ -125,6 +126,7 @@ function addCommands(program: Command, terminal: Terminal): void {
     gcNoun,
     storeNoun,
     clockNoun,
+    keysNoun,
     jobNoun,
     auditNoun,
     configNoun,

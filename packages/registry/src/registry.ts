@@ -54,7 +54,7 @@ import {
 } from "./features/infrastructure/index.ts";
 import { createJobChecks } from "./features/job-health/index.ts";
 import { createJournalFeature } from "./features/journal/index.ts";
-import type { SwarmKeys } from "./features/keys/swarm-keys.ts";
+import { createKeysFeature, type MasterKeys, type SwarmKeys } from "./features/keys/index.ts";
 import { createLabelsFeature } from "./features/labels/index.ts";
 import {
   type ConversionDeps,
@@ -123,7 +123,13 @@ export { type Initialised, initialise, resetPassword } from "./auth/first-start.
 export type { ReferenceClock } from "./features/clocks/index.ts";
 export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
-export type { SwarmKeys } from "./features/keys/swarm-keys.ts";
+export {
+  checkMasterKey,
+  createMasterKeys,
+  type MasterKeys,
+  protectKeys,
+  type SwarmKeys,
+} from "./features/keys/index.ts";
 export type { PreheatOrder, PreheatProgress, PreheatSwarm } from "./features/preheat/index.ts";
 export { type AccessLog, createAccessLog } from "./http/access-log.ts";
 export { Connections } from "./http/connections.ts";
@@ -158,6 +164,8 @@ export interface RegistryDeps
   readonly backupHost?: BackupHost | undefined;
   /** The built-in provider of preheat policies. */
   readonly swarm?: PreheatSwarm | undefined;
+  /** Encrypt the stored keys. `checkMasterKey` must have passed. */
+  readonly masterKeys?: MasterKeys | undefined;
   readonly swarmKeys?: SwarmKeys | undefined;
   readonly describeServer?: DiagnosisDeps["describeServer"];
   /** The clocks of the database and the blob store. */
@@ -205,7 +213,7 @@ export interface FeatureDeps
     DiagnosisDeps,
     Pick<
       RegistryDeps,
-      "rootCertificate" | "infrastructure" | "swarm" | "convertLayer" | "healthChecks"
+      "rootCertificate" | "infrastructure" | "swarm" | "swarmKeys" | "convertLayer" | "healthChecks"
     > {
   readonly localRepository: OpenLocalRepository;
   readonly pullFor?: PullFor;
@@ -239,6 +247,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createStorageFeature(env, deps, options),
     createLostCommitsFeature(env, deps),
     createClocksFeature(env),
+    createKeysFeature(env, deps),
     createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
     createOidcFeature(env, deps),
@@ -337,7 +346,7 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const { watch, ...stores } = watchStores(env, deps);
   const references = deps.referenceClocks ?? [];
   const clocks = watchClocks(env, { store: stores.store, references }, options);
-  const unfenced = { ...stores.store, transact: clocks.transact };
+  const unfenced = { ...stores.store, transact: clocks.transact, masterKeys: deps.masterKeys };
   const healthChecks = [...(deps.healthChecks ?? []), ...clocks.healthChecks];
   const registry = createRenewingRegistry(env, unfenced, (store) =>
     createInstance(env, { ...deps, ...stores, store, healthChecks }, unfenced, options),

@@ -105,6 +105,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/roles", "Limited guest"],
     ["/admin/authentication", "Login provider"],
     ["/admin/robots", "deployer"],
+    ["/admin/keys", "Sealing key"],
     ["/admin/registries", "Healthy"],
     ["/admin/replication", "shop-to-second-site"],
     [policy, "Executions"],

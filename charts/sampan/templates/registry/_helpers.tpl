@@ -88,6 +88,11 @@ s3:
   name: {{ $s3.existingSecret | default (include "sampan.name" (list . "s3")) | quote }}
   files: {access-key: {{ quote $s3.existingSecretAccessKey }}, secret-key: {{ quote $s3.existingSecretSecretKey }}}
 {{- end }}
+{{- with (.Values.masterKey).existingSecret }}
+master-key:
+  name: {{ quote . }}
+  files: {keys: {{ $.Values.masterKey.existingSecretKey | default "master-key" | quote }}}
+{{- end }}
 {{- include "sampan.backup.secrets" . }}
 {{- with include "sampan.p2p.preheatSecret" . }}
 preheat-token:
@@ -179,6 +184,9 @@ supernodeUrls:
   {{- range include "sampan.p2p.supernodes" . | splitList "," }}
   - http://{{ trimSuffix ":8002" . }}:8003
   {{- end }}
+{{- end }}
+{{- if hasKey $secrets "master-key" }}
+masterKeyFile: /etc/sampan/master-key/keys
 {{- end }}
 {{- include "sampan.backup.settings" . }}
 {{- end }}

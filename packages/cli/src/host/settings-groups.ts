@@ -31,6 +31,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
     [
       "auth",
       "loginRecheck",
+      /^masterKey/,
       "uploadExpiry",
       "gcGrace",
       "trashRetention",

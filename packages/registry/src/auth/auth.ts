@@ -218,6 +218,7 @@ export function createAuth(
   const revalidate = () => {
     changes += 1;
     verification.revalidate();
+    tokens.revalidate();
     configuration.revalidate();
   };
   const state: AuthState = { store, tokens, verification, configuration };

@@ -15,6 +15,7 @@ export const auditResourceTypes = [
   "health-mute",
   "immutable-tag",
   "job",
+  "key",
   "label",
   "member",
   "preheat-instance",

@@ -1,23 +1,35 @@
 // The keys of an installation, and their rotation.
 
+import type { XStatic } from "typebox/schema";
+import { time } from "./api.ts";
+
 export const keyKinds = ["sealing", "token", "swarm-ca", "master"] as const;
 export type KeyKind = (typeof keyKinds)[number];
 
-export interface ApiKey {
-  readonly kind: KeyKind;
-  /** A fingerprint, which is not secret. */
-  readonly id: string;
-  /** `pending` is not in use yet, `retiring` is still accepted, and `revoked` awaits its deletion. */
-  readonly state: "pending" | "active" | "retiring" | "revoked";
-  /** Absent if it is unknown. */
-  readonly creation_time?: string;
-  /** The earliest time at which a replaced key is deleted. */
-  readonly end_time?: string;
-  /** What an unfinished rotation waits for. */
-  readonly waiting_for?: string;
-}
+export const keySchema = {
+  type: "object",
+  required: ["kind", "id", "state"],
+  properties: {
+    kind: { type: "string", enum: keyKinds },
+    /** A fingerprint, which is not secret. It is empty if the key has not been made yet. */
+    id: { type: "string" },
+    /** `pending` is not in use yet, `retiring` is still accepted, and `revoked` awaits its deletion. */
+    state: { type: "string", enum: ["pending", "active", "retiring", "revoked"] },
+    /** Absent if it is unknown. */
+    creation_time: time,
+    /** The earliest time at which a replaced key is deleted. */
+    end_time: time,
+    /** What an unfinished rotation waits for. */
+    waiting_for: { type: "string" },
+  },
+} as const;
+export type ApiKey = XStatic<typeof keySchema>;
 
-export interface ApiKeyRotation {
-  /** Ends the old key at once. */
-  readonly revoke?: boolean;
-}
+export const keyRotationSchema = {
+  type: "object",
+  properties: {
+    /** Ends the old key at once. */
+    revoke: { type: "boolean" },
+  },
+} as const;
+export type ApiKeyRotation = XStatic<typeof keyRotationSchema>;

@@ -30,6 +30,7 @@ import {
   toggle,
 } from "./kind.ts";
 import { logSettings } from "./log-settings.ts";
+import { masterKeyId } from "./master-key-file.ts";
 import { originSettings } from "./origin-settings.ts";
 import { preheatToken } from "./preheat-token.ts";
 import { encryptionMode, kmsKeyId } from "./s3-encryption.ts";
@@ -140,6 +141,18 @@ export const settings = {
   adminPasswordFile: optional(file, {
     absent: "none",
     description: "File that contains the initial password of the user `admin`.",
+  }),
+  masterKeyFile: optional(file, {
+    absent: "the keys are stored unencrypted",
+    description:
+      "File with the master key, which encrypts the stored keys. Earlier keys follow on further " +
+      "lines. A change needs no restart. Once it is in use, the registry does not start without it.",
+  }),
+  masterKeyLost: optional(masterKeyId, {
+    absent: "a missing master key stops the start",
+    description:
+      "Start without the master key that has this ID. All stored secrets become unreadable and " +
+      "must be entered again. It needs a new key in `masterKeyFile`.",
   }),
   loginRecheck: setting(duration({ min: "1s", max: "1h" }), {
     default: "5m",

@@ -3,7 +3,7 @@
 
 import { type Env, err, IoError, ok, type Result, unreachable } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
-import { initialise } from "@sampan/registry";
+import { initialise, type MasterKeys, protectKeys } from "@sampan/registry";
 import type { BlobStore } from "@sampan/registry/blobs";
 import type { Config } from "../config/config.ts";
 import { checkpointBeforeMigration } from "../storage/migration-checkpoint.ts";
@@ -13,6 +13,7 @@ import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 export interface PreparationDeps {
   readonly records: Records;
   readonly blobs: BlobStore;
+  readonly masterKeys?: MasterKeys;
   readonly role: {
     readonly config: Pick<Config, "adminPassword"> & Partial<Config>;
     readonly showPassword: (password: string) => void;
@@ -22,7 +23,7 @@ export interface PreparationDeps {
 /** Returns "interrupted" if the signal stopped a migration. The error is one line for the operator. */
 export async function prepareRecords(
   env: Env,
-  { records, blobs, role }: PreparationDeps,
+  { records, blobs, role, masterKeys }: PreparationDeps,
   signal: AbortSignal,
 ): Promise<Result<"prepared" | "interrupted", string>> {
   const { trashRetention: retentionMs = null, setsGcGrace = false } = role.config;
@@ -48,6 +49,7 @@ export async function prepareRecords(
         "SAMPAN_ADMIN_PASSWORD applies only to the first start; the stored password is unchanged",
       );
     }
+    if (masterKeys) await protectKeys(env, { store: records.store, masters: masterKeys });
     return ok("prepared");
   } catch (error) {
     if (signal.aborted && error === signal.reason) {

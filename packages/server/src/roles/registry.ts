@@ -38,6 +38,7 @@ import { createRegistryServer } from "../http/registry-server.ts";
 import { readRootCertificate } from "../http/root-certificate.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
 import { createKvSource } from "../storage/kv-source.ts";
+import { openMasterKeys } from "../storage/master-keys.ts";
 import { openRecords } from "../storage/open-records.ts";
 import type { Records } from "../storage/records.ts";
 import { listReferenceClocks } from "../storage/reference-clocks.ts";
@@ -105,6 +106,9 @@ export async function runRegistry(
     const { directory, sharedBy, store } = local.value;
     const unfinished = await explainUnfinishedRestore(store);
     if (unfinished !== null) return err(unfinished);
+    const unlocked = await openMasterKeys(env, store, role.config);
+    if (!unlocked.ok) return unlocked;
+    const masterKeys = unlocked.value;
     if (sharedBy !== null && role.config.blobs === null) {
       env.log.warn(
         "other registries can join only if they mount this blobs directory; S3 (--blobs) avoids that",
@@ -147,7 +151,13 @@ export async function runRegistry(
     const referenceClocks = listReferenceClocks(role.config, local.value, opened.value.state);
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
-      { ...deps, swarmKeys, referenceClocks, describeServer: () => describeForBundle(env, parts) },
+      {
+        ...deps,
+        masterKeys,
+        swarmKeys,
+        referenceClocks,
+        describeServer: () => describeForBundle(env, parts),
+      },
       registryOptions(role, local.value),
     );
     closers.add("registry", () => registry.close());
@@ -172,7 +182,11 @@ export async function runRegistry(
     if (!ports.ok) return ports;
     // The ports open first, because a generated password is shown only once and must not be lost in
     // a failed start. Until this has finished, requests get 503 and no background job runs.
-    const prepared = await prepareRecords(env, { records: local.value, blobs, role }, signal);
+    const prepared = await prepareRecords(
+      env,
+      { records: local.value, blobs, role, masterKeys },
+      signal,
+    );
     if (!prepared.ok) return prepared;
     if (prepared.value === "interrupted") return ok(null);
 

@@ -13,6 +13,7 @@ import { createBackground, createLife, untilAborted } from "../roles/life.ts";
 import { registryOptions } from "../roles/registry-options.ts";
 import { withoutRepeatedWarnings } from "../roles/repeated-warnings.ts";
 import { openBlobStore } from "../storage/blob-store.ts";
+import { openMasterKeys } from "../storage/master-keys.ts";
 import { openRecords } from "../storage/open-records.ts";
 import type { WorkerStart } from "./messages.ts";
 import { createRelay, isPull } from "./relay.ts";
@@ -44,6 +45,8 @@ export async function runWorker(
     if (!records.ok) return records;
     closers.add("store", () => records.value.close());
     const { directory, store } = records.value;
+    const masterKeys = await openMasterKeys(env, store, config);
+    if (!masterKeys.ok) return masterKeys;
     const opened = await openBlobStore(env, { records: records.value, config });
     if (!opened.ok) return opened;
     closers.add("blobs", async () => opened.value.close());
@@ -51,7 +54,8 @@ export async function runWorker(
     const instance = `${records.value.instance}/${role.worker}`;
     const options = registryOptions({ config, version }, { directory, instance }, role.worker);
     scaleCaches(planMemory(config).cacheFactor);
-    const registry = createRegistry(withoutRepeatedWarnings(env), { store, blobs }, options);
+    const deps = { store, blobs, masterKeys: masterKeys.value };
+    const registry = createRegistry(withoutRepeatedWarnings(env), deps, options);
     closers.add("registry", () => registry.close());
 
     const handler = pullsOrRelay(env, registry, role);

@@ -17,6 +17,7 @@ blobs:
 outbound:
   caBundle: {secret: my-cas}
   existingSecret: my-proxy
+masterKey: {existingSecret: my-master-key}
 backup:
   enabled: true
   schedule: "30 2 * * *"

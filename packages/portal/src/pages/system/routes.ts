@@ -1,4 +1,4 @@
-// Garbage collection, jobs, quotas, the audit log and settings.
+// Garbage collection, jobs, quotas, keys, the audit log and settings.
 
 import type { RouteObject } from "react-router";
 
@@ -13,6 +13,7 @@ export const systemRoutes: RouteObject[] = [
     path: "jobs/schedules",
     lazy: async () => ({ Component: (await import("./schedules.tsx")).SchedulesPage }),
   },
+  { path: "keys", lazy: async () => ({ Component: (await import("./keys.tsx")).KeysPage }) },
   { path: "quotas", lazy: async () => ({ Component: (await import("./quotas.tsx")).QuotasPage }) },
   {
     path: "audit-log",

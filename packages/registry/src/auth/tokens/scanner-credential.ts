@@ -56,8 +56,7 @@ export function createScannerLogin(
 ): SecretLogin {
   return async ({ user, password }) => {
     if (user !== scannerUser) return null;
-    const verified = await tokens.verify(password);
-    const credentialRef = verified.ok ? verified.value?.credentialRef : null;
+    const credentialRef = (await tokens.verify(password))?.credentialRef;
     if (credentialRef?.type !== "scanner") return "wrong";
     const identity = await withSnapshot(store, (reader) =>
       scannerIdentity(reader, credentialRef, env.clock.now()),
@@ -74,8 +73,7 @@ export async function scannedRepositoryIn(
   const credentials = parseAuthorization(authorization);
   if (credentials === null) return null;
   const token = credentials.type === "bearer" ? credentials.token : credentials.password;
-  const verified = await tokens.verify(token);
-  const credentialRef = verified.ok ? verified.value?.credentialRef : null;
+  const credentialRef = (await tokens.verify(token))?.credentialRef;
   return credentialRef?.type === "scanner" ? credentialRef.repository : null;
 }
 

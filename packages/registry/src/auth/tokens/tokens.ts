@@ -1,18 +1,14 @@
 // Registry tokens: JWTs (RFC 7519) that list their bearer's permissions, with the claims of
 // distribution's token specification and Harbor's issuer. They use ES256, because a check costs
-// less than with RSA and the token is a third as long. The signing key is generated once and
-// stored, so all processes share it.
+// less than with RSA and the token is a third as long. All processes share the stored signing keys.
 
-import { generateKeyPairSync } from "node:crypto";
 import type { Env, Result } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { JWK } from "jose";
-import { decodeJwt, errors, jwtVerify, SignJWT } from "jose";
+import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, SignJWT } from "jose";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
 import type { CredentialRef, TokenAccess } from "../identity.ts";
+import { createTokenKeys, type TokenKey } from "./token-keys.ts";
 
 export const tokenService = "harbor-registry";
 const tokenIssuer = "harbor-token-issuer";
@@ -52,59 +48,40 @@ export interface VerifiedToken extends TokenGrant {
 export interface Tokens {
   issue(grant: TokenGrant, lifeS: number): Promise<Result<IssuedToken, CommitFailure>>;
   /** Returns null if the token is forged, expired, malformed or meant for another service. */
-  verify(token: string): Promise<Result<VerifiedToken | null, CommitFailure>>;
+  verify(token: string): Promise<VerifiedToken | null>;
+  /** Returns false if the key of a token that was verified earlier has ended since. */
+  hasValidKey(token: string): Promise<boolean>;
+  /** Makes the next call read the keys from the store. */
+  revalidate(): void;
 }
 
 export function createTokens(env: Env, deps: { readonly store: Store }): Tokens {
-  let loaded: Promise<Result<TokenKey, CommitFailure>> | null = null;
-  const key = async () => {
-    loaded ??= loadTokenKey(deps.store);
-    try {
-      const result = await loaded;
-      if (!result.ok) loaded = null;
-      return result;
-    } catch (error) {
-      // A failure is not cached, so the next request retries.
-      loaded = null;
-      throw error;
-    }
+  const keys = createTokenKeys(env, deps.store);
+  const keyOf = async (token: string): Promise<TokenKey | null> => {
+    const id = keyIdOf(token);
+    return id === null ? null : keys.find(id);
   };
   return {
     async issue(grant, lifeS) {
-      const current = await key();
-      return current.ok ? ok(await sign(env, current.value, { grant, lifeS })) : current;
+      const key = await keys.active();
+      return key.ok ? ok(await sign(env, key.value, { grant, lifeS })) : key;
     },
     async verify(token) {
-      const current = await key();
-      return current.ok ? ok(await check(env, current.value, token)) : current;
+      const key = await keyOf(token);
+      return key && check(env, key, token);
     },
+    hasValidKey: async (token) => (await keyOf(token)) !== null,
+    revalidate: keys.revalidate,
   };
 }
 
-interface TokenKey {
-  readonly kid: string;
-  readonly privateKey: JWK;
-  readonly publicKey: JWK;
-}
-
-const tokenKeySetting = "token-key";
-
-function loadTokenKey(store: Store): Promise<Result<TokenKey, CommitFailure>> {
-  // Made before the transaction, which may run more than once; the first to commit wins.
-  const fresh = generateTokenKey();
-  return runTransaction<TokenKey, never>(store, async (transaction) => {
-    const found = await findSetting<TokenKey>(transaction, tokenKeySetting);
-    if (found !== null) return ok(found);
-    putSetting(transaction, tokenKeySetting, fresh);
-    return ok(fresh);
-  });
-}
-
-function generateTokenKey(): TokenKey {
-  const pair = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const privateKey = pair.privateKey.export({ format: "jwk" }) as JWK;
-  const { d: _, ...publicKey } = privateKey;
-  return { kid: (publicKey.x ?? "").slice(0, 16), privateKey, publicKey };
+function keyIdOf(token: string): string | null {
+  try {
+    const { alg, kid } = decodeProtectedHeader(token);
+    return alg === tokenAlgorithm && typeof kid === "string" ? kid : null;
+  } catch {
+    return null;
+  }
 }
 
 async function sign(
@@ -116,7 +93,7 @@ async function sign(
   const issuedS = Math.floor(issuedMs / 1000);
   const { access, credentialRef, client } = grant;
   const token = await new SignJWT({ access, basis: credentialRef ?? undefined, client })
-    .setProtectedHeader({ alg: tokenAlgorithm, typ: "JWT", kid: key.kid })
+    .setProtectedHeader({ alg: tokenAlgorithm, typ: "JWT", kid: key.id })
     .setIssuer(tokenIssuer)
     .setAudience(tokenService)
     .setSubject(grant.user ?? "")

@@ -115,8 +115,11 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
   /** Rereads the credential's records. One that is no longer valid is verified from scratch. */
   async function again(key: string, known: Known, presented: Presented): Promise<Verified> {
     const asOf = freshness();
-    const identity = await readIdentity(env, deps.store, known.verified);
-    if (identity === null) {
+    const [identity, isRevoked] = await Promise.all([
+      readIdentity(env, deps.store, known.verified),
+      hasLostKey(deps.tokens, known.verified, presented),
+    ]);
+    if (identity === null || isRevoked) {
       right.delete(key);
       tokens.delete(key);
       return afresh(key, presented);
@@ -242,6 +245,19 @@ async function readIdentity(env: Env, store: Store, before: Identity): Promise<I
   return withSnapshot(store, (snapshot) => identityNow(snapshot, before, env.clock.now()));
 }
 
+/** Returns true for a token whose key has ended. A scanner may send its token as a password. */
+async function hasLostKey(
+  tokens: Tokens,
+  identity: Identity,
+  presented: Presented,
+): Promise<boolean> {
+  const isScanner = identity.type === "robot" && identity.credentialRef?.type === "scanner";
+  const sent =
+    identity.type === "token" || isScanner ? parseAuthorization(presented.authorization) : null;
+  if (sent === null) return false;
+  return !(await tokens.hasValidKey(sent.type === "bearer" ? sent.token : sent.password));
+}
+
 interface VerifiedIdentity {
   readonly identity: Identity;
   /** The identity with all of the token's signed grants. */
@@ -255,13 +271,12 @@ async function verifyToken(
   token: string,
 ): Promise<Result<VerifiedIdentity, VerifyFailure>> {
   const verified = await tokens.verify(token);
-  if (!verified.ok) return verified;
   const wrong = err({ code: "wrong", scheme: "bearer" } as const);
-  if (verified.value === null) {
+  if (verified === null) {
     const login = await idTokens(token);
     return login === null ? wrong : ok({ ...login, signed: login.identity });
   }
-  const { user, credentialRef, access, expiresMs } = verified.value;
+  const { user, credentialRef, access, expiresMs } = verified;
   const granted = { type: "token", name: user, access } as const;
   const signed: Identity = credentialRef === null ? granted : { ...granted, credentialRef };
   const identity = await readIdentity(env, store, signed);

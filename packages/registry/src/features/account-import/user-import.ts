@@ -4,16 +4,15 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Auth } from "../../auth/auth.ts";
 import { hashMadeSecret, isMadeByHarbor } from "../../auth/robots/robot-secrets.ts";
 import { secretFingerprint } from "../../auth/verification/secret-fingerprint.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiImportedAccount, ApiUserImport } from "../../schema/index.ts";
+import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 import { importGrant } from "../oidc/grants.store.ts";
-import { openSecret, sealSecret } from "../registries/sealed-secrets.ts";
 import { cliSecretAddress, findAccount } from "../users/external-users.store.ts";
 import { usableProfile } from "../users/user-profile.core.ts";
 import {
@@ -70,7 +69,7 @@ export async function importUser(
   return runTransaction<ApiImportedAccount, CommitFailure>(deps.store, async (transaction) => {
     const user = given.dry_run ? found.value : await findUserById(transaction, found.value.id);
     if (user === null) return contended;
-    const { taken, imported, result } = await mergeUser(transaction, user, request);
+    const { taken, imported, result } = await mergeUser(deps.store, transaction, user, request);
     if (given.dry_run) return ok(result);
     const { secret, tokens, ...fields } = taken;
     let changed: User = { ...user, ...fields, imported };
@@ -126,10 +125,15 @@ function firstImport(origin: string, placeholder: string) {
   return { origin, placeholder, base: { ...blank, secret: placeholder, tokens: "" } };
 }
 
-async function mergeUser(transaction: Transaction, user: User, { given, actorId }: UserImport) {
+async function mergeUser(
+  store: Store,
+  transaction: Transaction,
+  user: User,
+  { given, actorId }: UserImport,
+) {
   const { name, email, realName, comment, admin, disabled, external } = user;
   const { base, placeholder } = user.imported ?? firstImport(given.origin, "");
-  const ownSecret = external ? await readCliSecret(transaction, user) : user.passwordHash;
+  const ownSecret = external ? await readCliSecret(store, user) : user.passwordHash;
   const secret = ownSecret && secretFingerprint(ownSecret);
   const oidc = external?.provider === "oidc" ? given.oidc : undefined;
   const givenSecret = external ? oidc?.cli_secret : given.password_hash;
@@ -170,10 +174,10 @@ async function mergeUser(transaction: Transaction, user: User, { given, actorId 
 }
 
 /** Returns an empty string if the user has none. */
-async function readCliSecret(reader: Reader, { id, external }: User): Promise<string> {
+async function readCliSecret(store: Store, { id, external }: User): Promise<string> {
   const sealed = external?.cliSecret?.sealed;
   if (sealed === undefined) return "";
-  return (await openSecret(reader, { sealed, address: cliSecretAddress(id) })) ?? "";
+  return (await openSecret(store, { sealed, address: cliSecretAddress(id) })) ?? "";
 }
 
 /** Hashing and encryption cannot be part of the transaction that stores their results. */
@@ -195,7 +199,7 @@ async function sealCliSecret(
   user: User,
   secret: string | undefined,
 ): Promise<Result<CliSecret | null, CommitFailure>> {
-  const current = await withSnapshot(store, (reader) => readCliSecret(reader, user));
+  const current = await readCliSecret(store, user);
   if (secret === undefined || secret === current) return ok(null);
   const hash = isMadeByHarbor(secret)
     ? ok(hashMadeSecret(env, secret))

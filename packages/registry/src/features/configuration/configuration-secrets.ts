@@ -4,7 +4,7 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { openSecret, sealSecret } from "../registries/sealed-secrets.ts";
+import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 import type { Configuration, Secrets } from "./configuration.core.ts";
 import {
   type InvalidChange,
@@ -23,7 +23,7 @@ export function readConfigurationSecret(
     const stored = (await readSealedSecrets(snapshot))[name];
     if (stored === undefined) return "";
     const address = configuration[secretUrlItems[name]];
-    return (await openSecret(snapshot, { sealed: stored.sealed, address })) ?? "";
+    return (await openSecret(store, { sealed: stored.sealed, address })) ?? "";
   });
 }
 

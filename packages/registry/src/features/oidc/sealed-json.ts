@@ -3,8 +3,7 @@
 import type { Env, Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { openSecret, sealSecret } from "../registries/sealed-secrets.ts";
+import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 
 export function sealJson(
   { env, store }: { readonly env: Env; readonly store: Store },
@@ -18,8 +17,9 @@ export async function openJson<T>(
   store: Store,
   purpose: string,
   sealed: string,
+  { isFromClient = false } = {},
 ): Promise<T | null> {
   const address = `oidc ${purpose}`;
-  const text = await withSnapshot(store, (reader) => openSecret(reader, { sealed, address }));
+  const text = await openSecret(store, { sealed, address, isFromClient });
   return text === null ? null : JSON.parse(text);
 }

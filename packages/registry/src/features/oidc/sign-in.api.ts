@@ -248,7 +248,9 @@ async function readStep<Step extends keyof Steps>(
   if (cookie === undefined) return null;
   type Content = Steps[Step] & { readonly expiresMs: number };
   const sealed = cookie.slice(start.length);
-  const content = await openJson<Content>(context.store, `${step} ${issuer}`, sealed);
+  const content = await openJson<Content>(context.store, `${step} ${issuer}`, sealed, {
+    isFromClient: true,
+  });
   return content !== null && content.expiresMs > context.env.clock.now() ? content : null;
 }
 

@@ -16,7 +16,7 @@ import {
   preheatProviderSchema,
   preheatVendorSchema,
 } from "../../schema/index.ts";
-import { sealSecret } from "../registries/sealed-secrets.ts";
+import { sealSecret } from "../keys/sealed-secrets.ts";
 import { type Connection, createExternalProvider } from "./external-provider.ts";
 import {
   builtIn,
@@ -219,7 +219,7 @@ async function connectionOf(
   if (isKept && before.endpoint !== endpoint.value) {
     return err("auth_info is required if the endpoint changes");
   }
-  const stored = isKept ? await read(context, (reader) => openHeaders(reader, before)) : null;
+  const stored = isKept ? await openHeaders(context.store, before) : null;
   const headers = stored === null ? parseAuth(authMode, info) : ok(stored);
   if (!headers.ok) return headers;
   const target = { vendor: vendor.value, endpoint: endpoint.value, headers: headers.value };
@@ -233,7 +233,7 @@ async function ping(context: Context, request: SettingsRequest, deps: PreheatDep
   if (id > 0) {
     const instance = await read(context, (reader) => findInstance(reader, id));
     if (instance === null) return failed("not-found", `preheat instance ${id} not found`);
-    const opened = await read(context, (reader) => openProvider(deps, reader, instance));
+    const opened = await openProvider(deps, instance);
     if (!opened.ok) return failed("bad-request", opened.error);
     provider = opened.value.provider;
   } else {

@@ -1,8 +1,8 @@
 // Connects a stored instance to its provider.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
-import { openSecret } from "../registries/sealed-secrets.ts";
+import type { Store } from "@sampan/kv/txn";
+import { openSecret } from "../keys/sealed-secrets.ts";
 import { createExternalProvider } from "./external-provider.ts";
 import type { AuthHeaders, Instance } from "./instance.core.ts";
 import type { PreheatSwarm, Provider } from "./provider.ts";
@@ -34,16 +34,15 @@ export function whyDisabled({ vendor, name }: Instance): string {
 }
 
 /** Returns null if the credential cannot be decrypted. */
-export async function openHeaders(reader: Reader, instance: Instance): Promise<AuthHeaders | null> {
+export async function openHeaders(store: Store, instance: Instance): Promise<AuthHeaders | null> {
   const { sealedHeaders: sealed, endpoint: address } = instance;
   return JSON.parse(
-    sealed === null ? "{}" : ((await openSecret(reader, { sealed, address })) ?? "null"),
+    sealed === null ? "{}" : ((await openSecret(store, { sealed, address })) ?? "null"),
   );
 }
 
 export async function openProvider(
   deps: PreheatDeps,
-  reader: Reader,
   instance: Instance,
 ): Promise<Result<OpenedProvider, string>> {
   const { vendor, name } = instance;
@@ -53,7 +52,7 @@ export async function openProvider(
     const start: Provider["start"] = (order, signal) => swarm.start(order, signal);
     return ok({ provider: { ping: async () => {}, start }, secrets: [] });
   }
-  const headers = await openHeaders(reader, instance);
+  const headers = await openHeaders(deps.store, instance);
   if (headers === null) {
     return err(`the credential of preheat instance ${name} cannot be decrypted; set it again`);
   }

@@ -93,7 +93,7 @@ async function prepare(
   if (!isEnabled(deps, instance)) return err(whyDisabled(instance));
   const refusal = await refusalOf(reader, deps.gate, { project, image: task.image });
   if (refusal !== null) return err(refusal);
-  const opened = await openProvider(deps, reader, instance);
+  const opened = await openProvider(deps, instance);
   return opened.ok ? ok({ ...opened.value, policy, name: instance.name }) : opened;
 }
 

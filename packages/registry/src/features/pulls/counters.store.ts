@@ -37,6 +37,8 @@ export interface CounterRecord {
   readonly movesRows?: true;
   /** The newest format that the process can open. Absent up to 0.4.0. */
   readonly format?: number;
+  /** The IDs of the master keys in the process's key file. */
+  readonly masterKeys?: readonly string[];
 }
 
 export interface CheckIn {

@@ -9,6 +9,7 @@ import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { masterKeysOf } from "../keys/master-keys.ts";
 import { exclusiveFormat } from "../system/installation.store.ts";
 import { addCachePulls, putLostCaches } from "./caches.store.ts";
 import {
@@ -116,8 +117,9 @@ export function createPullCounter(
     if (isStopped || (record === stored && dropped === 0 && !isLast)) return;
     isStopped = isLast;
     const isRestart = stored === null && (await withSnapshot(store, hasCountedPulls));
+    const masterKeys = (await masterKeysOf(store).list()).map(({ id }) => id);
     const lost = await checkIn(store, {
-      record,
+      record: masterKeys.length === 0 ? record : { ...record, masterKeys },
       writesBefore: stored?.writes ?? null,
       dropped: dropped === 0 ? null : `registry ${instance} had too many pulls to keep in memory`,
       isLast,

@@ -74,7 +74,7 @@ export function createConnect(
       const { changeTs } = registry;
       let pooled = pool.get(id);
       if (pooled?.changeTs === changeTs) return ok(lease(registry, pooled));
-      const target = await targetOf(snapshot, registry);
+      const target = await targetOf(store, registry);
       if (target === null) {
         const message = `cannot decrypt the credentials of registry ${registry.name}; set them again`;
         return err({ code: "credentials-unreadable", message });

@@ -5,6 +5,7 @@ import test from "node:test";
 import type { Env } from "@sampan/env";
 import { type AuthWorld, withAuth } from "../../auth/testing/auth-world.ts";
 import { value } from "../../meta/testing/meta-world.ts";
+import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 import { askAll, createRemoteHealth } from "./health.job.ts";
 import { pingRemote } from "./ping.ts";
 import {
@@ -12,7 +13,6 @@ import {
   findRemoteRegistry,
   type RemoteRegistryFields,
 } from "./remote-registries.store.ts";
-import { openSecret, sealSecret } from "./sealed-secrets.ts";
 import { login, type OtherRegistry, withOther } from "./testing/other-registry.ts";
 
 const by = { actor: "admin", nowMs: 0 };
@@ -94,12 +94,10 @@ test("a sealed secret opens for its own address alone, and only whole", () =>
       value(await sealSecret(env, store, { secret: "späte Öffnung", address }));
     const sealed = await seal();
     assert.notEqual(await seal(), sealed, "two of the same do not look the same");
-    const snapshot = await store.snapshot();
     const open = (text: string, where: string) =>
-      openSecret(snapshot, { sealed: text, address: where });
+      openSecret(store, { sealed: text, address: where });
     assert.equal(await open(sealed, address), "späte Öffnung");
     assert.equal(await open(sealed, "https://two.example"), null);
     assert.equal(await open(sealed.slice(0, -4), address), null);
     assert.equal(await open("", address), null);
-    snapshot.release();
   }));

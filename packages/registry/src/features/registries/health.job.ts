@@ -59,7 +59,7 @@ export async function findFault(
   { store, registry }: { readonly store: Store; readonly registry: RemoteRegistry },
   signal: AbortSignal,
 ): Promise<string | null> {
-  const target = await withSnapshot(store, (snapshot) => targetOf(snapshot, registry));
+  const target = await targetOf(store, registry);
   const unreadable = "its stored password or client key cannot be decrypted; set it again";
   return target === null ? unreadable : await pingRemote(env, target, signal);
 }

@@ -271,7 +271,7 @@ async function findDraft(context: Context, id: number): Promise<Result<Found, Ap
     const registry = await findRemoteRegistry(reader, id);
     if (registry === null) return err(unknown(id));
     const { name, description, type, url, insecure, caCertificate, login } = registry;
-    const { password: secret, clientKey } = await secretsOf(reader, registry);
+    const { password: secret, clientKey } = await secretsOf(context.store, registry);
     const draft: RegistryDraft = {
       name,
       description,
@@ -336,7 +336,7 @@ async function info(context: Context, { params }: ApiRequest<Params>): Promise<A
   }
   const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
   if (registry === null) return unknown(id);
-  const target = await read(context, (reader) => targetOf(reader, registry));
+  const target = await targetOf(context.store, registry);
   const labels = target === null ? [] : await listRemoteLabels(context.env, target);
   return reply(200, infoOf(registry.type, labels));
 }

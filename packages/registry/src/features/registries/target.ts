@@ -2,11 +2,11 @@
 // decrypting the password and the client key.
 
 import { type Env, ok, type Result } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Store } from "@sampan/kv/txn";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 import type { RemoteTarget } from "./client.ts";
 import type { RemoteRegistry, RemoteRegistryFields } from "./remote-registries.store.ts";
-import { openSecret, sealSecret } from "./sealed-secrets.ts";
 
 /** Differs from the password's address, so that the key can never be sent as a password. */
 const keyAddress = (url: string) => `${url} client key`;
@@ -34,24 +34,24 @@ export async function sealTarget(
 
 /** Each is null if it is not set or cannot be decrypted. */
 export async function secretsOf(
-  reader: Reader,
+  store: Store,
   { url, login, clientCertificate = null }: RemoteRegistry,
 ): Promise<{ readonly password: string | null; readonly clientKey: string | null }> {
   return {
-    password: login && (await openSecret(reader, { sealed: login.secret, address: url })),
+    password: login && (await openSecret(store, { sealed: login.secret, address: url })),
     clientKey:
       clientCertificate &&
-      (await openSecret(reader, { sealed: clientCertificate.sealedKey, address: keyAddress(url) })),
+      (await openSecret(store, { sealed: clientCertificate.sealedKey, address: keyAddress(url) })),
   };
 }
 
 /** Returns null if a secret cannot be decrypted. */
 export async function targetOf(
-  reader: Reader,
+  store: Store,
   registry: RemoteRegistry,
 ): Promise<RemoteTarget | null> {
   const { type, url, insecure, caCertificate, login, clientCertificate } = registry;
-  const { password, clientKey } = await secretsOf(reader, registry);
+  const { password, clientKey } = await secretsOf(store, registry);
   if (login !== null && password === null) return null;
   const credentials = login && { username: login.user, password: password ?? "" };
   const target = { type, url, insecure, caCertificate, credentials };

@@ -1,10 +1,10 @@
 // Runs a project's scans on its registered adapter, which pulls the image from this registry.
 
 import { type Env, err, ok } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Store } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
 import { createScannerCredentials } from "../../auth/tokens/scanner-credential.ts";
-import { openSecret } from "../registries/sealed-secrets.ts";
+import { openSecret } from "../keys/sealed-secrets.ts";
 import type { ExternalScanner, SelectScanner } from "../scanning/scan-services.ts";
 import { AdapterClient, withDeadline } from "./adapter-client.ts";
 import { parseReport, reportTypeFor } from "./adapter-messages.ts";
@@ -19,10 +19,10 @@ const authorizationProperty = "harbor.scanner-adapter/registry-authorization-typ
 
 /** Returns null if the credential cannot be decrypted. */
 export async function openTarget(
-  reader: Reader,
+  store: Store,
   { url, auth, skipCertVerify, sealedCredential: sealed }: Registration,
 ): Promise<AdapterTarget | null> {
-  const credential = sealed === null ? "" : await openSecret(reader, { sealed, address: url });
+  const credential = sealed === null ? "" : await openSecret(store, { sealed, address: url });
   return credential === null ? null : { url, auth, credential, skipCertVerify };
 }
 
@@ -77,7 +77,7 @@ export function createSelectScanner(
     const registration = await findProjectScanner(reader, project);
     if (isBuiltIn(registration)) return ok(null);
     if (registration.disabled) return err(`scanner ${registration.name} is disabled`);
-    const target = await openTarget(reader, registration);
+    const target = await openTarget(deps.store, registration);
     if (target === null) return err(unreadableCredential(registration));
     return ok(scannerAt(target, registration));
   };

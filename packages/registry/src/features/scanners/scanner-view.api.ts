@@ -127,7 +127,7 @@ export async function metadataOf(
   scanner: Registration,
 ): Promise<Result<ApiScannerMetadata, string>> {
   if (isBuiltIn(scanner)) return ok(builtInMetadata(context));
-  const target = await read(context, (reader) => openTarget(reader, scanner));
+  const target = await openTarget(context.store, scanner);
   return target === null ? err(unreadableCredential(scanner)) : fetchMetadata(context, target);
 }
 

@@ -20,7 +20,7 @@ import {
 } from "../../schema/index.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
 import { findReservedId } from "../imported-ids/ids.store.ts";
-import { sealSecret } from "../registries/sealed-secrets.ts";
+import { sealSecret } from "../keys/sealed-secrets.ts";
 import { minimumsHint } from "../system-policy/minimums.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { openTarget } from "./external-scanner.ts";
@@ -180,7 +180,7 @@ async function ping(context: Context, { body }: SettingsRequest): Promise<ApiRep
 async function update(context: Context, request: SettingsRequest<Params>): Promise<ApiReply> {
   const found = await findMutable(context, request.params);
   if (!found.ok) return found.error;
-  const stored = await read(context, (reader) => openTarget(reader, found.value));
+  const stored = await openTarget(context.store, found.value);
   const target = targetOf(request.body, stored);
   if (!target.ok) return target.error;
   const fields = await fieldsOf(context, request, target.value);

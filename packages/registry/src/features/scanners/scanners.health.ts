@@ -33,7 +33,7 @@ export const scannerUnreachable: HealthCheck<CheckDeps> = {
 };
 
 async function findFault({ env, store }: CheckDeps, scanner: Registration): Promise<string | null> {
-  const target = await withSnapshot(store, (reader) => openTarget(reader, scanner));
+  const target = await openTarget(store, scanner);
   if (target === null) return unreadableCredential(scanner);
   const client = new AdapterClient(env, target);
   try {

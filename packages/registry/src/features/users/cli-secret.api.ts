@@ -8,10 +8,10 @@ import { makeRobotSecret, robotSecretWeakness } from "../../auth/robots/robot-se
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { authFailed, commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { reply } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { type ApiCliSecretRequest, cliSecretRequestSchema } from "../../schema/index.ts";
-import { openSecret, sealSecret } from "../registries/sealed-secrets.ts";
+import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
 import { type CliSecretSetting, cliSecretAddress, saveCliSecret } from "./external-users.store.ts";
 import { type UserParams, userFor, userParams } from "./users.api.ts";
 import type { ExternalUser, User } from "./users.store.ts";
@@ -86,9 +86,7 @@ export async function ownCliSecret(
   }
   if (cliSecret === undefined) return null;
   const { sealed } = cliSecret;
-  return read(context, (reader) =>
-    openSecret(reader, { sealed, address: cliSecretAddress(user.id) }),
-  );
+  return openSecret(context.store, { sealed, address: cliSecretAddress(user.id) });
 }
 
 async function save(

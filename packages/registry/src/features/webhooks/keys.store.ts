@@ -20,6 +20,9 @@ const prefix = (kind: number, id: number | null): string =>
 const numbered = (kind: number, id: number, number: number): Key =>
   bytes(prefix(kind, id) + u64Segment(BigInt(number)));
 
+export const policiesPrefix = prefix(1, null);
+export const deliveriesPrefix = prefix(6, null);
+
 export const policyKey = ({ projectId, id }: PolicyRef): Key =>
   bytes(prefix(1, projectId) + u32Segment(id));
 export const policiesRange = (projectId: number | null): Range => under(prefix(1, projectId));

@@ -25,9 +25,10 @@ import {
   webhookPolicyRequestSchema,
   webhookPolicySchema,
 } from "../../schema/webhook.ts";
+import { sealSecret } from "../keys/sealed-secrets.ts";
 import { listQuery, listReply, replyTo } from "../preheat/replies.api.ts";
-import { sealSecret } from "../registries/sealed-secrets.ts";
 import { allowHint, mayBeReachable } from "./address-guard.ts";
+import { hideAddress, revealAddress } from "./hidden-addresses.ts";
 import { deletePolicy, findPolicy, listPolicies, savePolicy } from "./policies.store.ts";
 import {
   type Policy,
@@ -81,7 +82,7 @@ export const policyRoutes: readonly Route<WebhookDeps>[] = [
     schema: { params: policyParams, reply: webhookPolicySchema },
     handle: (context, request: ApiRequest<PolicyParams>) =>
       withPolicy(context, request, async (reader, policy) =>
-        reply(200, await apiPolicy(reader, policy)),
+        reply(200, await apiPolicy(context, reader, policy)),
       ),
   },
   {
@@ -145,7 +146,12 @@ export function withPolicy(
   });
 }
 
-async function apiTarget(reader: Reader, target: Target): Promise<ApiWebhookTarget> {
+async function apiTarget(
+  { store }: Context,
+  reader: Reader,
+  stored: Target,
+): Promise<ApiWebhookTarget> {
+  const target = (await revealAddress(store, stored)) ?? stored;
   const { tail, progress, backlog } = await readQueue(reader, target.id);
   const { sentAddress: address = target.address, format } = target;
   return {
@@ -160,14 +166,18 @@ async function apiTarget(reader: Reader, target: Target): Promise<ApiWebhookTarg
   };
 }
 
-async function apiPolicy(reader: Reader, policy: Policy): Promise<ApiWebhookPolicy> {
+async function apiPolicy(
+  context: Context,
+  reader: Reader,
+  policy: Policy,
+): Promise<ApiWebhookPolicy> {
   const { id, name, description, creator, enabled } = policy;
   return {
     id,
     name,
     description,
     project_id: policy.projectId,
-    targets: await Promise.all(policy.targets.map((target) => apiTarget(reader, target))),
+    targets: await Promise.all(policy.targets.map((target) => apiTarget(context, reader, target))),
     event_types: [...policy.eventTypes],
     creator,
     creation_time: isoTime(policy.createdMs),
@@ -179,7 +189,9 @@ async function apiPolicy(reader: Reader, policy: Policy): Promise<ApiWebhookPoli
 async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
   const items = await read(context, async (reader) => {
     const policies = await listPolicies(reader, scopeOf(request));
-    return await Promise.all(policies.reverse().map((policy) => apiPolicy(reader, policy)));
+    return await Promise.all(
+      policies.reverse().map((policy) => apiPolicy(context, reader, policy)),
+    );
   });
   const times = ["creation_time", "update_time"] as const;
   return listReply(request, items, ["id", "name", "description", "creator", "enabled", ...times]);
@@ -247,5 +259,6 @@ async function sealTarget(
     if (!result.ok) return err(commitFailed(result.error));
     sealed[field] = result.value;
   }
-  return ok(sealed);
+  const hidden = await hideAddress(env, store, sealed);
+  return hidden.ok ? hidden : err(commitFailed(hidden.error));
 }

@@ -20,8 +20,10 @@ import {
   projectTargetsMax,
   systemTargetsMax,
   type Target,
+  type TargetFields,
 } from "./policy.core.ts";
 import { retryNow } from "./queues.store.ts";
+import { standInFor } from "./stand-in.ts";
 
 /** All policies share one cursor in the event log. The first policy creates it. */
 export const cursorName = "webhooks";
@@ -110,12 +112,17 @@ async function storedTargets(
   stored: readonly Target[],
   { targets }: PolicyFields,
 ): Promise<Target[]> {
-  const matches = matchTargets(stored, targets);
+  // While a master key is being introduced, only one side may have hidden addresses.
+  const comparable = <T extends TargetFields>(each: T): T => ({
+    ...each,
+    address: standInFor(each.address),
+  });
+  const matches = matchTargets(stored.map(comparable), targets.map(comparable));
   const result: Target[] = [];
   for (const [index, target] of targets.entries()) {
     const match = matches[index];
     // Secrets never follow a target to another address.
-    const same = match?.address === target.address ? match : undefined;
+    const same = match?.address === standInFor(target.address) ? match : undefined;
     result.push({
       ...target,
       format: target.format ?? (match?.format === "SlackMessage" ? match.format : "Slack"),

@@ -9,6 +9,8 @@ export interface TargetFields {
   readonly address: string;
   /** The address as the client spelled it, if that differs. The API returns it. */
   readonly sentAddress?: string | undefined;
+  /** If present, it holds both, and `address` is a stand-in (hidden-addresses.ts). */
+  readonly sealedAddress?: string;
   /** Null, in a request for a Slack target, keeps its format. */
   readonly format: Format | null;
   readonly skipCertVerify: boolean;

@@ -20,10 +20,11 @@ import { judgeLease, type LeaseWatch } from "../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { openSecret } from "../registries/sealed-secrets.ts";
+import { openSecret } from "../keys/sealed-secrets.ts";
 import { listRecords } from "../replication/records.store.ts";
 import { type Attempt, isAttemptDue } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";
+import { revealAddress } from "./hidden-addresses.ts";
 import { activeRange } from "./keys.store.ts";
 import { findPolicy } from "./policies.store.ts";
 import { sealedFor } from "./policy.core.ts";
@@ -162,20 +163,19 @@ export class Sender {
   ): Promise<TurnRequest["made"]> {
     const { store, mayReach } = this.#deps;
     const { post } = await import("./request.ts");
-    const open = async (sealed: string) => {
-      const address = sealedFor(target.address);
-      return sealed && (await withSnapshot(store, (at) => openSecret(at, { sealed, address })));
-    };
+    const revealed = await revealAddress(store, target);
+    const address = sealedFor((revealed ?? target).address);
+    const open = async (sealed: string) => sealed && (await openSecret(store, { sealed, address }));
     const authHeader = await open(target.authHeader);
     const secret = await open(target.secret);
     let attempt: Attempt = {
       outcome: "unavailable",
       message: "cannot decrypt the target's secrets; enter them again",
     };
-    if (authHeader !== null && secret !== null) {
+    if (revealed !== null && authHeader !== null && secret !== null) {
       const contentType = contentTypeOf(target.format);
       const body = bodyOf(message, target.format, policy);
-      const request = { ...target, uuid: message.uuid, contentType, body, authHeader, secret };
+      const request = { ...revealed, uuid: message.uuid, contentType, body, authHeader, secret };
       try {
         attempt = await post(this.#env, request, { mayReach, signal });
       } catch (error) {

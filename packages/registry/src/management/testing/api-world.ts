@@ -10,6 +10,7 @@ import type { AuthWorld } from "../../auth/testing/auth-world.ts";
 import { adminPassword, basic, withAuth } from "../../auth/testing/auth-world.ts";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { findMisplacedSecrets } from "../../features/keys/testing/misplaced.ts";
 import { WriteAdmission } from "../../http/write-admission.ts";
 import { createJobWorker } from "../../jobs/worker.ts";
 import { answerFaults } from "./answer-faults.ts";
@@ -83,6 +84,9 @@ export function check(
         const call: Api["call"] = (what, given) => send(base, what, given);
         const open: Api["open"] = (path, authorization) => openStream(base + path, authorization);
         await body({ ...world, blobs, server, writes, call, open });
+        // A test may have closed or broken the store.
+        const misplaced = await findMisplacedSecrets(store).catch(() => []);
+        assert.deepEqual(misplaced, [], "a key rotation would miss these; see keys/resealing.ts");
       } finally {
         for (const feature of features) feature.endStreams?.();
         server.closeAllConnections();

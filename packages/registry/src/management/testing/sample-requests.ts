@@ -60,6 +60,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   }),
   sampanDeleteImportedContent: () => ({ body: { repository: "library/none" } }),
   sampanUpdateImportLedger: () => ({ body: { entries: [] } }),
+  sampanRotateKey: () => ({ params: { kind: "master" }, body: {} }),
   sampanMuteFinding: () => ({ body: { check: "check-failed", seconds: 60, reason: "a test" } }),
   sampanUnmuteFinding: () => ({ query: "check=check-failed" }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),

@@ -1,0 +1,33 @@
+// The keys that seal secrets and sign tokens, their rotation, and the master key (ADR 0055).
+
+import type { Env } from "@sampan/env";
+import { bindChecks } from "@sampan/env/health";
+import type { Store } from "@sampan/kv/txn";
+import type { Feature } from "../../management/feature.ts";
+import { epochsOf } from "../../meta/epoch.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { createKeyRoutes } from "./keys.api.ts";
+import { keyRotationStuck, masterKeyMissing, masterKeyUnused } from "./keys.health.ts";
+import { replaceRevivedKey } from "./lost-revocations.ts";
+import { masterKeysOf } from "./master-keys.ts";
+import { createRotationJob } from "./rotation.job.ts";
+import type { SwarmKeys } from "./swarm-keys.ts";
+
+export { createMasterKeys, type MasterKeys } from "./master-keys.ts";
+export { checkMasterKey, protectKeys } from "./startup.ts";
+export type { SwarmKeys } from "./swarm-keys.ts";
+
+export function createKeysFeature(
+  env: Env,
+  { store, swarmKeys }: { readonly store: Store; readonly swarmKeys?: SwarmKeys | undefined },
+): Feature {
+  const masters = masterKeysOf(store);
+  epochsOf(store).onBegin(async (transaction, epoch) => {
+    await replaceRevivedKey(env, masters, transaction, epoch).catch(ignoreUnreadable);
+  });
+  return {
+    routes: createKeyRoutes(swarmKeys),
+    loops: [createRotationJob(env, { store, masters })],
+    healthChecks: bindChecks({ env, store }, [keyRotationStuck, masterKeyMissing, masterKeyUnused]),
+  };
+}

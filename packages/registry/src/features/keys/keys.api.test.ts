@@ -1,0 +1,247 @@
+// Rotations on a whole management API. A second `Auth` or job stands for another registry.
+
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from "node:assert/strict";
+import type { Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { createAuth } from "../../auth/auth.ts";
+import { createScannerCredentials } from "../../auth/tokens/scanner-credential.ts";
+import { createTokens } from "../../auth/tokens/tokens.ts";
+import { type Api, check } from "../../management/testing/api-world.ts";
+import { firstEpoch } from "../../meta/epoch.ts";
+import { bytes, featurePrefix, formatKey, under } from "../../meta/keys.ts";
+import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { value } from "../../meta/testing/meta-world.ts";
+import type { ApiKey } from "../../schema/keys.ts";
+import { counterKey } from "../pulls/pull-keys.store.ts";
+import { createLazyRuleMatcher } from "../workload-identity/index.ts";
+import { replaceRevivedKey } from "./lost-revocations.ts";
+import { createMasterKeys, masterKeysOf } from "./master-keys.ts";
+import { readKeys } from "./rings.ts";
+import { createRotationJob } from "./rotation.job.ts";
+import { openSecret, sealSecret } from "./sealed-secrets.ts";
+import { checkMasterKey } from "./startup.ts";
+import { findMisplacedSecrets } from "./testing/misplaced.ts";
+
+const minuteMs = 60_000;
+const { signal } = new AbortController();
+const address = "https://remote.example";
+/** A kind of record that the rotation has never been told about. */
+const recordKey = bytes(featurePrefix("groups", 200));
+
+const newJob = ({ env, store }: Api) =>
+  createRotationJob(env, { store, masters: masterKeysOf(store) });
+const seal = async ({ env, store }: Api) =>
+  value(await sealSecret(env, store, { secret: "späte Öffnung", address }));
+const get = (store: Store, key: Uint8Array) => withSnapshot(store, (reader) => reader.get(key));
+
+async function put(store: Store, key: Uint8Array, record: object): Promise<void> {
+  await store.transact(async (transaction) => transaction.put(key, encodeJson(1, record)));
+}
+
+async function readRecord(store: Store): Promise<{ sealed: string; comment?: string }> {
+  return decodeJson((await get(store, recordKey)) ?? Buffer.alloc(0), 1);
+}
+
+async function openRecord(store: Store): Promise<string | null> {
+  return openSecret(store, { ...(await readRecord(store)), address });
+}
+
+async function dump(store: Store): Promise<string> {
+  const entries = await withSnapshot(store, (reader) => reader.scan(under("S"), { limit: 10_000 }));
+  return entries.map((entry) => Buffer.from(entry.value).toString("latin1")).join("\n");
+}
+
+async function rotate(
+  { call }: Api,
+  kind: string,
+  { revoke = false, status = 202 } = {},
+): Promise<string> {
+  const answer = await call(`POST /api/v2.0/system/keys/${kind}/rotate`, { body: { revoke } });
+  equal(answer.status, status, answer.text);
+  return answer.text;
+}
+
+async function states({ call }: Api, kind: string): Promise<string[]> {
+  const keys: ApiKey[] = (await call("GET /api/v2.0/system/keys")).json;
+  return keys.filter((key) => key.kind === kind).map((key) => key.state);
+}
+
+async function findings({ call }: Api): Promise<string[]> {
+  const all: { check: string }[] = (await call("GET /api/v2.0/system/health?refresh=true")).json
+    .findings;
+  return all
+    .map((each) => each.check)
+    .filter((name) => name.includes("key-"))
+    .sort();
+}
+
+async function finish(api: Api): Promise<void> {
+  const job = newJob(api);
+  await job.step(signal);
+  api.pass(32 * minuteMs);
+  await job.step(signal);
+}
+
+/** Adds a registry that answers every roll call. */
+function addRegistry(store: Store, abilities: object): Promise<void> {
+  const record = { instance: "other", process: "1", writes: 0, request: 1_000, ...abilities };
+  return put(store, counterKey("other"), record);
+}
+
+check("secrets survive rotations, crashes and a request that stores one late", async (api) => {
+  const { store, pass } = api;
+  const original = await seal(api);
+  await put(store, recordKey, { sealed: original, comment: original });
+  await rotate(api, "sealing");
+  equal(await openRecord(store), "späte Öffnung");
+  await newJob(api).step(signal);
+  equal((await readRecord(store)).comment, original, "a user's text is never resealed");
+  const late = await seal(api);
+  await rotate(api, "sealing");
+  pass(80 * minuteMs);
+  const job = newJob(api);
+  await job.step(signal);
+  equal(await openRecord(store), "späte Öffnung");
+  equal(
+    await openSecret(store, { ...(await readRecord(store)), address: "https://other.example" }),
+    null,
+  );
+  await put(store, recordKey, { sealed: late });
+  pass(minuteMs);
+  await job.step(signal);
+  deepEqual(await states(api, "sealing"), ["active", "retiring", "retiring"]);
+  deepEqual(await findings(api), ["key-rotation-stuck"]);
+  await finish(api);
+  deepEqual(await states(api, "sealing"), ["active"]);
+  deepEqual(await findings(api), []);
+  equal(await openRecord(store), "späte Öffnung");
+  for (const sealed of [original, late]) equal(await openSecret(store, { sealed, address }), null);
+
+  const cookie = { sealed: await seal(api), address, isFromClient: true };
+  await rotate(api, "sealing");
+  notEqual(await openSecret(store, cookie), null);
+  await rotate(api, "sealing", { revoke: true });
+  equal(await openSecret(store, cookie), null);
+  equal(await openRecord(store), "späte Öffnung");
+
+  await put(store, recordKey, { password: late });
+  equal((await findMisplacedSecrets(store)).length, 1);
+  await put(store, recordKey, {});
+});
+
+check("another registry accepts old and new tokens, until their key ends", async (api) => {
+  const { env, store, pass } = api;
+  const other = createAuth(
+    env,
+    { store, matchRule: createLazyRuleMatcher(env) },
+    { mode: "token" },
+  );
+  const issue = async () =>
+    value(
+      await createScannerCredentials(env, { store }).issue("team/app" as RepositoryName, 86_400),
+    );
+  async function expectValid(credential: object, isValid: boolean): Promise<void> {
+    for (const authorization of Object.values(credential)) {
+      const caller = { authorization, clientAddress: null, origin: "http://registry.example" };
+      equal((await other.check(caller, { type: "version" })).ok, isValid);
+    }
+  }
+  const first = await issue();
+  await expectValid(first, true);
+  await rotate(api, "token");
+  const second = await issue();
+  await expectValid(second, true);
+  pass(30 * minuteMs);
+  await expectValid(first, true);
+  pass(2 * minuteMs);
+  await expectValid(first, false);
+  await expectValid(second, true);
+  await finish(api);
+  deepEqual(await states(api, "token"), ["active"]);
+  await expectValid(second, true);
+  await rotate(api, "token", { revoke: true });
+  pass(3_000);
+  await expectValid(second, false);
+
+  const third = await issue();
+  for (const loss of [null, { evidence: "a test" }]) {
+    await store.transact((transaction) =>
+      replaceRevivedKey(env, masterKeysOf(store), transaction, { ...firstEpoch, loss }),
+    );
+    pass(3_000);
+    await expectValid(third, loss === null);
+  }
+});
+
+check("a rotation waits for older releases, and then keeps them out", async (api) => {
+  const { store } = api;
+  await addRegistry(store, {});
+  match(await rotate(api, "token", { revoke: true, status: 412 }), /to be upgraded: other/);
+  match(await rotate(api, "master", { status: 412 }), /--master-key-file/);
+  await rotate(api, "sealing");
+  await finish(api);
+  await finish(api);
+  match(await seal(api), /^\$aes-256-gcm\$/);
+  deepEqual(await states(api, "sealing"), ["pending", "active"]);
+  deepEqual(await findings(api), ["key-rotation-stuck"]);
+  equal((await get(store, formatKey()))?.[0], 3);
+  await addRegistry(store, { format: 4 });
+  await Promise.all([newJob(api).step(signal), newJob(api).step(signal)]);
+  deepEqual(await states(api, "sealing"), ["active", "retiring"]);
+  deepEqual(await findings(api), []);
+  equal((await get(store, formatKey()))?.[0], 4);
+});
+
+check("a master key protects an existing store, and can be rotated or given up", async (api) => {
+  const { env, store, call } = api;
+  await put(store, recordKey, { sealed: await seal(api) });
+  value(
+    await createTokens(env, { store }).issue({ user: null, credentialRef: null, access: [] }, 60),
+  );
+  const target = { type: "http", address: "https://chat.example/T0PSECRET", auth_header: "x" };
+  const body = { name: "chat", enabled: false, event_types: ["PUSH_ARTIFACT"], targets: [target] };
+  const hooks = "/api/v2.0/projects/library/webhook/policies";
+  equal((await call(`POST ${hooks}`, { body })).status, 201);
+  await call("PUT /api/v2.0/configurations", { body: { trash_retention: "7d" } });
+  equal((await call("POST /api/v2.0/projects/team/webhook/policies", { body })).status, 201);
+  equal((await call("DELETE /api/v2.0/projects/team")).status, 200);
+  match(await dump(store), /"part":"webhook".*T0PSECRET/);
+
+  let file = ["first"];
+  const masterKeys = createMasterKeys(async () => file);
+  Object.assign(store, { masterKeys });
+  await addRegistry(store, { format: 4 });
+  await newJob(api).step(signal);
+  deepEqual(await findings(api), ["master-key-unused"]);
+  await store.transact(async (transaction) => transaction.delete(counterKey("other")));
+  await newJob(api).step(signal);
+  const keys = [...(await readKeys(store, "sealing")), ...(await readKeys(store, "token"))];
+  equal(keys.length, 4, "the keys that were stored unencrypted are replaced");
+  await finish(api);
+  equal((await call(`PUT ${hooks}/1`, { body: (await call(`GET ${hooks}/1`)).json })).status, 200);
+  const [shown] = (await call(`GET ${hooks}/1`)).json.targets;
+  deepEqual([shown.address, shown.has_auth_header], [target.address, true]);
+  const text = await dump(store);
+  doesNotMatch(text, /T0PSECRET|privateKey/);
+  ok(keys.every((key) => !text.includes(key.bytes.toString("base64url"))));
+
+  match(await rotate(api, "master", { status: 412 }), /first line/);
+  file = ["second"];
+  deepEqual(await findings(api), ["master-key-missing", "master-key-unused"]);
+  await rotate(api, "master");
+  deepEqual(await findings(api), []);
+  equal(await openRecord(store), "späte Öffnung");
+
+  const start = (lines: string[], lostId: string | null = null) =>
+    checkMasterKey(env, { store, masters: createMasterKeys(async () => lines) }, lostId);
+  const before = await dump(store);
+  match(JSON.stringify(await start([])), /but none is set/);
+  match(JSON.stringify(await start(["first"], "another ID")), /add that key/);
+  ok((await start(["third", "second"])).ok);
+  equal(await dump(store), before);
+  ok((await start(["third"], (await masterKeys.list())[0]?.id)).ok);
+  file = ["third"];
+  equal(await openRecord(store), null);
+  equal(await openSecret(store, { sealed: await seal(api), address }), "späte Öffnung");
+});

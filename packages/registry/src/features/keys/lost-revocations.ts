@@ -1,0 +1,30 @@
+// A store that goes back in time may bring back a token key that was revoked since, and nothing in it
+// shows that. So a restore or a loss of commits always replaces the key. Clients request new tokens.
+
+import type { Env } from "@sampan/env";
+import type { Transaction } from "@sampan/kv/txn";
+import { type Epoch, readEpoch } from "../../meta/epoch.ts";
+import { listOlderRegistries } from "../system/releases.store.ts";
+import type { MasterKeys } from "./master-keys.ts";
+import { putOriginal, putRing, readRing } from "./rings.store.ts";
+import { generateKey, requireMaster, wrapRing } from "./rings.ts";
+
+/** Runs in the transaction that begins the epoch `next`. */
+export async function replaceRevivedKey(
+  env: Env,
+  masters: MasterKeys,
+  transaction: Transaction,
+  next: Epoch,
+): Promise<void> {
+  if (next.loss === null && !(await readEpoch(transaction)).isOver) return;
+  const { masterId, keys } = await readRing(transaction, "token");
+  if (keys[0] === undefined) return;
+  const key = generateKey(env, "token");
+  if (!keys[0].isOriginal) {
+    putRing(transaction, "token", wrapRing(env, await requireMaster(masters, masterId), [key]));
+    return;
+  }
+  // An older release reads the key only once, and would reject the tokens of this one.
+  if ((await listOlderRegistries(transaction)).length === 0)
+    putOriginal(transaction, "token", key.id, key.bytes);
+}

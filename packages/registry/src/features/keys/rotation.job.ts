@@ -1,0 +1,108 @@
+// Begins the rotations that had to wait, reseals the secrets and deletes the replaced keys. Every
+// registry runs this. Each step is idempotent, so none needs a lease and any can resume after a crash.
+
+import { type Env, errorMessage, ok } from "@sampan/env";
+import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import type { Reader } from "@sampan/kv/txn";
+import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { rollCall } from "../pulls/roll-call.ts";
+import {
+  putRing,
+  type Ring,
+  type RingKind,
+  readRequest,
+  readRing,
+  ringKinds,
+} from "./rings.store.ts";
+import { hasEnded } from "./rings.ts";
+import {
+  auditKey,
+  blocks,
+  firstProtection,
+  type KeyDeps,
+  type Rotation,
+  rotate,
+} from "./rotation.ts";
+
+export interface RotationJob {
+  step(signal: AbortSignal): Promise<void>;
+  run(signal: AbortSignal): Promise<void>;
+}
+
+const intervalMs = 10_000;
+/** A request that sealed a secret with the old key has stored it, or failed, after this time. */
+const settleMs = 60_000;
+
+export function createRotationJob(env: Env, deps: KeyDeps): RotationJob {
+  const { store, masters } = deps;
+  /** The active key, and the monotonic time at which this process last moved secrets to it. */
+  let resealed: { readonly id: string | undefined; readonly atMs: number } | null = null;
+
+  async function begin(rotation: Rotation, signal: AbortSignal): Promise<void> {
+    await rollCall(env, store, (record) => blocks(rotation.target, record), signal);
+    await rotate(env, deps, rotation);
+  }
+
+  /** Returns true if a key has ended, and no record needs any of the replaced keys. */
+  async function reseal(ring: Ring, hasEndedKey: boolean, signal: AbortSignal): Promise<boolean> {
+    const id = ring.keys[0]?.id;
+    const last = resealed?.id === id ? resealed : null;
+    if (last !== null && (!hasEndedKey || env.clock.monotonic() - last.atMs < settleMs))
+      return false;
+    const { resealAll } = await import("./resealing.ts");
+    const records = await resealAll(env, store, ring, signal);
+    if (last !== null && records === 0) return true;
+    env.log.info("resealed the stored secrets", { key: id, records });
+    resealed = { id, atMs: env.clock.monotonic() };
+    return false;
+  }
+
+  async function deleteKeys(kind: RingKind, ids: readonly string[]): Promise<void> {
+    await runTransaction<null, never>(store, async (transaction) => {
+      const ring = await readRing(transaction, kind);
+      const keys = ring.keys.filter(({ id, retirement }) => !(retirement && ids.includes(id)));
+      if (keys.length === ring.keys.length) return ok(null);
+      putRing(transaction, kind, { ...ring, keys });
+      const details = `delete the old key ${ids.join(", ")}`;
+      auditKey(transaction, kind, { details, actor: "system", nowMs: env.clock.now() });
+      return ok(null);
+    });
+  }
+
+  async function advance(kind: RingKind, signal: AbortSignal): Promise<void> {
+    const [ring, request] = await withSnapshot(store, (reader) =>
+      Promise.all([readRing(reader, kind), readRequest(reader, kind)]),
+    );
+    if (request !== null) {
+      const isWanted = async (reader: Reader) => (await readRequest(reader, kind)) !== null;
+      await begin({ target: kind, oldKeys: "retire", actor: request.actor, isWanted }, signal);
+    }
+    const [master] = kind === "sealing" && ring.masterId === null ? await masters.list() : [];
+    if (master !== undefined) await begin(firstProtection(master), signal);
+    if (ring.keys.length < 2) return;
+    const ended = ring.keys.filter((key) => hasEnded(key, env.clock.now())).map((key) => key.id);
+    const isUnused = kind === "token" || (await reseal(ring, ended.length > 0, signal));
+    if (isUnused && ended.length > 0) await deleteKeys(kind, ended);
+  }
+
+  async function step(signal: AbortSignal): Promise<void> {
+    const attempt = (kind: RingKind) =>
+      advance(kind, signal).catch((error: unknown) => {
+        if (signal.aborted) return;
+        if (!isStoreFailure(error)) throw error;
+        env.log.warn("cannot check or continue a key rotation", {
+          kind,
+          error: errorMessage(error),
+        });
+      });
+    await Promise.all(ringKinds.map(attempt));
+  }
+
+  return {
+    step,
+    async run(signal) {
+      while (await sleepUnlessAborted(onTicks(env.clock), intervalMs, signal)) await step(signal);
+    },
+  };
+}

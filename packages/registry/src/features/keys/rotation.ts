@@ -1,0 +1,184 @@
+// Begins a rotation. One transaction makes the new key active and retires the others, and
+// rotation.job.ts finishes from what that transaction has stored.
+
+import { type Env, err, ok, type Result } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { createOutbox } from "../../events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import type { KeyKind } from "../../schema/keys.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
+import { type CounterRecord, listCounters } from "../pulls/counters.store.ts";
+import { excludeOlderReleases } from "../system/releases.store.ts";
+import type { MasterKey, MasterKeys } from "./master-keys.ts";
+import {
+  putRing,
+  type RingKind,
+  readRequest,
+  readRing,
+  ringKey,
+  ringKinds,
+  setRequest,
+} from "./rings.store.ts";
+import { generateKey, type OpenKey, requireMaster, unwrapRing, wrapRing } from "./rings.ts";
+
+export interface KeyDeps {
+  readonly store: Store;
+  readonly masters: MasterKeys;
+}
+
+export interface Rotation {
+  /** A new master key replaces both other keys too, because earlier dumps hold them. */
+  readonly target: RingKind | MasterKey;
+  /** `discard` deletes the old keys without reading them, and so gives up the sealed secrets. */
+  readonly oldKeys: "retire" | "revoke" | "discard";
+  readonly actor: string;
+  /** The rotation does nothing unless this holds in its transaction. */
+  readonly isWanted?: (reader: Reader) => Promise<boolean>;
+}
+
+export interface Refusal {
+  readonly code: "blocked" | "too-many";
+  readonly message: string;
+}
+
+const minuteMs = 60_000;
+/** Longer than a sign-in's cookie lives, and than the store keeps old versions of a record. */
+const sealingOverlapMs = 15 * minuteMs;
+/** The life of the tokens that scanners and preheat providers get, which they cannot renew. */
+const tokenOverlapMsMin = 30 * minuteMs;
+/** A revocation has a higher limit, so that ordinary rotations cannot prevent it. */
+const keysMax = { retire: 16, revoke: 64, discard: 1 } as const;
+
+/** Returns true if the process could not read what the rotation writes. */
+export function blocks(target: Rotation["target"], record: CounterRecord): boolean {
+  if (typeof target === "string") return record.format === undefined;
+  return !record.masterKeys?.includes(target.id);
+}
+
+/** Returns null if no process blocks the rotation. A `rollCall` removes those that have crashed. */
+export async function describeBlockers(
+  reader: Reader,
+  target: Rotation["target"],
+): Promise<string | null> {
+  const blockers = (await listCounters(reader)).filter((record) => blocks(target, record));
+  if (blockers.length === 0) return null;
+  const need = typeof target === "string" ? "be upgraded" : `get the master key ${target.id}`;
+  return `registries to ${need}: ${blockers.map((each) => each.instance).join(", ")}`;
+}
+
+/** Both rings have the same master key, so one of them may be damaged. */
+export async function readMasterId(reader: Reader): Promise<string | null> {
+  const rings = await Promise.all(
+    ringKinds.map((kind) => readRing(reader, kind).catch(ignoreUnreadable)),
+  );
+  return rings.find((ring) => ring !== null)?.masterId ?? null;
+}
+
+export function rotate(
+  env: Env,
+  { store, masters }: KeyDeps,
+  { target, oldKeys, actor, isWanted }: Rotation,
+): Promise<Result<null, Refusal | CommitFailure>> {
+  const isMaster = typeof target !== "string";
+  const kinds: readonly RingKind[] = isMaster ? ringKinds : [target];
+  const fresh = kinds.map((kind) => ({ kind, key: generateKey(env, kind) }));
+  return runTransaction<null, Refusal>(store, async (transaction) => {
+    if (isWanted !== undefined && !(await isWanted(transaction))) return ok(null);
+    const blockers = await describeBlockers(transaction, target);
+    if (blockers !== null)
+      return err({ code: "blocked", message: `it has to wait for ${blockers}` });
+    const master = isMaster
+      ? target
+      : await requireMaster(masters, await readMasterId(transaction));
+    const nowMs = env.clock.now();
+    const rings = new Map<RingKind, OpenKey[]>();
+    for (const { kind, key } of fresh) {
+      const kept = await retireKeys(transaction, masters, { kind, oldKeys, nowMs });
+      // An earlier attempt has committed.
+      if (kept.some(({ id }) => id === key.id)) return ok(null);
+      if (kept.length >= keysMax[oldKeys]) {
+        const message = `${kept.length} ${kind} keys are still in use; wait for the earlier rotations`;
+        return err({ code: "too-many", message });
+      }
+      rings.set(kind, [key, ...kept]);
+    }
+    await transaction.lock(ringKinds.map(ringKey));
+    for (const [kind, keys] of rings) {
+      putRing(transaction, kind, wrapRing(env, master, keys));
+      setRequest(transaction, kind, null);
+    }
+    await excludeOlderReleases(transaction);
+    const details = `rotate, and ${oldKeys} the old key`;
+    auditKey(transaction, isMaster ? "master" : target, { details, actor, nowMs });
+    return ok(null);
+  });
+}
+
+/** Returns the keys that stay in the ring. A revoked sealing key stays until its secrets are resealed. */
+async function retireKeys(
+  reader: Reader,
+  masters: MasterKeys,
+  {
+    kind,
+    oldKeys,
+    nowMs,
+  }: Pick<Rotation, "oldKeys"> & { readonly kind: RingKind; readonly nowMs: number },
+): Promise<OpenKey[]> {
+  const isRevoked = oldKeys === "revoke";
+  if (oldKeys === "discard" || (isRevoked && kind === "token")) return [];
+  const keys = await unwrapRing(masters, await readRing(reader, kind));
+  const retirement = {
+    sinceMs: nowMs,
+    forMs: isRevoked ? 0 : await overlapMsOf(reader, kind),
+    isRevoked,
+  };
+  return keys.map((key) => (key.retirement && !isRevoked ? key : { ...key, retirement }));
+}
+
+async function overlapMsOf(reader: Reader, kind: RingKind): Promise<number> {
+  if (kind === "sealing") return sealingOverlapMs;
+  const lifeMs = (await readConfiguration(reader)).token_expiration * minuteMs;
+  // Another registry may sign with the old key for a moment, and its clock may be ahead.
+  return Math.max(lifeMs, tokenOverlapMsMin) + minuteMs;
+}
+
+/** Stores a rotation for the background job, which begins it when no older release runs. */
+export function requestRotation(
+  store: Store,
+  kind: RingKind,
+  { actor, nowMs }: { readonly actor: string; readonly nowMs: number },
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const sinceMs = (await readRequest(transaction, kind))?.sinceMs ?? nowMs;
+    setRequest(transaction, kind, { actor, sinceMs });
+    auditKey(transaction, kind, { details: "rotate after the upgrade", actor, nowMs });
+    return ok(null);
+  });
+}
+
+/** Returns the rotation to the first master key. It does nothing if the store has one. */
+export function firstProtection(target: MasterKey): Rotation {
+  const isWanted = async (reader: Reader) => (await readMasterId(reader)) === null;
+  return { target, oldKeys: "retire", actor: "system", isWanted };
+}
+
+export function auditKey(
+  transaction: Transaction,
+  name: KeyKind,
+  {
+    details,
+    actor,
+    nowMs,
+  }: { readonly details: string; readonly actor: string; readonly nowMs: number },
+): void {
+  const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
+  outbox.add({
+    type: "managed",
+    resource: "key",
+    operation: "update",
+    name,
+    details,
+    project: null,
+  });
+}
