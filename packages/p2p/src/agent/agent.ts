@@ -163,7 +163,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const records = recordsOf(env, deps);
   const { privateContent } = records;
   const ending = new AbortController();
-  const logins = new OfflineLogins(env, { privateContent, supernodes }, ending.signal);
+  const logins = new OfflineLogins(env, { ...records, supernodes }, ending.signal);
   const direct = withLoginVerdicts(env.clock, deps.source, privateContent.grants);
   const byImage = withImageTickets(env, supernodes, ending.signal);
   const routes = logins.around(

@@ -143,7 +143,7 @@ export class PublicContent {
   /** Deletes the records that a registry's refusal of a tag or digest may apply to. */
   refused(caller: Caller, reference: string, refusal: Refusal): void {
     const { status } = refusal;
-    if (isLoginRequired(refusal)) this.#deleteRegistry(caller);
+    if (isLoginRequired(refusal)) this.removeRegistry(caller);
     // A wrong password or an expired token says nothing about the content.
     if (!isDefinite(refusal) || (status === 401 && caller.credential !== "")) return;
     const repository = canonicalName(caller);
@@ -153,6 +153,14 @@ export class PublicContent {
     const digest = isTag ? this.digestOfTag(caller, reference) : reference;
     if (isPrivate) for (const record of records) this.#delete(record);
     else if (digest !== undefined) this.#deleteImage(records, digest);
+  }
+
+  /** Deletes the records of all repositories in the registry of this one. */
+  removeRegistry(of: Omit<Caller, "credential">): void {
+    const prefix = `${canonicalName(of).split("/", 1)[0]}/`;
+    for (const record of this.#records.values()) {
+      if (record.repository.startsWith(prefix)) this.#delete(record);
+    }
   }
 
   /** Deletes every record of this digest, in all repositories. */
@@ -206,13 +214,6 @@ export class PublicContent {
       const fits = this.#records.size <= recordsMax && this.#contentBytes <= contentBytesMax;
       if (fits && !mayDelete(this.clock, oldest.confirmedMs, this.#options.maxAgeMs)) return;
       this.#delete(oldest);
-    }
-  }
-
-  #deleteRegistry(caller: Caller): void {
-    const prefix = `${canonicalName(caller).split("/", 1)[0]}/`;
-    for (const record of this.#records.values()) {
-      if (record.repository.startsWith(prefix)) this.#delete(record);
     }
   }
 

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
-import { computeDigest } from "@sampan/oci/model";
+import { computeDigest, loginRequiredHeader } from "@sampan/oci/model";
 import { startAgent } from "../agent/testing/node.ts";
 import { LoginGrants } from "./login-grants.ts";
 import { withLoginVerdicts } from "./login-verdicts.ts";
@@ -93,6 +93,7 @@ test("only a definite refusal withdraws public content", async (context) => {
     [{ registry: [200, page, "<html>"] }, true],
     [{ token: [401] }, false],
     [{ token: [403] }, false],
+    [{ registry: [401, { ...version, [loginRequiredHeader]: "true" }] }, false],
     [{ token: [503] }, true, "Bearer expired"],
     [{ token: [401] }, false, "Bearer expired"],
   ];

@@ -30,6 +30,7 @@ import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
+import { watchClosedRegistries } from "./access/closed-registries.ts";
 import { createEvictionNotices } from "./access/eviction-notices.ts";
 import { ImagePermissions } from "./access/image-permissions.ts";
 import { createBlockRelay } from "./access/offline-logins.ts";
@@ -107,13 +108,15 @@ const sendingMax = 64;
 
 export function createSupernode(
   env: Env,
-  deps: SupernodeDeps,
+  given: SupernodeDeps,
   options: SupernodeOptions,
 ): Supernode {
   const ending = new AbortController();
   // Every request in flight adds a listener.
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
+  const closed = watchClosedRegistries(env, given.source, links, ending.signal);
+  const deps = { ...given, source: closed.source };
   const agents = new Members(env);
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
@@ -144,6 +147,7 @@ export function createSupernode(
       others: (link, message) => {
         if (holders.take(link, message) || starts.take(link, message)) return;
         if (message.type === "image-blocked") relayBlock(message);
+        else if (message.type === "login-required") closed.check(message);
         else if (message.type === "division") search.divided(link, message);
         else if (message.type === "condition") activity.reported(link, message);
         else if (message.type === "ask-neighbours")
@@ -229,6 +233,7 @@ export function createSupernode(
       exchange.attach(link);
       tellOthers(link);
       evictions.send(link);
+      closed.send(link);
       sendSettings(link, deps, upstreams);
     },
     async run(signal) {

@@ -78,6 +78,8 @@ export const allFeatures = [
   "clock",
   /** Nodes follow a rotation of the cluster's keys, and supernodes share their evictions. */
   "rotation",
+  /** Nodes pass on that a registry has turned off anonymous access. */
+  "login-required",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -1,5 +1,5 @@
-// The messages that keep private images available during an outage (ADR 0042). All of them require the
-// feature `offline-logins`. They carry ages instead of times, because clocks differ.
+// The messages that keep private images available during an outage (ADR 0042). All but the last require
+// the feature `offline-logins`. They carry ages instead of times, because clocks differ.
 
 import { flag, text, u16, u48 } from "./fields.ts";
 import {
@@ -40,7 +40,9 @@ export type LoginMessage =
       readonly type: "image-blocked";
       readonly reference: string;
       readonly status: number;
-    });
+    })
+  /** The whole registry refuses anonymous clients. Requires the feature `login-required`. */
+  | (Repository & { readonly type: "login-required" });
 
 const name = text(nameBytesMax);
 const repository = { registry: name, repository: name };
@@ -50,4 +52,5 @@ export const loginForms: Forms<LoginMessage> = {
   login: form(113, { request, ...repository, credential, isRefused: flag, agoMs: u48 }),
   "login-verdict": form(114, { request, isKnown: flag, isAllowed: flag, agoMs: u48 }),
   "image-blocked": form(115, { ...repository, reference: name, status: u16 }),
+  "login-required": form(116, repository),
 };

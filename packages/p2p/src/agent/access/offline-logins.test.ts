@@ -358,3 +358,36 @@ for (const authorization of ["", login]) {
       deepEqual(await Promise.all(statuses), [true, true, false, false]);
     }));
 }
+
+for (const [cause, status, effect] of [
+  [
+    "login-required",
+    401,
+    "a registry that turns off anonymous access loses its public images on all nodes",
+  ],
+  ["denied", 200, "a private repository leaves the other public images of its registry available"],
+] as const) {
+  test(effect, () =>
+    playOutage(async ({ agents: [a, b], clock, cluster: { source }, setDown }) => {
+      const contentOf = (name: string) => Buffer.from(JSON.stringify({ name }));
+      const statusOf = async ({ agent }: VirtualAgent, name: string) => {
+        const digest = computeDigest(contentOf(name));
+        const url = `http://agent/v2/open/${name}/manifests/${digest}?ns=registry.example`;
+        return (await get(url, connectTo(agent))).status;
+      };
+      // Each supernode owns some of these.
+      const names = [..."abcdefgh"];
+      for (const name of names) {
+        source.putManifest(`open/${name}`, "v1", contentOf(name));
+        equal(await statusOf(b, name), 200);
+      }
+      const { manifest } = source;
+      source.manifest = async () => err(sourceFailure(cause, 401, "log in"));
+      equal(await statusOf(a, "other"), 401);
+      await clock.sleep(1_000);
+      source.manifest = manifest;
+      await setDown(true);
+      for (const name of names) equal(await statusOf(b, name), status, name);
+    }),
+  );
+}

@@ -75,6 +75,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     agoMs: 5,
   },
   "login-verdict": { type: "login-verdict", request: 7, isKnown: true, isAllowed: false, agoMs: 5 },
+  "login-required": { type: "login-required", registry: "r.example", repository: "team/app" },
   "image-blocked": {
     type: "image-blocked",
     registry: "r.example",
