@@ -9,6 +9,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
 import { noRepositories } from "./core/repository-limit.ts";
 import { decodeAgain } from "./features/artifacts/path-params.api.ts";
+import { withRecording } from "./features/audit/recording/recording.api.ts";
 import { salvageRecords } from "./features/damaged-records/salvage.api.ts";
 import { warnOfUnapplied } from "./features/system/unapplied.api.ts";
 import { noteUserOf } from "./http/access-log.ts";
@@ -68,7 +69,7 @@ export function createManagement(
   const { store, auth, jobs } = deps;
   const originOf = createOriginOf(options.externalUrl);
   const context: Context = { env, store, auth, jobs, originOf, version: options.version };
-  const routes: readonly Route[] = [...deps.routes, openApiRoute(() => routes)];
+  const routes: readonly Route[] = [...withRecording(deps.routes), openApiRoute(() => routes)];
   const limits: Limits = {
     anonymous: new ResponseLimits(),
     authenticated: new ResponseLimits(),

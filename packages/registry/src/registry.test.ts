@@ -239,3 +239,29 @@ check("wrong passwords are counted to the client that a proxy names", "password"
   const clients = s.lines.flatMap((line) => /"client":"([^"]*)"/.exec(line)?.[1] ?? []);
   assert.deepEqual(clients, ["192.0.2.1", "192.0.2.2"]);
 });
+
+check("a push and a pull are audited with the client that a proxy names", "password", async (s) => {
+  const stream = await fetch(`${s.origin}/api/v2.0/auditlog-exts/stream`, {
+    headers: { authorization: basic },
+  });
+  const mediaType = "application/vnd.oci.image.index.v1+json";
+  // The client forged the first address, and the proxy appended the second.
+  const headers = {
+    authorization: basic,
+    "content-type": mediaType,
+    accept: mediaType,
+    "x-forwarded-for": "192.0.2.9, 192.0.2.1",
+  };
+  const body = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType, manifests: [] }));
+  assert.equal(
+    (await s.send("PUT", "/v2/library/app/manifests/v1", { headers, body })).status,
+    201,
+  );
+  assert.equal((await s.send("GET", "/v2/library/app/manifests/v1", { headers })).status, 200);
+  let text = "";
+  for await (const chunk of stream.body ?? []) {
+    text += Buffer.from(chunk).toString();
+    if (/"pull".*\n/.test(text)) break;
+  }
+  assert.equal(text.match(/"client_address":"192\.0\.2\.1","credential":"password:1"/g)?.length, 2);
+});

@@ -1,6 +1,7 @@
 // Acts on several rows, searches for artifacts and deletes a project. The flows build on one another.
 
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { auditResourceTypes } from "@sampan/registry/schema";
 import type { Page } from "playwright-core";
 import { buildDemoImage } from "./demo/images.ts";
@@ -95,6 +96,17 @@ export const browseFlows: readonly TabCheck[] = [
       }
 
       await page.goto("/projects/yard/audit-log");
+      await page.getByLabel("Resource type").selectOption("project");
+      await page
+        .locator("details", { hasText: "project_name: yard" })
+        .getByText("Changed values")
+        .click();
+      await page.getByText("project_name: yard").waitFor();
+      const [file] = await Promise.all([
+        page.waitForEvent("download"),
+        link(page, "Export CSV").click(),
+      ]);
+      ok((await readFile(await file.path(), "utf8")).includes("project_name: yard"));
       await page.getByLabel("Resource type").selectOption("artifact-label");
       equal(
         await page.getByLabel("Resource type").locator("option").count(),

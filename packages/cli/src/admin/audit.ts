@@ -1,12 +1,14 @@
-// `sampan audit`: lists, follows, verifies and purges the audit log.
+// `sampan audit`: lists, follows, exports, verifies and purges the audit log.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { errorMessage } from "@sampan/env";
 import { looksLikeDate } from "@sampan/env/parse";
 import {
   type ApiAuditCheck,
   type ApiEvent,
   auditOperations,
   auditResourceTypes,
+  changeText,
 } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../failure.ts";
@@ -20,7 +22,7 @@ import { printDone } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { eventsOf } from "./client/server-events.ts";
 import { parseTime, parseWholeUnits, wholeSeconds } from "./client/times.ts";
-import { type Call, type Noun, verb } from "./client/verb.ts";
+import { type Call, type Noun, type VerbOption, verb } from "./client/verb.ts";
 
 interface Filters {
   readonly project?: string;
@@ -33,6 +35,7 @@ interface Filters {
 
 interface ListOptions extends Filters {
   readonly follow?: boolean;
+  readonly details?: boolean;
   readonly limit?: number;
 }
 
@@ -40,24 +43,32 @@ const log = api`/auditlog-exts`;
 const logOf = (project: string) => api`/projects/${project}/auditlog-exts`;
 const limitDefault = 100;
 
+const filterOptions: readonly VerbOption[] = [
+  { flags: "--project <NAME>", means: "filter by project" },
+  { flags: "--by <USER>", means: "filter by user or robot account" },
+  { flags: "--operation <NAME>", means: `filter by operation: ${auditOperations.join(", ")}` },
+  { flags: "--kind <NAME>", means: `filter by resource type: ${auditResourceTypes.join(", ")}` },
+  {
+    flags: "--since <TIME>",
+    means: "start of the range: an age (2h, 7d) or a date (2026-01-31)",
+    parse: parseBound,
+  },
+  { flags: "--until <TIME>", means: "end of the range, in the same format", parse: parseBound },
+];
+
 const list = verb<ListOptions>({
   name: "list",
   description: "List audit log entries. The newest come first.",
   options: [
-    { flags: "--project <NAME>", means: "filter by project" },
-    { flags: "--by <USER>", means: "filter by user or robot account" },
-    { flags: "--operation <NAME>", means: `filter by operation: ${auditOperations.join(", ")}` },
-    { flags: "--kind <NAME>", means: `filter by resource type: ${auditResourceTypes.join(", ")}` },
-    {
-      flags: "--since <TIME>",
-      means: "start of the range: an age (2h, 7d) or a date (2026-01-31)",
-      parse: parseBound,
-    },
-    { flags: "--until <TIME>", means: "end of the range, in the same format", parse: parseBound },
+    ...filterOptions,
     {
       flags: "--limit <N>",
       means: `maximum number of entries, or all; default: ${limitDefault}`,
       parse: parseCount,
+    },
+    {
+      flags: "--details",
+      means: "also show the client's address, the credential and the changed values",
     },
     { flags: "--follow", means: "print new entries as they are logged" },
   ],
@@ -66,7 +77,7 @@ const list = verb<ListOptions>({
 Repeated pulls of an image by one account are logged once per interval.
 For pull counts, see sampan repository show.`,
   examples: [
-    "sampan audit list --project team-a --since 2d",
+    "sampan audit list --project team-a --since 2d --details",
     "sampan audit list --by alice --operation delete --limit all",
     "sampan audit list --follow --json | jq .resource",
   ],
@@ -82,8 +93,18 @@ const columns: Readonly<Record<string, (event: Partial<ApiEvent>) => unknown>> =
   RESOURCE: ({ resource }) => resource,
 };
 
-function past(call: Call<ListOptions>): Promise<void> {
-  const { project, by, operation, kind, since, until, limit = limitDefault } = call.options;
+const detailedColumns: typeof columns = {
+  ...columns,
+  ADDRESS: ({ client_address }) => client_address,
+  CREDENTIAL: ({ credential }) => credential,
+  CHANGES: ({ changes }) => changes?.map(changeText).join(", "),
+};
+
+const columnsFor = ({ details }: ListOptions) => (details === true ? detailedColumns : columns);
+
+/** Returns the path of the log and Harbor's `q` parameter. */
+function searchOf(call: Call<Filters>) {
+  const { project, by, operation, kind, since, until } = call.options;
   const path = project === undefined ? log : logOf(project);
   if (since !== undefined && until !== undefined && since > until) {
     warn(call.terminal, "--since is later than --until, so no entry can match");
@@ -94,13 +115,74 @@ function past(call: Call<ListOptions>): Promise<void> {
     resource_type: kind,
     op_time: rangeOf(since, until),
   });
+  return { path, q };
+}
+
+function past(call: Call<ListOptions>): Promise<void> {
+  const { path, q } = searchOf(call);
   return printList<ApiEvent>(call, {
     path: withQuery(path, { q, sort: "-op_time" }),
-    limit,
+    limit: call.options.limit ?? limitDefault,
     plural: "events",
     name: ({ id }) => id,
-    columns,
+    columns: columnsFor(call.options),
   });
+}
+
+const exportLog = verb<Filters & { readonly format?: string; readonly after?: number }>({
+  name: "export",
+  description: "Export audit log entries as CSV or JSON lines. The oldest come first.",
+  options: [
+    {
+      flags: "--format <NAME>",
+      means: "csv or jsonl; default: csv, or jsonl with --json",
+      parse: parseFormat,
+    },
+    ...filterOptions,
+    {
+      flags: "--after <ID>",
+      means: "only the entries after this one, to continue an export",
+      parse: parseId,
+    },
+  ],
+  examples: [
+    "sampan audit export --since 90d > audit.csv",
+    "sampan audit export --format jsonl --after 81250 >> audit.jsonl",
+  ],
+  async run(call) {
+    const { server, terminal, options } = call;
+    const { json, after, format = json === true ? "jsonl" : "csv" } = options;
+    if (json === true && format === "csv")
+      throw new CommandFailure("--json conflicts with --format csv");
+    const { path, q } = searchOf(call);
+    const target = withQuery(`${path}/export`, { format, q, after });
+    const chunks = await server.stream(target, terminal.stopSignal(null));
+    const output = terminal.outputIsTerminal === true ? terminal : (terminal.unescaped ?? terminal);
+    // Only whole lines are written, so that --after can continue an interrupted export.
+    let rest = "";
+    try {
+      for await (const chunk of chunks) {
+        const text = rest + chunk;
+        const end = text.lastIndexOf("\n") + 1;
+        output.out(text.slice(0, end));
+        rest = text.slice(end);
+      }
+    } catch (error) {
+      throw new CommandFailure(
+        `the export is incomplete: ${errorMessage(error)}; continue with --after and the last ID`,
+      );
+    }
+  },
+});
+
+function parseFormat(text: string): string {
+  if (/^(?:csv|jsonl)$/i.test(text)) return text.toLowerCase();
+  throw new InvalidArgumentError("expected csv or jsonl");
+}
+
+function parseId(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("expected the ID of an entry");
 }
 
 /** Formats a time range for Harbor's `q` parameter. */
@@ -155,13 +237,17 @@ const reconnectMs = 1_000;
 const widths = [20, 12, 9, 14, 6];
 
 /** Returns a function that prints an event on one line: as JSON, as its ID or as a table row. */
-function eventPrinter({ terminal, options }: Call): (event: Partial<ApiEvent>) => void {
+function eventPrinter({
+  terminal,
+  options,
+}: Call<ListOptions>): (event: Partial<ApiEvent>) => void {
   if (options.json === true) return (event) => terminal.out(`${jsonText(event)}\n`);
   if (options.quiet === true) return ({ id }) => terminal.out(`${id}\n`);
-  const heads = Object.keys(columns).map((head, index) => head.padEnd(widths[index] ?? 0));
+  const shown = columnsFor(options);
+  const heads = Object.keys(shown).map((head, index) => head.padEnd(widths[index] ?? 0));
   const table = openTable(terminal, heads);
   table.add([]);
-  return (event) => table.add([Object.values(columns).map((cell) => textOf(cell(event)))]);
+  return (event) => table.add([Object.values(shown).map((cell) => textOf(cell(event)))]);
 }
 
 /** Yields the stream's text. A lost connection ends the stream; an error response throws. */
@@ -290,7 +376,7 @@ const purge: Noun = {
 
 export const auditNoun: Noun = {
   name: "audit",
-  description: "List, verify and purge the audit log.",
-  verbs: [list, verify],
+  description: "List, export, verify and purge the audit log.",
+  verbs: [list, exportLog, verify],
   nouns: [purge],
 };

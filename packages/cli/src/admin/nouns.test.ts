@@ -159,6 +159,18 @@ test("what goes on in the server", async (context) => {
   const isListed = async () => (await sampan("audit list --project team-a -q")) !== "";
   for (let count = 0; !(await isListed()); count += 1) ok(count < 100, "no event came");
   await sampan("audit list --project team-a", /^\S+ +admin +create +project +done +team-a$/m);
+  await sampan(
+    "audit list --project team-a --details",
+    /127\.0\.0\.1 +password:1 +.*project_name: team-a/,
+  );
+  await sampan(
+    "audit export --project team-a",
+    /^"id",.*\r\n.*"127\.0\.0\.1","password:1","create".*\r\n$/,
+  );
+  await sampan(
+    "audit export --project team-a --json",
+    /^\{"id":.*"credential":"password:1".*\}\n$/,
+  );
   await sampan("audit list --by unknown --json", /^\[\]\n$/);
   await sampan(
     "audit verify",

@@ -48,7 +48,7 @@ export function repositoryPath(project: string, repository: string): string {
 }
 
 /** `target` is relative to /api/v2.0, except for the login routes under /c/. */
-function apiUrl(target: string, query: Query = {}): string {
+export function apiUrl(target: string, query: Query = {}): string {
   const parameters = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
     if ((value ?? "") !== "") parameters.set(name, String(value));

@@ -16,6 +16,7 @@ import { createCurrentConfiguration } from "./current-configuration.ts";
 import { createExternalLogins, type ExternalLogins } from "./external/external-logins.ts";
 import { createRechecks, recheckMsDefault } from "./external/external-rechecks.ts";
 import { createIdTokenLogin } from "./external/id-token-login.ts";
+import type { LoginProvider } from "./external/login-provider.ts";
 import type { AuthFailure } from "./failure.ts";
 import {
   accountRefused,
@@ -135,6 +136,9 @@ export interface Auth {
   /** Accounts of the LDAP or OIDC provider. */
   readonly external: ExternalLogins;
 
+  /** Returns the parts that write events, bound to a request's store (events/recording-store.ts). */
+  withStore?(store: Store): Pick<Auth, "sessions" | "external" | "changePassword">;
+
   /** Writes failed logins to the audit log while it runs. */
   readonly failedLogins: FailedLogins;
 
@@ -190,7 +194,8 @@ export function createAuth(
   const tokens = createTokens(env, deps);
   const passwords = createPasswords(env);
   const configuration = createCurrentConfiguration(env, deps);
-  const external = createExternalLogins(env, { store, configuration, passwords });
+  const externalDeps = { configuration, passwords, providers: new Map<string, LoginProvider>() };
+  const external = createExternalLogins(env, { ...externalDeps, store });
   const rechecks = createRechecks(
     env,
     { store, external, passwords },
@@ -222,7 +227,9 @@ export function createAuth(
     configuration.revalidate();
   };
   const state: AuthState = { store, tokens, verification, configuration };
-  const shared = {
+  const withStore = (store: Store) => ({
+    sessions: createSessions(env, { store, configuration, rechecks, uses }),
+    external: createExternalLogins(env, { ...externalDeps, store }),
     changePassword: async (change: PasswordChange) => {
       const changed = await changePassword({ store, passwords, login }, change);
       if (changed.ok) verification.forgetWrong();
@@ -233,6 +240,10 @@ export function createAuth(
       revalidate();
       return changed;
     },
+  });
+  const shared = {
+    ...withStore(store),
+    withStore,
     issueToken: (identity: Identity, scopes: readonly Scope[], client?: TokenClient) =>
       issueToken(env, state, { identity, scopes, client }),
     hashPassword: async (password: string, client?: UnauthenticatedClient) => {
@@ -240,8 +251,6 @@ export function createAuth(
       return hash.ok ? hash : err(tooMany(busyRetryAfterS));
     },
     unusableHash: passwords.unusable,
-    sessions: createSessions(env, { store, configuration, rechecks, uses }),
-    external,
     failedLogins,
     uses,
     scannedRepository: async (identity: Identity, authorization: string | null) =>

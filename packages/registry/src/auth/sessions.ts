@@ -109,7 +109,7 @@ export function createSessions(
 }
 
 /** The store holds only a hash, which cannot be used to open the session. */
-function nameOf(secret: string): string {
+export function nameOf(secret: string): string {
   return hash(`session ${secret}`);
 }
 

@@ -145,11 +145,28 @@ interface QuotaState {
   readonly tag?: Tag | undefined;
 }
 
+/** The client of the request that caused an event. */
+export interface EventSource {
+  readonly address?: string;
+  /** The kind and ID of the credential, such as `access-token:7`. */
+  readonly credential?: string;
+}
+
+/** The values are redacted text. One is absent if the field was empty or unknown. */
+export interface FieldChange {
+  readonly field: string;
+  readonly old?: string;
+  readonly new?: string;
+}
+
 /** An event as it is stored in the outbox. */
 export type OutboxEvent = EventBody & {
   /** Wall clock of the process that made the change, milliseconds since the epoch. */
   readonly occurredMs: number;
   readonly actor: string;
+  /** Background work has none. */
+  readonly source?: EventSource | undefined;
+  readonly changes?: readonly FieldChange[];
   /** The sequencer sets it once the audit log has had exclusions (exclusions.ts). */
   readonly audit?: "listed" | "forward-only" | "disabled";
 };

@@ -19,12 +19,12 @@ const rowCounts = new WeakMap<Transaction, number>();
 /** `occurredMs` is wall-clock time. */
 export function createOutbox(
   transaction: Transaction,
-  origin: { readonly actor: string; readonly occurredMs: number },
+  origin: Pick<OutboxEvent, "actor" | "occurredMs" | "source">,
 ): Outbox {
   return {
     add(event) {
-      const { occurredMs, actor } = origin;
-      putRow(transaction, { ...event, occurredMs, actor });
+      const { occurredMs, actor, source } = origin;
+      putRow(transaction, { ...event, occurredMs, actor, source });
     },
   };
 }

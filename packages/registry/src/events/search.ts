@@ -3,12 +3,13 @@
 // and filtered. That reads a bounded number of events per call, and the caller continues from a
 // cursor.
 
-import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
+import type { Range, Reader, Snapshot, Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
 import { type EventTerm, eventKey, eventsRange, eventTermRange, readKey } from "../meta/keys.ts";
+import { withSnapshot } from "../meta/snapshot.ts";
 import type { LogEvent } from "./event.ts";
 import { firstSeqsOf, listedTerm, termsOf } from "./event-index.ts";
-import { findListingStart } from "./exclusions.ts";
+import { findListingStart, isExcluded } from "./exclusions.ts";
 import { findDenseStart } from "./gaps.ts";
 import { readEntry, readHead } from "./log.ts";
 
@@ -55,6 +56,51 @@ export async function searchEvents(reader: Snapshot, search: EventSearch): Promi
   return compare(reader, { span, term: await rarest(reader, terms, span) }, search);
 }
 
+type EventFilter = Omit<EventSearch, "skip" | "limit">;
+
+/**
+ * Yields all matches after the sequence number `after`, oldest first, up to the end of the log at the start
+ * of the walk. Each page is read from its own snapshot, and may be empty.
+ */
+export async function* walkEvents(
+  store: Store,
+  filter: EventFilter,
+  after: number,
+): AsyncGenerator<LogEvent[]> {
+  const span = await withSnapshot(store, (reader) => spanOf(reader, filter));
+  const { last } = span;
+  let first = Math.max(span.first, after + 1);
+  if (first > last) return;
+  const term = await withSnapshot(store, (reader) => rarest(reader, filter.terms, { first, last }));
+  while (first <= last) {
+    const events = await withSnapshot(store, (reader) =>
+      readOldest(reader, { span: { first, last }, term }),
+    );
+    first = (events.at(-1)?.seq ?? last) + 1;
+    yield events.filter((event) => !isExcluded(event) && isFound(event, filter));
+  }
+}
+
+async function readOldest(reader: Reader, { span, term }: Lead): Promise<LogEvent[]> {
+  const limit = comparedTogether;
+  if (term === undefined) {
+    const rows = await reader.scan(
+      { start: eventKey(span.first), end: eventKey(span.last + 1) },
+      { limit },
+    );
+    return rows.map(({ key, value }) => readEntry(key, value));
+  }
+  const rows = await reader.scan(eventTermRange(term, span), {
+    limit,
+    reverse: true,
+    keysOnly: true,
+  });
+  return readNumbered(
+    reader,
+    rows.map(({ key }) => indexedNumber(key)),
+  );
+}
+
 /** The range that the search scans: the index of a term, or the log itself if there is no term. */
 interface Lead {
   readonly span: Span;
@@ -62,7 +108,7 @@ interface Lead {
 }
 
 /** Relies on events being in time order, which holds as far as the processes' clocks agree. */
-async function spanOf(reader: Snapshot, search: EventSearch): Promise<Span> {
+async function spanOf(reader: Snapshot, search: EventFilter): Promise<Span> {
   const head = await readHead(reader);
   const [oldest] = await reader.scan(eventsRange(0), { limit: 1, keysOnly: true });
   const all: Span = {
@@ -119,13 +165,14 @@ async function numbersAt(
   if (term === undefined) return listedNumbersAt(reader, span, page);
   const range: Range = eventTermRange(term, span);
   const { total, keys } = await reader.count(range, page);
-  const numbers = keys.map((key) => {
-    const segments = readKey(key);
-    segments.u8();
-    segments.text();
-    return segments.falling();
-  });
-  return { total, numbers };
+  return { total, numbers: keys.map(indexedNumber) };
+}
+
+function indexedNumber(key: Uint8Array): number {
+  const segments = readKey(key);
+  segments.u8();
+  segments.text();
+  return segments.falling();
 }
 
 /** Reads the index of listed events, and then the older part of the log, which has no exclusions. */
@@ -216,7 +263,7 @@ async function compare(
   return { events, total: found.length, isWhole, next };
 }
 
-function isFound(event: LogEvent, { terms, holds }: EventSearch): boolean {
+function isFound(event: LogEvent, { terms, holds }: EventFilter): boolean {
   const own = termsOf(event);
   const hasAll = terms.every(({ kind, word }) =>
     own.some((term) => term.kind === kind && term.word === word),

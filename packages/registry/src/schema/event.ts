@@ -27,6 +27,7 @@ export const auditResourceTypes = [
   "replication",
   "replication-policy",
   "repository",
+  "request",
   "retention-policy",
   "robot",
   "role",
@@ -62,6 +63,22 @@ export const auditOperations = [
 ] as const;
 export type AuditOperation = (typeof auditOperations)[number];
 
+const changeSchema = {
+  type: "object",
+  required: ["field"],
+  properties: { field: { type: "string" }, old: { type: "string" }, new: { type: "string" } },
+} as const;
+
+/** Formats a change on one line. Text with spaces is quoted, so that it cannot pass for another change. */
+export function changeText(change: XStatic<typeof changeSchema>): string {
+  const shown = (text: string | undefined): string => {
+    if (text === undefined) return "(none)";
+    return /^[("]|[\s\p{Cc}]/u.test(text) ? JSON.stringify(text) : text;
+  };
+  const old = change.old === undefined ? "" : `${shown(change.old)} -> `;
+  return `${shown(change.field)}: ${old}${shown(change.new)}`;
+}
+
 export const eventSchema = {
   type: "object",
   required: ["id", "username", "resource", "resource_type", "operation", "op_time"],
@@ -74,6 +91,10 @@ export const eventSchema = {
     operation_description: { type: "string" },
     operation_result: { type: "boolean" },
     op_time: time,
+    /** The last three are Sampan extensions, and depend on the reader's permissions. */
+    client_address: { type: "string" },
+    credential: { type: "string" },
+    changes: { type: "array", items: changeSchema },
   },
 } as const;
 export type ApiEvent = XStatic<typeof eventSchema>;

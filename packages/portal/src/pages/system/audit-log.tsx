@@ -1,11 +1,16 @@
 // The audit log of the system and of one project.
 
 import { Badge, Button, Group, NativeSelect, SimpleGrid, Text } from "@mantine/core";
-import { type ApiEvent, auditOperations, auditResourceTypes } from "@sampan/registry/schema";
+import {
+  type ApiEvent,
+  auditOperations,
+  auditResourceTypes,
+  changeText,
+} from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
-import { ChevronLeft, ChevronRight, ScrollText, SearchX } from "lucide-react";
+import { ChevronLeft, ChevronRight, Download, ScrollText, SearchX } from "lucide-react";
 import type { ReactNode } from "react";
-import { path } from "../../api/client.ts";
+import { apiUrl, path } from "../../api/client.ts";
 import { useProject } from "../../api/session.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { type ListState, useListState } from "../../components/list-state.ts";
@@ -21,6 +26,8 @@ import { TimeInput } from "./time-input.tsx";
 
 /** How many cursors of earlier pages the URL remembers for "Newer". */
 const cursorsMax = 50;
+/** An entry with more changed values starts collapsed. */
+const openChangesMax = 3;
 
 export function AuditLogPage(): ReactNode {
   return (
@@ -32,10 +39,23 @@ export function AuditLogPage(): ReactNode {
 }
 
 export function ProjectAuditLogTab(): ReactNode {
-  return <AuditLog target={path`/projects/${useProject().project.name}/auditlog-exts`} />;
+  const { project } = useProject();
+  // A link cannot send the header that marks a name of digits, so it uses the project's ID.
+  return (
+    <AuditLog
+      target={path`/projects/${project.name}/auditlog-exts`}
+      exportTarget={path`/projects/${project.project_id}/auditlog-exts`}
+    />
+  );
 }
 
-function AuditLog({ target }: { target: string }): ReactNode {
+function AuditLog({
+  target,
+  exportTarget = target,
+}: {
+  target: string;
+  exportTarget?: string;
+}): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState();
@@ -64,6 +84,7 @@ function AuditLog({ target }: { target: string }): ReactNode {
   return (
     <>
       <Filters list={list} />
+      <ExportLinks target={exportTarget} q={q} />
       <DataTable
         label={t("auditLog")}
         query={entries}
@@ -79,10 +100,15 @@ function AuditLog({ target }: { target: string }): ReactNode {
           {
             title: t("user"),
             visibleFrom: "sm",
-            cell: ({ username }) => (
-              <Text inherit maw={220} truncate title={username}>
-                {username}
-              </Text>
+            cell: (entry) => (
+              <>
+                <Text inherit maw={220} truncate title={entry.username}>
+                  {entry.username}
+                </Text>
+                <Text size="xs" c="dimmed">
+                  {clientOf(entry)}
+                </Text>
+              </>
             ),
           },
           { title: t("operation"), cell: (entry) => <Operation entry={entry} /> },
@@ -122,6 +148,29 @@ function AuditLog({ target }: { target: string }): ReactNode {
         </Group>
       )}
     </>
+  );
+}
+
+/** These are links, so that the browser streams a large file to disk. */
+function ExportLinks({ target, q }: { target: string; q: string }): ReactNode {
+  const t = useText();
+  const link = (format: string, label: string): ReactNode => (
+    <Button
+      component="a"
+      href={apiUrl(`${target}/export`, { format, q })}
+      download
+      variant="default"
+      size="xs"
+      leftSection={<Download size={14} />}
+    >
+      {label}
+    </Button>
+  );
+  return (
+    <Group justify="flex-end" gap="xs" mb="sm">
+      {link("csv", t("exportCsv"))}
+      {link("jsonl", t("exportJsonLines"))}
+    </Group>
   );
 }
 
@@ -211,8 +260,31 @@ function Resource({ entry }: { entry: ApiEvent }): ReactNode {
     <div className="wrap-anywhere">
       <span title={text}>{text.replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1…")}</span>
       <Text size="xs" c="dimmed" hiddenFrom="sm">
-        {resourceTypeName(entry.resource_type)} · {entry.username} · <EntryTime entry={entry} />
+        {resourceTypeName(entry.resource_type)} · {entry.username} · <EntryTime entry={entry} />{" "}
+        {clientOf(entry)}
       </Text>
+      <Changes entry={entry} />
     </div>
+  );
+}
+
+function clientOf({ client_address, credential }: ApiEvent): string {
+  return [client_address, credential].filter(Boolean).join(" · ");
+}
+
+function Changes({ entry: { changes, operation } }: { entry: ApiEvent }): ReactNode {
+  const t = useText();
+  if (changes === undefined) return null;
+  return (
+    <details open={operation === "update" && changes.length <= openChangesMax}>
+      <Text component="summary" size="xs" c="dimmed">
+        {t("changedValues")}
+      </Text>
+      {changes.map((change) => (
+        <Text key={change.field} size="xs" ff="monospace">
+          {changeText(change)}
+        </Text>
+      ))}
+    </details>
   );
 }

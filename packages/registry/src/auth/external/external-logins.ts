@@ -91,11 +91,12 @@ export interface ExternalLoginsDeps {
   readonly store: Store;
   readonly configuration: CurrentConfiguration;
   readonly passwords: Passwords;
+  /** The registered providers, which all instances of one registry share. */
+  readonly providers: Map<string, LoginProvider>;
 }
 
 export function createExternalLogins(env: Env, deps: ExternalLoginsDeps): ExternalLogins {
-  const { store, passwords } = deps;
-  const providers = new Map<string, LoginProvider>();
+  const { store, passwords, providers } = deps;
 
   async function active(): Promise<ActiveProvider | null> {
     const configuration = await deps.configuration.get();

@@ -1,11 +1,9 @@
 // Pushes a manifest in one transaction, so that the push is atomic. Pushes into a project that would
 // conflict share that transaction (meta/group-commit.ts).
 //
-// Under snapshot isolation, records that a push only reads can change concurrently. Where that
-// matters:
+// Under snapshot isolation, records that a push only reads can change concurrently. Where that matters:
 // - an existing manifest link is locked, to conflict with a deletion of the manifest;
-// - the children of a new index are locked, to conflict with a deletion that found them
-//   unreferenced;
+// - the children of a new index are locked, to conflict with a deletion that found them unreferenced;
 // - the project is locked if the repository is new, to conflict with a deletion of the project;
 // - the original of an eStargz copy is locked, to conflict with its deletion and with another copy;
 // - condemned blobs and content are rewritten, to conflict with garbage collection;
@@ -22,6 +20,7 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import type { Cause } from "../../core/cause.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
+import type { EventSource } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
 import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
@@ -125,6 +124,7 @@ export interface ManifestPush {
   readonly sparse?: boolean;
   /** The user name for the audit log, or `anonymous`. */
   readonly actor: string;
+  readonly source?: EventSource;
   /** The cause in the history of the tags. The default is a push. */
   readonly cause?: Cause | undefined;
   /** Wall clock, milliseconds since the epoch. */
@@ -559,8 +559,8 @@ function addEvents(
   { push }: Plan,
   { isNew, moved, raised }: TagChanges & { readonly isNew: boolean },
 ): void {
-  const outbox = createOutbox(transaction, { actor: push.actor, occurredMs: push.nowMs });
-  const { repository, digest, manifest, origin } = push;
+  const { repository, digest, manifest, origin, actor, source } = push;
+  const outbox = createOutbox(transaction, { actor, source, occurredMs: push.nowMs });
   if (origin?.type === "rebuild" && origin.isSilent) return;
   const { mediaType } = manifest;
   for (const tag of raised) outbox.add({ type: "tag.version-raised", repository, tag });

@@ -15,6 +15,7 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import { actorOf, type Need } from "../../auth/auth.ts";
+import { sourceOf } from "../../auth/event-source.ts";
 import type { ManifestContent } from "../../content/manifests/content-records.ts";
 import {
   type ManifestPush,
@@ -179,6 +180,8 @@ async function push(
     content,
     sparse: context.sparseIndexes,
     actor: actorOf(call.identity),
+    // Pushes share transactions, so they cannot use a store of their own for this.
+    source: sourceOf(call),
     cause: carriedCauseOf(context, call),
     nowMs: context.env.clock.now(),
     origin,

@@ -15,6 +15,7 @@ import {
   uncountedHeader,
 } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
+import { sourceOf } from "../../auth/event-source.ts";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
 import {
   deleteTag,
@@ -29,6 +30,7 @@ import {
 import { renewUntagged } from "../../content/manifests/repeated-pushes.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { findByLazyTag } from "../../content/tags/lazy-tags.ts";
+import { recordingStore } from "../../events/recording-store.ts";
 import {
   type ArtifactDeletionFailure,
   deleteArtifact,
@@ -86,7 +88,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   if (found === null) return await missing(context, call);
   if (!context.damage.isVerified(found)) await refuseDamaged(context, found);
   const { actor, tag } = pullerOf(call, reference.value);
-  notePull(context, call, found, { actor, tag, isCounted });
+  notePull(context, call, found, { actor, tag, isCounted, client: call });
   const opening = context.pulls.open?.();
   if (opening) await opening;
   const { content, digest, bytes } = found;
@@ -308,9 +310,10 @@ function remove(
   const { repository } = call;
   const cause = carriedCauseOf(context, call);
   const by = { repository, actor: actorOf(call.identity), cause, nowMs: context.env.clock.now() };
+  const store = recordingStore(context.store, { source: sourceOf(call) });
   if (reference.type === "tag")
-    return deleteTag(context.store, { ...by, tag: reference.tag, tagVersion, seen });
-  return deleteArtifact(context.store, {
+    return deleteTag(store, { ...by, tag: reference.tag, tagVersion, seen });
+  return deleteArtifact(store, {
     ...by,
     digest: reference.digest,
     onlyUntagged: tagVersion !== undefined,

@@ -28,6 +28,7 @@ import {
   type EventSearch,
   type FoundEvents,
   searchEvents,
+  walkEvents,
 } from "../../events/search.ts";
 import { failed } from "../../management/failure.ts";
 import {
@@ -43,11 +44,13 @@ import { pagedReply, pageQuery } from "../../management/paging.ts";
 import type { Admitted, ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { projectParams, read, reply } from "../../management/route.ts";
 import type { EventTerm } from "../../meta/keys.ts";
-import type { ApiAuditCheck } from "../../schema/index.ts";
+import type { ApiAuditCheck, ApiEvent } from "../../schema/index.ts";
 import { arrayOf, auditCheckSchema, eventSchema, eventTypeSchema } from "../../schema/index.ts";
 import { findProjectNames, findProjects } from "../projects/projects.store.ts";
 import { apiEvent } from "./event.api.ts";
 import type { EventStreams } from "./event-stream.api.ts";
+import { type Exports, exportFormats } from "./export.api.ts";
+import { type ShowEvent, viewFor } from "./visibility.api.ts";
 
 const api = "/api/v2.0";
 
@@ -68,11 +71,23 @@ const streamQuery = {
 } as const;
 type StreamQuery = XStatic<typeof streamQuery>;
 
+const exportQuery = {
+  type: "object",
+  required: ["format"],
+  properties: {
+    ...streamQuery.properties,
+    q: pageQuery.q,
+    format: { type: "string", enum: ["csv", "jsonl"], default: "csv" },
+  },
+} as const;
+type ExportQuery = XStatic<typeof exportQuery>;
+
 const ofProject = { project: "log:list", filtered: true } as const;
 const params = projectParams;
 
 export interface AuditDeps {
   readonly streams: EventStreams;
+  readonly files: Exports;
 }
 
 export const auditRoutes: readonly Route<AuditDeps>[] = [
@@ -131,6 +146,22 @@ export const auditRoutes: readonly Route<AuditDeps>[] = [
     access: ofProject,
     schema: { params, query: streamQuery },
     handle: stream,
+  },
+  {
+    operation: "sampanExportAuditLog",
+    method: "GET",
+    path: `${api}/auditlog-exts/export`,
+    access: "user",
+    schema: { query: exportQuery },
+    handle: exportLog,
+  },
+  {
+    operation: "sampanExportProjectLog",
+    method: "GET",
+    path: `${api}/projects/:project/auditlog-exts/export`,
+    access: ofProject,
+    schema: { params, query: exportQuery },
+    handle: exportLog,
   },
   {
     operation: "sampanVerifyAuditLog",
@@ -213,26 +244,38 @@ const termKinds: Readonly<Record<string, EventTerm["kind"]>> = {
   resource_type: "resource-type",
 };
 
+/** Combines the filter `q` with the projects that the caller may read. */
+async function parseSearch(reader: Reader, caller: Admitted, q: string | undefined) {
+  const conditions = parseFilter(q, fields);
+  if (!conditions.ok) return conditions;
+  const span = spanOf(conditions.value);
+  if (!span.ok) return span;
+  const narrowed = await narrowToProject(
+    reader,
+    await projectsOf(reader, caller),
+    conditions.value,
+  );
+  if (!narrowed.ok) return narrowed;
+  const projects = narrowed.value;
+  return ok({ projects, filter: { ...span.value, ...wantedOf(conditions.value, projects) } });
+}
+
 async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
   const { query } = request;
-  const conditions = parseFilter(query.q, fields);
-  if (!conditions.ok) return failed("bad-request", conditions.error);
-  const span = spanOf(conditions.value);
-  if (!span.ok) return failed("bad-request", span.error);
   const before = query.before ?? null;
   return read(context, async (reader) => {
-    const readable = await projectsOf(reader, request);
-    const narrowed = await narrowToProject(reader, readable, conditions.value);
-    if (!narrowed.ok) return failed("bad-request", narrowed.error);
-    const projects = narrowed.value;
+    const parsed = await parseSearch(reader, request, query.q);
+    if (!parsed.ok) return failed("bad-request", parsed.error);
+    const { projects, filter } = parsed.value;
     if (projects?.size === 0) return pagedReply(request.url, query, { total: 0, body: [] });
-    const search = { ...span.value, ...wantedOf(conditions.value, projects), before };
+    const search = { ...filter, before };
+    const show = await viewFor(reader, request.identity);
     const order = orderOf(query.sort);
     if (order !== "newest-first") {
       const page = await sortedEvents(reader, search, { order, query });
       if (!page.ok) return failed("bad-request", page.error);
       const { events, total } = page.value;
-      return pagedReply(request.url, query, { total, body: events.map(apiEvent) });
+      return pagedReply(request.url, query, { total, body: events.map(show) });
     }
     const found = await searchEvents(reader, {
       ...search,
@@ -244,8 +287,39 @@ async function list(context: Context, request: ApiRequest<unknown, ListQuery>): 
     // If the search stopped early, report at least one more page.
     const total = found.isWhole ? passed + found.total : Math.max(passed + found.total, shown + 1);
     const next = found.next === null ? {} : { next: found.next };
-    return pagedReply(request.url, query, { total, body: found.events.map(apiEvent), ...next });
+    return pagedReply(request.url, query, { total, body: found.events.map(show), ...next });
   });
+}
+
+async function exportLog(
+  context: Context,
+  request: ApiRequest<unknown, ExportQuery>,
+  { files }: AuditDeps,
+): Promise<ApiReply> {
+  const { format, after = 0 } = request.query;
+  const parsed = await read(context, (reader) => parseSearch(reader, request, request.query.q));
+  if (!parsed.ok) return failed("bad-request", parsed.error);
+  const { projects, filter } = parsed.value;
+  async function* pages(): AsyncGenerator<ApiEvent[]> {
+    if (projects?.size === 0) return;
+    for await (const events of walkEvents(context.store, { ...filter, before: null }, after)) {
+      const show = await viewAgain(context, request, projects);
+      if (show === null) throw new Error("cannot finish the export: the client has lost access");
+      yield events.map(show);
+    }
+  }
+  const body = files.open(actorOf(request.identity), format, pages());
+  if (body === null) {
+    return failed("unavailable", "too many audit log exports are running; try again later", {
+      "Retry-After": "10",
+    });
+  }
+  const headers = {
+    "Content-Type": exportFormats[format].type,
+    "Content-Disposition": `attachment; filename="audit-log.${format}"`,
+    "Cache-Control": "no-store",
+  };
+  return { status: 200, headers, body };
 }
 
 type Order = "newest-first" | "oldest-first" | ((a: LogEvent, b: LogEvent) => number);
@@ -434,13 +508,16 @@ async function stream(
     Number.isSafeInteger(lastId) && lastId >= 0 ? lastId : (request.query.after ?? null);
   const projects = await read(context, (reader) => projectsOf(reader, request));
   const user = actorOf(request.identity);
+  let show = await read(context, (reader) => viewFor(reader, request.identity));
   const body = await streams.open({
     user,
     after,
     holds: follows(projects),
+    show: (event) => show(event),
     mayStill: async () => {
-      const admitted = await request.admitAgain();
-      return admitted !== null && read(context, (reader) => covers(reader, admitted, projects));
+      const current = await viewAgain(context, request, projects);
+      show = current ?? show;
+      return current !== null;
     },
   });
   if (body === null) {
@@ -451,6 +528,19 @@ async function stream(
   const headers = { "Content-Type": "text/event-stream", "Cache-Control": "no-store" };
   // A buffering proxy would delay the events.
   return { status: 200, headers: { ...headers, "X-Accel-Buffering": "no" }, body };
+}
+
+/** Authorizes a streaming response again. Returns null if the caller has lost access to a project. */
+async function viewAgain(
+  context: Context,
+  request: ApiRequest,
+  projects: Projects,
+): Promise<ShowEvent | null> {
+  const admitted = await request.admitAgain();
+  if (admitted === null) return null;
+  return read(context, async (reader) =>
+    (await covers(reader, admitted, projects)) ? viewFor(reader, admitted.identity) : null,
+  );
 }
 
 /** Returns true if the caller may still read all projects of `before`, ignoring deleted ones. */

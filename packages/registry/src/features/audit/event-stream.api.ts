@@ -7,7 +7,7 @@ import type { Store } from "@sampan/kv/txn";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { createEventFollower } from "../../events/follow.ts";
-import { apiEvent } from "./event.api.ts";
+import type { ApiEvent } from "../../schema/index.ts";
 
 /** Concurrent streams per process. Further clients must retry later. */
 const streamsMax = 128;
@@ -33,6 +33,7 @@ export interface Followed {
   readonly after: number | null;
   /** Returns true if the event is to be sent. */
   holds(event: LogEvent): boolean;
+  show(event: LogEvent): ApiEvent;
   /** Returns false if the caller has lost access to some of the events. The stream then ends. */
   mayStill(): Promise<boolean>;
 }
@@ -45,7 +46,7 @@ export function createEventStreams(env: Env, deps: { readonly store: Store }): E
 
   async function* textOf(
     after: number,
-    { holds, mayStill }: Followed,
+    { holds, show, mayStill }: Followed,
     life: AbortController,
   ): AsyncGenerator<string> {
     const beganMs = env.clock.monotonic();
@@ -59,7 +60,7 @@ export function createEventStreams(env: Env, deps: { readonly store: Store }): E
           if (!(await mayStill())) return;
           checkedMs = nowMs;
         }
-        const text = page.filter(holds).map(eventText).join("");
+        const text = page.filter(holds).map(show).map(eventText).join("");
         // If all events were filtered out, a comment reports the last sequence number instead.
         const isDue = page.length > 0 || nowMs - sentMs >= quietMs;
         if (isDue) yield text === "" ? `: ${page.at(-1)?.seq ?? "quiet"}\n\n` : text;
@@ -93,6 +94,6 @@ export function createEventStreams(env: Env, deps: { readonly store: Store }): E
   };
 }
 
-function eventText(event: LogEvent): string {
-  return `id: ${event.seq}\ndata: ${JSON.stringify(apiEvent(event))}\n\n`;
+function eventText(entry: ApiEvent): string {
+  return `id: ${entry.id}\ndata: ${JSON.stringify(entry)}\n\n`;
 }

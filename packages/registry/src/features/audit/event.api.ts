@@ -5,6 +5,7 @@ import type { LogEvent, LoginFailureReason } from "../../events/event.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiEvent } from "../../schema/index.ts";
 
+/** Returns the fields that every reader sees, and that searches match. */
 export function apiEvent(event: LogEvent): ApiEvent {
   const { resource, resourceType, operation } = auditTermsOf(event);
   return {
@@ -16,6 +17,21 @@ export function apiEvent(event: LogEvent): ApiEvent {
     operation_description: `${operation} ${resourceType}: ${resource}${detailsOf(event)}`,
     operation_result: event.type !== "user.login-failed" && operation !== "fail",
     op_time: isoTime(event.occurredMs),
+  };
+}
+
+export function valuesOf({ changes = [] }: LogEvent): Pick<ApiEvent, "changes"> {
+  return changes.length === 0 ? {} : { changes: [...changes] };
+}
+
+export function fullEvent(event: LogEvent): ApiEvent {
+  const address = event.type === "user.login-failed" ? event.client : event.source?.address;
+  const credential = event.source?.credential;
+  return {
+    ...apiEvent(event),
+    ...(address ? { client_address: address } : {}),
+    ...(credential ? { credential } : {}),
+    ...valuesOf(event),
   };
 }
 

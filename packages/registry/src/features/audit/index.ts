@@ -1,4 +1,4 @@
-// The audit log: searching, following, verifying, forwarding and purging it.
+// The audit log: searching, following, exporting, verifying, forwarding and purging it.
 
 import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
@@ -8,9 +8,10 @@ import { withDeps } from "../../management/route.ts";
 import { createStallWatch } from "../../meta/health.ts";
 import { createSweepLoop } from "../../meta/sweep-loop.ts";
 import { auditRoutes } from "./audit.api.ts";
-import { apiEvent } from "./event.api.ts";
+import { fullEvent } from "./event.api.ts";
 import { createEventStreams } from "./event-stream.api.ts";
 import { sweepExcluded } from "./excluded-events.job.ts";
+import { createExports } from "./export.api.ts";
 import { auditForwardingStuck } from "./forwarding.health.ts";
 import { createAuditForwarder } from "./forwarding.job.ts";
 import { auditPullsUnlimited } from "./pull-retention.health.ts";
@@ -22,16 +23,17 @@ const intervalMs = 10 * 60_000;
 
 export function createAuditFeature(env: Env, deps: { readonly store: Store }): Feature {
   const streams = createEventStreams(env, deps);
+  const files = createExports();
   const checkDeps = { env, store: deps.store, findStalls: createStallWatch(env) };
   return {
-    routes: [...withDeps({ streams }, auditRoutes), ...purgeAuditRoutes],
+    routes: [...withDeps({ streams, files }, auditRoutes), ...purgeAuditRoutes],
     jobKinds: [createPurgeAuditLog(deps)],
     healthChecks: bindChecks<typeof checkDeps>(checkDeps, [
       auditForwardingStuck,
       auditPullsUnlimited,
     ]),
     loops: [
-      createAuditForwarder(env, { store: deps.store, entryOf: apiEvent }),
+      createAuditForwarder(env, { store: deps.store, entryOf: fullEvent }),
       createSweepLoop(env, {
         of: "excluded audit events",
         intervalMs,
@@ -43,6 +45,9 @@ export function createAuditFeature(env: Env, deps: { readonly store: Store }): F
         sweep: (signal) => sweepPulls(env, deps.store, signal),
       }),
     ],
-    endStreams: () => streams.end(),
+    endStreams() {
+      streams.end();
+      files.end();
+    },
   };
 }

@@ -23,6 +23,8 @@ export interface SyslogSender {
 
 /** Facility 0 and severity "info". */
 const priority = 6;
+/** By default, rsyslog starts a new message after 8 KiB, and a character takes up to three bytes. */
+const changesCharsMax = 2_000;
 
 /**
  * Returns one line. Where Harbor names its source file, the line has the entry's ID, by which a
@@ -37,6 +39,11 @@ export function syslogLine(entry: ApiEvent, { hostname, pid }: SyslogSender): st
   const text =
     `${time} [INFO] [event:${entry.id}][${fields}]: action:${entry.operation}, ` +
     `resource:${entry.resource}, operation_description:${entry.operation_description}`;
-  const oneLine = text.replace(/[\p{Cc}\u2028\u2029]/gu, " ");
+  const { client_address, credential, changes } = entry;
+  const values = changes && JSON.stringify(changes).slice(0, changesCharsMax);
+  const extras = Object.entries({ client_address, credential, changes: values })
+    .map(([name, value]) => (value === undefined ? "" : `, ${name}:${value}`))
+    .join("");
+  const oneLine = (text + extras).replace(/[\p{Cc}\u2028\u2029]/gu, " ");
   return `<${priority}>${time} ${hostname} audit[${pid}]: ${oneLine}\n`;
 }

@@ -5,6 +5,7 @@
 import type { Result, TrustedTime } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
+import type { EventSource } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -63,7 +64,11 @@ export function createSession(
       if (time.ageOf(other.usedMs) >= idleMsMax) transaction.delete(key);
     }
     transaction.put(sessionKey(name), encodeJson(sessionVersion, session));
-    const outbox = createOutbox(transaction, { actor: user, occurredMs: session.createdMs });
+    const outbox = createOutbox(transaction, {
+      actor: user,
+      occurredMs: session.createdMs,
+      source: sessionSource(name),
+    });
     outbox.add({ type: "user.logged-in", user });
     return ok(null);
   });
@@ -95,8 +100,17 @@ export function deleteSession(
     transaction.delete(sessionKey(name));
     const user = await findUserById(transaction, session.userId);
     if (user === null) return ok(session);
-    const outbox = createOutbox(transaction, { actor: user.name, occurredMs: nowMs });
+    const outbox = createOutbox(transaction, {
+      actor: user.name,
+      occurredMs: nowMs,
+      source: sessionSource(name),
+    });
     outbox.add({ type: "user.logged-out", user: user.name });
     return ok(session);
   });
+}
+
+/** `name` is the hash under which the session is stored, so it cannot open the session. */
+export function sessionSource(name: string): EventSource {
+  return { credential: `session:${name.slice(0, 12)}` };
 }

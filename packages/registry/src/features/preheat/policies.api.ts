@@ -164,7 +164,11 @@ async function save(context: Context, request: SettingsRequest, before: Policy |
 async function run(context: Context, request: ApiRequest<PolicyParams>, deps: PreheatDeps) {
   const found = await policyIn(context, request);
   if (!found.ok) return found.error;
-  const started = await runPolicy(deps, found.value, actorOf(request.identity));
+  const started = await runPolicy(
+    { ...deps, store: context.store },
+    found.value,
+    actorOf(request.identity),
+  );
   if (!started.ok) return replyTo(started);
   context.jobs.wake();
   return replyTo(started, `${locationOf(found.value)}/executions/${started.value.id}`);

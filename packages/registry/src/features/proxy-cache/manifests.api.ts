@@ -181,7 +181,7 @@ export function createServeManifest(
       const isCounted = headerOf(call.request, uncountedHeader) === null;
       const { actor, tag } = pullerOf(call, reference.value);
       const puller = agoMs === null ? { actor, tag, isCounted } : { actor: null, tag, agoMs };
-      const by = { ...puller, ...cacheOf(context, call) };
+      const by = { ...puller, client: call, ...cacheOf(context, call) };
       void fill.stored.then(({ ok }) => ok && context.pulls.note(call.repository, digest, by));
     }
     return manifestReply(

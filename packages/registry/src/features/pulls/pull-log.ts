@@ -6,6 +6,7 @@ import { type Env, IoError } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { type Client, sourceOf } from "../../auth/event-source.ts";
 import { logPulls, type PullEvent } from "./pulls.store.ts";
 
 export interface PullLog {
@@ -23,6 +24,7 @@ export interface Pull {
   /** Null if the manifest was pulled by digest. */
   readonly tag: Tag | null;
   readonly actor: string;
+  readonly client?: Client | undefined;
 }
 
 /** The same pull by the same user is logged again after this interval. */
@@ -40,7 +42,7 @@ export function createPullLog(env: Env, { store }: { readonly store: Store }): P
   const gathered: PullEvent[] = [];
   let missing = 0;
   return {
-    note({ repository, digest, tag, actor }) {
+    note({ repository, digest, tag, actor, client }) {
       const key = `${actor}\n${repository}\n${tag ?? ""}\n${digest}`;
       const nowMs = env.clock.monotonic();
       const toldMs = told.get(key);
@@ -52,7 +54,16 @@ export function createPullLog(env: Env, { store }: { readonly store: Store }): P
       told.set(key, nowMs);
       const tags = tag === null ? [] : [tag];
       const occurredMs = env.clock.now();
-      gathered.push({ type: "artifact.pulled", repository, digest, tags, actor, occurredMs });
+      const source = client && sourceOf(client);
+      gathered.push({
+        type: "artifact.pulled",
+        repository,
+        digest,
+        tags,
+        actor,
+        occurredMs,
+        source,
+      });
     },
     size: () => gathered.length,
     async write() {

@@ -7,6 +7,7 @@ import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { Client } from "../../auth/event-source.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { masterKeysOf } from "../keys/master-keys.ts";
@@ -29,6 +30,7 @@ import { addPulls, type RepositoryPulls } from "./pulls.store.ts";
 export interface PulledBy {
   /** Null if the client is anonymous; such a pull is not in the audit log. */
   readonly actor: string | null;
+  readonly client?: Client;
   /** Null if the manifest was pulled by digest. */
   readonly tag: Tag | null;
   /** False records the pull in the audit log only, and leaves counts and pull times unchanged. */
@@ -192,7 +194,7 @@ export function createPullCounter(
     note(repository, digest, by) {
       const actor = by?.actor ?? null;
       const tag = by?.tag ?? null;
-      if (actor !== null) log.note({ repository, digest, actor, tag });
+      if (actor !== null) log.note({ repository, digest, actor, tag, client: by?.client });
       if (log.size() >= loggedTogetherMax)
         early.request({ isAwaited: 2 * log.size() > gatheredMax });
       if (by?.isCounted === false) return;

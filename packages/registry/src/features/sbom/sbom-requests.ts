@@ -30,9 +30,10 @@ export interface SbomRequestDeps {
 /** A request for an index with more images is refused, and a push of one is ignored. */
 const imagesMax = 256;
 
-export function createSbomScans(env: Env, { store, reports }: SbomRequestDeps): SbomScans {
+export function createSbomScans(env: Env, deps: SbomRequestDeps): SbomScans {
+  const { reports } = deps;
   return {
-    start({ repository, digest, trigger, actor }) {
+    start({ repository, digest, trigger, actor }, store = deps.store) {
       const manifest = { repository, digest };
       const name = `${repository}@${digest}`;
       const reportId = env.random.uuid();
@@ -62,7 +63,7 @@ export function createSbomScans(env: Env, { store, reports }: SbomRequestDeps): 
       });
     },
 
-    stop({ repository, digest, actor }) {
+    stop({ repository, digest, actor }, store = deps.store) {
       return runTransaction<null, ScanRefusal>(store, async (transaction) => {
         const records = await findImageRecords(transaction, { repository, digest });
         if (records.size === 0) {

@@ -54,7 +54,7 @@ export function createScanning(
   const matching = { env, store, inventories, matcher, reports };
   const builtIn = { name: "Sampan", vendor: "Sampan", version: options.version };
   const scans: Scans = {
-    start: (request) => startScan(queue, request),
+    start: (request, via = store) => startScan({ ...queue, store: via }, request),
     async inventory(image, signal) {
       const { layers, skipped } = await inventories.index(image, () => undefined, signal);
       const inventory = await withSnapshot(store, (reader) => inventories.merge(reader, layers));

@@ -2,7 +2,7 @@
 // `Scans`) and the hooks that it calls (`SelectScanner`, `SbomScans`). registry.ts connects them.
 
 import type { Result } from "@sampan/env";
-import type { Reader } from "@sampan/kv/txn";
+import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { Coverage } from "@sampan/scanner/coverage";
 import type { Inventory } from "@sampan/scanner/model";
@@ -81,7 +81,7 @@ export type ScanOutcome = Result<null, ScanRefusal | CommitFailure>;
 
 export interface Scans {
   /** Queues a scan of an image, or of each runnable image of an index. */
-  start(request: ScanRequest): Promise<ScanOutcome>;
+  start(request: ScanRequest, store?: Store): Promise<ScanOutcome>;
   /**
    * Returns the packages of a runnable image, and first indexes the layers that have no index.
    * Throws `ScanError` if the manifest is not such an image or a layer is invalid.
@@ -115,8 +115,8 @@ export type SelectScanner = (
 
 /** Serves Harbor's scan operations for `scan_type: sbom`. */
 export interface SbomScans {
-  start(request: ScanRequest & { readonly actor: string }): Promise<ScanOutcome>;
-  stop(request: ManifestOf & { readonly actor: string }): Promise<ScanOutcome>;
+  start(request: ScanRequest & { readonly actor: string }, store?: Store): Promise<ScanOutcome>;
+  stop(request: ManifestOf & { readonly actor: string }, store?: Store): Promise<ScanOutcome>;
   /** Returns null if the manifest has no SBOM job with this report id. */
   log(reader: Reader, manifest: ManifestOf, reportId: string): Promise<string | null>;
 }

@@ -114,7 +114,7 @@ async function send(base: string, what: string, given: Given = {}): Promise<Answ
     ...(body === undefined ? {} : { body: isText ? body : JSON.stringify(body) }),
   });
   const text = await response.text();
-  const isJson = text !== "" && response.headers.get("content-type")?.includes("json");
+  const isJson = text !== "" && /\bjson/.test(response.headers.get("content-type") ?? "");
   const json = isJson ? JSON.parse(text) : null;
   const answer = { status: response.status, headers: response.headers, text, json };
   const faults = answerFaults({ method, url: path, ...answer });

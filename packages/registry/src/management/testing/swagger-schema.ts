@@ -63,7 +63,14 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   WebhookTargetObject: ["has_auth_header", "has_secret", "backlog", "dropped", "last_error"],
   UserResp: ["auth_source", "disabled", "imported_from"],
   // The older audit log format is a subset of the newer one.
-  AuditLog: ["operation_description", "operation_result"],
+  AuditLog: [
+    "operation_description",
+    "operation_result",
+    "client_address",
+    "credential",
+    "changes",
+  ],
+  AuditLogExt: ["client_address", "credential", "changes"],
 };
 
 /** `name` is the definition's name, if the schema is a definition. */

@@ -58,7 +58,7 @@ async function copy(context: Context, request: CopyRequest, deps: CopyDeps): Pro
   if (denied !== null) return denied;
   const { from, digest, shown } = source.value;
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
-  const copied = await copyArtifact(deps, { from, to, digest, ...by });
+  const copied = await copyArtifact({ ...deps, store: context.store }, { from, to, digest, ...by });
   if (!copied.ok) return copyFailed(copied.error, request.query.from);
   const [path] = request.url.split("?", 1);
   return { status: 201, headers: { Location: `${path}/${shown}` }, body: null };

@@ -90,8 +90,8 @@ async function start(context: Context, request: ScanCall, deps: ScanApiDeps): Pr
   const { manifest, sbom } = resolved.value;
   const { actor } = requestActor(context, request.identity);
   const scan = { ...manifest, trigger: "MANUAL" } as const;
-  const outcome = await (sbom?.start({ ...scan, actor }) ??
-    deps.scans.start({ ...scan, operator: actor }));
+  const outcome = await (sbom?.start({ ...scan, actor }, context.store) ??
+    deps.scans.start({ ...scan, operator: actor }, context.store));
   context.jobs.wake();
   return replyTo(outcome);
 }
@@ -101,7 +101,8 @@ async function stop(context: Context, request: ScanCall, deps: ScanApiDeps): Pro
   if (!resolved.ok) return resolved.error;
   const { manifest, sbom } = resolved.value;
   const by = requestActor(context, request.identity);
-  if (sbom !== null) return replyTo(await sbom.stop({ ...manifest, actor: by.actor }));
+  if (sbom !== null)
+    return replyTo(await sbom.stop({ ...manifest, actor: by.actor }, context.store));
   return replyTo(await stopScan(context.store, manifest, by));
 }
 

@@ -1,0 +1,154 @@
+// Runs a changing request of the management API, and makes sure that the audit log has its client and
+// its values (ADR 0056).
+
+import { errorMessage, ok } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import { sourceOf } from "../../../auth/event-source.ts";
+import { actorOf } from "../../../auth/identity.ts";
+import { sessionIn, nameOf as sessionName } from "../../../auth/sessions.ts";
+import { auditTermsOf } from "../../../events/audit-terms.ts";
+import type { EventSource, OutboxEvent } from "../../../events/event.ts";
+import { projectOfEvent } from "../../../events/event-index.ts";
+import { addEvents } from "../../../events/outbox.ts";
+import { recordingStore } from "../../../events/recording-store.ts";
+import type { ApiReply, ApiRequest, Route } from "../../../management/route.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
+import { apiBase } from "../../../schema/index.ts";
+import { sessionSource } from "../../logins/sessions.store.ts";
+import { changesBetween, isRecord, truncate } from "./changes.ts";
+import { hidden, isSecretField } from "./redaction.ts";
+import type { ReadState, RouteCall } from "./states.api.ts";
+import { findSubject, unaudited } from "./subjects.api.ts";
+
+const nameCharsMax = 512;
+
+/** Returns the routes, with the handlers of those that can change something wrapped. */
+export function withRecording(routes: readonly Route[]): Route[] {
+  return routes.map((route) => {
+    // Browsers sign in and out with GET. The token service is on the path of every pull.
+    const isRead = route.method === "GET" || route.method === "HEAD";
+    if ((isRead && !route.path.startsWith("/c/")) || route.path === "/service/token") return route;
+    return {
+      ...route,
+      handle: (context, request) => handleRecorded({ context, request, route, routes }),
+    };
+  });
+}
+
+async function handleRecorded(call: RouteCall): Promise<ApiReply> {
+  const { context, request, route } = call;
+  const state = findSubject(route)?.state;
+  const source = sourceOfRequest(request);
+  const seen = { commits: false, writes: false, events: false };
+  const store = recordingStore(context.store, {
+    source,
+    ...(state && { readState: (reader: Reader) => tryState(state, reader, call) }),
+    describe: (events, before, after) =>
+      withChanges(call, events, { before, after, isFirst: !seen.events }),
+    onCommit({ hasWrites, hasEvents }) {
+      seen.commits = true;
+      seen.writes ||= hasWrites;
+      seen.events ||= hasEvents;
+    },
+  });
+  const auth = { ...context.auth, ...context.auth.withStore?.(store) };
+  const reply = await route.handle({ ...context, store, auth }, request);
+  const isDryRun = sentFields(call)["dry_run"] === true;
+  // A handler that ran no transaction here may have acted in another way.
+  const mayHaveActed = reply.status < 300 && (seen.writes || !(seen.commits || isDryRun));
+  // An anonymous client must not be able to fill the log.
+  const isAudited = request.identity.type !== "anonymous" && !unaudited.has(route.operation);
+  if (mayHaveActed && isAudited && !seen.events) await logRequest(call, source);
+  return reply;
+}
+
+function sourceOfRequest(request: ApiRequest): EventSource {
+  const { identity, headers } = request;
+  const source = sourceOf({ identity, request });
+  const isSession = source.credential !== undefined && headers.authorization === undefined;
+  const secret = isSession ? sessionIn(headers.cookie) : null;
+  return secret === null ? source : { ...source, ...sessionSource(sessionName(secret)) };
+}
+
+/** Returns undefined on a failure, because a damaged record must still be replaceable. */
+async function tryState(state: ReadState, reader: Reader, call: RouteCall): Promise<unknown> {
+  try {
+    return await state(reader, call);
+  } catch (error) {
+    const fields = { operation: call.route.operation, error: errorMessage(error) };
+    call.context.env.log.warn("cannot read an object's values for the audit log", fields);
+    return undefined;
+  }
+}
+
+function withChanges(
+  call: RouteCall,
+  events: readonly OutboxEvent[],
+  {
+    before,
+    after,
+    isFirst,
+  }: { readonly before: unknown; readonly after: unknown; readonly isFirst: boolean },
+): readonly OutboxEvent[] {
+  const { request, route } = call;
+  const hasStates = before !== undefined && after !== undefined;
+  if (events.length === 0) {
+    const changes = hasStates && route.method !== "DELETE" ? changesBetween(before, after) : [];
+    return changes.length === 0 ? [] : [{ ...requestEvent(call), changes }];
+  }
+  // The values must not reach the log of a project that the change only touches.
+  const resource = findSubject(route)?.resource;
+  const main =
+    events.find((event) => auditTermsOf(event).resourceType === resource) ??
+    events.find((event) => isFirst && projectOfEvent(event) === (request.project?.name ?? null));
+  if (main === undefined) return events;
+  // A request to a schedule can start a job instead, which changes no state.
+  const changes =
+    hasStates && auditTermsOf(main).resourceType !== "job"
+      ? changesBetween(before, after, sentFields(call))
+      : changesBetween(null, sentFields(call));
+  return events.map((event) =>
+    event === main && changes.length > 0 ? { ...event, changes } : event,
+  );
+}
+
+/** Leaves out the fields that the route does not declare, which had no effect. Logins have no values. */
+function sentFields({ route, request }: RouteCall): Record<string, unknown> {
+  if (route.access === "open" || unaudited.has(route.operation)) return {};
+  const declared = (schema: object | undefined, value: unknown) => {
+    if (schema === undefined || !isRecord(value)) return [];
+    const known = "properties" in schema && isRecord(schema.properties) ? schema.properties : value;
+    return Object.entries(value).filter(([name]) => Object.hasOwn(known, name));
+  };
+  const { query, body } = route.schema;
+  return Object.fromEntries([...declared(query, request.query), ...declared(body, request.body)]);
+}
+
+/** The event for a handler that writes none. It has its own resource type, so no consumer acts on it. */
+function requestEvent({ context, request, route }: RouteCall): OutboxEvent {
+  const params = isRecord(request.params) ? request.params : {};
+  const path = route.path
+    .replace(apiBase, "")
+    .replace(/:(\w+)/g, (_, name: string) => (isSecretField(name) ? hidden : String(params[name])));
+  return {
+    type: "managed",
+    resource: "request",
+    operation: route.method === "DELETE" ? "delete" : "update",
+    name: truncate(path, nameCharsMax),
+    details: route.operation,
+    project: request.project?.name ?? null,
+    actor: actorOf(request.identity),
+    occurredMs: context.env.clock.now(),
+  };
+}
+
+/** The request has already taken effect, so after a failure its entry goes to the server's log. */
+async function logRequest(call: RouteCall, source: EventSource): Promise<void> {
+  const { env, store } = call.context;
+  const event = { ...requestEvent(call), source, changes: changesBetween(null, sentFields(call)) };
+  const error = await runTransaction<void, never>(store, async (transaction) =>
+    ok(addEvents(transaction, [event])),
+  ).then((logged) => (logged.ok ? null : logged.error.code), errorMessage);
+  if (error === null) return;
+  env.log.error("cannot write an entry to the audit log", { entry: JSON.stringify(event), error });
+}

@@ -1,0 +1,146 @@
+// Every changing route is audited, and none can put a secret into the log.
+
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import test from "node:test";
+import type { Store } from "@sampan/kv/txn";
+import { withAuth } from "../../../auth/testing/auth-world.ts";
+import { decodeEvent } from "../../../events/outbox.ts";
+import { type ApiRequest, type Context, type Route, reply } from "../../../management/route.ts";
+import { admin } from "../../../management/testing/api-world.ts";
+import { withRegistry } from "../../../management/testing/matrix-world.ts";
+import { routes } from "../../../management/testing/routes.ts";
+import { outboxRange } from "../../../meta/keys.ts";
+import { type ApiEvent, apiBase, changeText } from "../../../schema/index.ts";
+import { fullEvent } from "../event.api.ts";
+import { withRecording } from "./recording.api.ts";
+import { findSubject, unaudited } from "./subjects.api.ts";
+
+const changing = routes.filter(({ method }) => method !== "GET" && method !== "HEAD");
+const audited = changing.filter(({ operation }) => !unaudited.has(operation));
+
+/** Empties the outbox, and returns its events. */
+async function takeEntries(store: Store): Promise<ApiEvent[]> {
+  const outcome = await store.transact(async (transaction) => {
+    const rows = await transaction.scan(outboxRange(0n), { limit: 1_000 });
+    for (const { key } of rows) transaction.delete(key);
+    return rows.map(({ value }) => fullEvent({ ...decodeEvent(value), seq: 0 }));
+  });
+  ok(outcome.type === "committed");
+  return outcome.value;
+}
+
+test("subjects.api.ts covers every changing route, and exempts only routes that exist", () => {
+  deepEqual(
+    audited.filter((route) => findSubject(route) === null).map(({ path }) => path),
+    [],
+  );
+  equal(changing.length - audited.length, unaudited.size);
+});
+
+interface Schema {
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly items?: Schema;
+  readonly anyOf?: readonly Schema[];
+}
+
+/** Fills every field, and adds one that the schema lacks. Ordinary fields get a URL with credentials. */
+function withCanaries(schema: Schema = {}, name = ""): unknown {
+  if (schema.anyOf) return withCanaries(schema.anyOf[0], name);
+  if (schema.items) return [withCanaries(schema.items, name)];
+  if (!schema.properties || Object.keys(schema.properties).length === 0) {
+    const isSecret = /pass|secret|token|key|credential$|header|code/.test(name);
+    return isSecret ? "Canary" : "https://Canary:Canary@example.com/?sig=Canary";
+  }
+  const fields = Object.entries(schema.properties).map(([key, each]) => [
+    key,
+    withCanaries(each, key),
+  ]);
+  return { ...Object.fromEntries(fields), added_later: "Canary" };
+}
+
+test("every changing route is logged without secrets, even if its handler writes no event", () =>
+  withAuth(async ({ env, store, auth }) => {
+    await takeEntries(store);
+    const silent = audited.map(
+      (route): Route => ({ ...route, handle: async () => reply(200, null) }),
+    );
+    const credentialRef = { type: "access-token", userId: 1, tokenId: 7 } as const;
+    for (const { operation, schema, handle } of withRecording(silent)) {
+      const request: Partial<ApiRequest> = {
+        identity: { type: "user", name: "ann", id: 1, admin: true, credentialRef },
+        clientAddress: "::ffff:192.0.2.1",
+        headers: { authorization: "Canary" },
+        query: withCanaries(schema.query),
+        body: withCanaries(schema.body),
+      };
+      await handle({ env, store, auth } as Context, request as ApiRequest);
+      const entries = await takeEntries(store);
+      const clients = entries.map(
+        (entry) => `${entry.username} ${entry.client_address} ${entry.credential}`,
+      );
+      deepEqual(clients, ["ann 192.0.2.1 access-token:7"], operation);
+      deepEqual(
+        entries[0]?.changes?.map(changeText).filter((text) => /canary/i.test(text)) ?? [],
+        [],
+        operation,
+      );
+    }
+  }));
+
+/** With this response, the peer passes for a registry, a scanner and a preheat provider. */
+const peerResponse = JSON.stringify({
+  scanner: { name: "a", vendor: "a", version: "1" },
+  capabilities: [
+    {
+      consumes_mime_types: ["application/vnd.docker.distribution.manifest.v2+json"],
+      produces_mime_types: ["application/vnd.security.vulnerability.report; version=1.1"],
+    },
+  ],
+});
+
+test("real requests are logged with their client, and with the old and new values", (t) =>
+  withRegistry(async ({ store, send, lines }) => {
+    const peer = createServer((_, response) => {
+      response.setHeader("Docker-Distribution-API-Version", "registry/2.0").end(peerResponse);
+    });
+    await once(peer.listen(0, "127.0.0.1"), "listening");
+    t.after(() => peer.close().closeAllConnections());
+    const { publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+    const file = new URL(
+      "../../../../src/features/audit/recording/testdata/requests.txt",
+      import.meta.url,
+    );
+    const script = readFileSync(file, "utf8")
+      .replaceAll("{peer}", `http://127.0.0.1:${(peer.address() as AddressInfo).port}`)
+      .replaceAll("{key}", JSON.stringify(publicKey.export({ type: "spki", format: "pem" })));
+    await takeEntries(store);
+    const wrong: string[] = [];
+    let id = "";
+    for (const line of script.split("\n").filter((each) => /^\w/.test(each))) {
+      const [, method = "", target = "", body = null, expected = ""] =
+        /^(\w+) (\S+)(?: (.+))? => (.+)$/.exec(line.replaceAll("{id}", id)) ?? [];
+      const path = target.startsWith("/v2/") ? target : apiBase + target;
+      const response = await send({ method, path, body }, admin);
+      id = response.headers.get("location")?.split("/").at(-1) ?? id;
+      const entries = await takeEntries(store);
+      const text = entries
+        .flatMap(({ operation_description, changes = [] }) => [
+          operation_description,
+          ...changes.map(changeText),
+        ])
+        .join(", ");
+      const hasClient = entries.every(
+        (entry) => entry.client_address === "127.0.0.1" && entry.credential === "password:1",
+      );
+      if (response.status >= 300) wrong.push(`${method} ${target}: ${response.text}`);
+      else if (!hasClient) wrong.push(`${method} ${target} has no client: ${text}`);
+      else if (!text.includes(expected) || /canary/i.test(text))
+        wrong.push(`${method} ${target}: ${text}`);
+    }
+    deepEqual([...wrong, ...lines.filter((line) => line.includes("audit log"))], []);
+  }));
