@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { ok } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
 import { SignJWT } from "jose";
 import type { ProjectName } from "../core/project-name.ts";
@@ -18,6 +17,7 @@ import { createPasswordLogin } from "./passwords/password-login.ts";
 import { createPasswords } from "./passwords/passwords.ts";
 import type { AuthWorld } from "./testing/auth-world.ts";
 import { adminPassword, basic, withAuth } from "./testing/auth-world.ts";
+import { createTokens } from "./tokens/tokens.ts";
 import { revalidateMs } from "./verification/credential-cache.ts";
 import { createVerification } from "./verification/verification.ts";
 
@@ -196,11 +196,11 @@ test("a forged, altered or expired token is refused", () =>
       assert.equal(await verdict(auth, `Bearer ${forged}`, what), invalid);
     }
     const snapshot = await store.snapshot();
-    const key = await findSetting<{ privateKey: object }>(snapshot, "token-key");
+    const key = await findSetting<{ kid: string; privateKey: object }>(snapshot, "token-key");
     snapshot.release();
     const signed = (audience: string, issuer: string) =>
       new SignJWT({ access: claims.access, basis: claims.basis })
-        .setProtectedHeader({ alg: "ES256" })
+        .setProtectedHeader({ alg: "ES256", kid: key?.kid ?? "" })
         .setIssuer(issuer)
         .setAudience(audience)
         .setSubject("admin")
@@ -426,7 +426,7 @@ test("many anonymous tokens do not evict cached passwords", () =>
       expiresMs: env.clock.now() + 1_800_000,
     };
     // Real signatures would be slow and are not under test.
-    const tokens = { issue: () => assert.fail(), verify: async () => ok(anonymous) };
+    const tokens = { ...createTokens(env, { store }), verify: async () => anonymous };
     const verification = createVerification(env, {
       uses: { record: () => {} },
       store,

@@ -1,9 +1,10 @@
-// Rotations on a whole management API. A second `Auth` or job stands for another registry.
+// Rotations on a whole management API. A new job stands for another registry, or for a restart.
 
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from "node:assert/strict";
+import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { createAuth } from "../../auth/auth.ts";
+import { type AuthWorld, withAuth } from "../../auth/testing/auth-world.ts";
 import { createScannerCredentials } from "../../auth/tokens/scanner-credential.ts";
 import { createTokens } from "../../auth/tokens/tokens.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
@@ -14,10 +15,10 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { value } from "../../meta/testing/meta-world.ts";
 import type { ApiKey } from "../../schema/keys.ts";
 import { counterKey } from "../pulls/pull-keys.store.ts";
-import { createLazyRuleMatcher } from "../workload-identity/index.ts";
 import { replaceRevivedKey } from "./lost-revocations.ts";
 import { createMasterKeys, masterKeysOf } from "./master-keys.ts";
 import { readKeys } from "./rings.ts";
+import { rotate as rotateKey } from "./rotation.ts";
 import { createRotationJob } from "./rotation.job.ts";
 import { openSecret, sealSecret } from "./sealed-secrets.ts";
 import { checkMasterKey } from "./startup.ts";
@@ -29,7 +30,7 @@ const address = "https://remote.example";
 /** A kind of record that the rotation has never been told about. */
 const recordKey = bytes(featurePrefix("groups", 200));
 
-const newJob = ({ env, store }: Api) =>
+const newJob = ({ env, store }: AuthWorld) =>
   createRotationJob(env, { store, masters: masterKeysOf(store) });
 const seal = async ({ env, store }: Api) =>
   value(await sealSecret(env, store, { secret: "späte Öffnung", address }));
@@ -76,7 +77,7 @@ async function findings({ call }: Api): Promise<string[]> {
     .sort();
 }
 
-async function finish(api: Api): Promise<void> {
+async function finish(api: AuthWorld): Promise<void> {
   const job = newJob(api);
   await job.step(signal);
   api.pass(32 * minuteMs);
@@ -130,49 +131,48 @@ check("secrets survive rotations, crashes and a request that stores one late", a
   await put(store, recordKey, {});
 });
 
-check("another registry accepts old and new tokens, until their key ends", async (api) => {
-  const { env, store, pass } = api;
-  const other = createAuth(
-    env,
-    { store, matchRule: createLazyRuleMatcher(env) },
-    { mode: "token" },
-  );
-  const issue = async () =>
-    value(
-      await createScannerCredentials(env, { store }).issue("team/app" as RepositoryName, 86_400),
-    );
-  async function expectValid(credential: object, isValid: boolean): Promise<void> {
-    for (const authorization of Object.values(credential)) {
-      const caller = { authorization, clientAddress: null, origin: "http://registry.example" };
-      equal((await other.check(caller, { type: "version" })).ok, isValid);
+test("another registry accepts old and new tokens, until their key ends", () =>
+  withAuth(async (world) => {
+    const { env, store, pass, auth: other } = world;
+    const masters = masterKeysOf(store);
+    const replaceKey = async (oldKeys: "retire" | "revoke") =>
+      value(await rotateKey(env, { store, masters }, { target: "token", oldKeys, actor: "admin" }));
+    const issue = async () =>
+      value(
+        await createScannerCredentials(env, { store }).issue("team/app" as RepositoryName, 86_400),
+      );
+    async function expectValid(credential: object, isValid: boolean): Promise<void> {
+      for (const authorization of Object.values(credential)) {
+        const caller = { authorization, clientAddress: null, origin: "http://registry.example" };
+        equal((await other.check(caller, { type: "version" })).ok, isValid);
+      }
     }
-  }
-  const first = await issue();
-  await expectValid(first, true);
-  await rotate(api, "token");
-  const second = await issue();
-  await expectValid(second, true);
-  pass(30 * minuteMs);
-  await expectValid(first, true);
-  pass(2 * minuteMs);
-  await expectValid(first, false);
-  await expectValid(second, true);
-  await finish(api);
-  deepEqual(await states(api, "token"), ["active"]);
-  await expectValid(second, true);
-  await rotate(api, "token", { revoke: true });
-  pass(3_000);
-  await expectValid(second, false);
-
-  const third = await issue();
-  for (const loss of [null, { evidence: "a test" }]) {
-    await store.transact((transaction) =>
-      replaceRevivedKey(env, masterKeysOf(store), transaction, { ...firstEpoch, loss }),
-    );
+    const first = await issue();
+    await expectValid(first, true);
+    await replaceKey("retire");
+    const second = await issue();
+    await expectValid(second, true);
+    pass(30 * minuteMs);
+    await expectValid(first, true);
+    pass(2 * minuteMs);
+    await expectValid(first, false);
+    await expectValid(second, true);
+    await finish(world);
+    equal((await readKeys(store, "token")).length, 1);
+    await expectValid(second, true);
+    await replaceKey("revoke");
     pass(3_000);
-    await expectValid(third, loss === null);
-  }
-});
+    await expectValid(second, false);
+
+    const third = await issue();
+    for (const loss of [null, { evidence: "a test" }]) {
+      await store.transact((transaction) =>
+        replaceRevivedKey(env, masters, transaction, { ...firstEpoch, loss }),
+      );
+      pass(3_000);
+      await expectValid(third, loss === null);
+    }
+  }));
 
 check("a rotation waits for older releases, and then keeps them out", async (api) => {
   const { store } = api;
