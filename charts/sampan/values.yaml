@@ -114,6 +114,7 @@ configuration:
   # Set the secrets of existing objects again, as `--rotate-secrets` does.
   rotateSecrets: false
   # Secret with the `username` and `password` of an administrator; by default the first password of `admin`.
+  # With a second factor, `password` must be an access token that never expires.
   loginSecret: ""
   # URL at which the Job reaches the registry; by default its Service, or its outside URL if the pods serve TLS.
   url: ""

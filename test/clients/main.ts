@@ -14,6 +14,7 @@ import { ollama } from "./models/ollama.ts";
 import { monitoring } from "./monitoring/monitoring.ts";
 import { canHaveOwnMachine, isOwnMachine, runOnOwnMachine } from "./own-machine.ts";
 import { portal } from "./portal/portal.ts";
+import { portalSecondFactor } from "./portal/second-factor.ts";
 import { buildah } from "./registry/buildah.ts";
 import { crane } from "./registry/crane.ts";
 import { cri } from "./registry/cri.ts";
@@ -63,7 +64,18 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[lazyStargz, lazyTrees, lazyPodman],
   ],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
-  features: [scan, trust, undo, portal, replication, mirror, monitoring, ...logins, scanPeers],
+  features: [
+    scan,
+    trust,
+    undo,
+    portal,
+    portalSecondFactor,
+    replication,
+    mirror,
+    monitoring,
+    ...logins,
+    scanPeers,
+  ],
   kv: kvClients,
 };
 const clients = Object.values(parts).flat();
@@ -144,7 +156,9 @@ async function main(options: Options): Promise<number> {
     const wanted =
       options.ways.some((way) => way.onOwnMachine) ||
       // Chromium must not see the interfaces that other suites create.
-      options.clients.some((client) => client.changesEtc || client.name === portal.name);
+      options.clients.some(
+        (client) => client.changesEtc || [portal, portalSecondFactor].includes(client),
+      );
     if (wanted && canHaveOwnMachine()) return await runOnOwnMachine();
   }
   process.env["PATH"] = searchPath(needs, process.env["PATH"] ?? "");

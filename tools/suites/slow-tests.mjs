@@ -159,6 +159,7 @@ export const soakTests = [
   "test/e2e/kv-health.test.ts",
   "test/e2e/kv-hosts.test.ts",
   "test/e2e/kv-recovery.test.ts",
+  "packages/cli/src/admin/second-factor.test.ts",
   "packages/cli/src/doctor/remedies.test.ts",
   "packages/registry/src/features/replication/transfer/lazy-tags.test.ts",
   "packages/sim/src/kept-seeds.test.ts",

@@ -31,6 +31,7 @@ import { sbomNoun } from "./admin/sbom.ts";
 import { scannerNoun } from "./admin/scanner.ts";
 import { scanNoun } from "./admin/scanning/scan.ts";
 import { searchVerb } from "./admin/search.ts";
+import { secondFactorNoun } from "./admin/second-factor.ts";
 import { addSession } from "./admin/session.ts";
 import { trustNoun } from "./admin/signing/trust.ts";
 import { statusVerb } from "./admin/status.ts";
@@ -117,7 +118,8 @@ function addCommands(program: Command, terminal: Terminal): void {
   program.commandsGroup("Access control:");
   addResetPassword(addNoun(program, terminal, userNoun), terminal);
   addNoun(program, terminal, groupNoun);
-  for (const noun of [memberNoun, roleNoun, robotNoun, tokenNoun]) addNoun(program, terminal, noun);
+  for (const noun of [memberNoun, roleNoun, robotNoun, tokenNoun, secondFactorNoun])
+    addNoun(program, terminal, noun);
   addNoun(program, terminal, ldapNoun);
   addNoun(program, terminal, oidcNoun);
   program.commandsGroup("Administration:");

@@ -87,6 +87,7 @@ import { createNameRouting, createRoutingFeature } from "./features/routing/inde
 import { createSbomFeature, createSbomScans } from "./features/sbom/index.ts";
 import { createScannersFeature, createSelectScanner } from "./features/scanners/index.ts";
 import { createScanning } from "./features/scanning/index.ts";
+import { createSecondFactorFeature } from "./features/second-factor/index.ts";
 import { createSecurityHubFeature } from "./features/security-hub/index.ts";
 import { createSigningFeature, createVerdicts } from "./features/signing/index.ts";
 import type { StoreCheckDeps } from "./features/storage/check.ts";
@@ -250,6 +251,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createKeysFeature(env, deps),
     createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
+    createSecondFactorFeature(env, deps),
     createOidcFeature(env, deps),
     createProjectsFeature(env, deps),
     createRoutingFeature(env, deps),

@@ -8,20 +8,21 @@ import { openTab, type Tab } from "./browser.ts";
 import type { Demo } from "./demo/demo.ts";
 import { type DemoSite, password } from "./demo/site.ts";
 
-export interface Fixture extends Demo {
-  readonly browser: Browser;
-}
+export type Fixture<Data = Demo> = Data & { readonly browser: Browser };
 
-export interface TabCheck {
+export interface TabCheck<Data = Demo> {
   readonly name: string;
   /** The account that is signed in at the start, or null for a visitor. */
   readonly user: string | null;
   readonly context?: BrowserContextOptions;
-  run(tab: Tab, demo: Demo): Promise<void>;
+  run(tab: Tab, demo: Data): Promise<void>;
 }
 
 /** Runs the check in a tab of its own, and fails it if the tab has recorded a problem. */
-export function inNewTab(fixture: Fixture, check: TabCheck): Check {
+export function inNewTab<Data extends Pick<Demo, "site">>(
+  fixture: Fixture<NoInfer<Data>>,
+  check: TabCheck<Data>,
+): Check {
   const run = async () => {
     const tab = await openTab(fixture.browser, fixture.site.url, check.context);
     try {

@@ -1,21 +1,31 @@
 // `sampan login`, `logout` and `whoami`. Logins are saved in the files that Docker and podman use,
 // so one login works for all three.
 
-import type { ApiUser } from "@sampan/registry/schema";
+import { type ApiUser, type SecondFactorStep, secondFactorStepIn } from "@sampan/registry/schema";
 import { type Command, Option } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { warnUnused } from "../ignored-flags.ts";
+import { rejectUnused } from "../input.ts";
 import { printJson } from "../output.ts";
 import { deleteLogin, saveLogin } from "../saved-login.ts";
 import { rejectSecretFlag } from "../secret-flag.ts";
 import type { Terminal } from "../terminal.ts";
 import { type Credentials, environmentPassword, readPassword } from "./client/credentials.ts";
 import { forgetServer, lastServer, rememberServer } from "./client/known-server.ts";
+import { loginTokenRequest, revokeLoginToken, savedCredentials } from "./client/login-token.ts";
 import { api } from "./client/paths.ts";
 import { printObject } from "./client/results.ts";
+import {
+  type CodeOptions,
+  codeOption,
+  createTokenWithCode,
+  enrol,
+  recoveryCodesText,
+} from "./client/second-factor.ts";
 import { createServerClient, serverUrl } from "./client/server-client.ts";
 import { createWarningPrinter } from "./client/server-warnings.ts";
-import { addVerb, verb } from "./client/verb.ts";
+import { parseLifetime } from "./client/times.ts";
+import { addVerb, type Call, verb } from "./client/verb.ts";
 
 export function addSession(program: Command, terminal: Terminal): void {
   const login = program
@@ -30,6 +40,12 @@ export function addSession(program: Command, terminal: Terminal): void {
     .option("--user <NAME>", "user name, also as -u; prompts if omitted")
     .addOption(new Option("-u, --username <NAME>").hideHelp())
     .option("--password-stdin", "read the password from standard input instead of prompting")
+    .option(codeOption.flags, codeOption.means)
+    .option(
+      "--expires <DAYS>",
+      "with a second factor, the saved token's lifetime; default: never",
+      parseLifetime,
+    )
     .option("--json", "print JSON")
     .addHelpText("after", loginExamples)
     .action((url: string | undefined, options: LoginOptions) => logIn(terminal, url, options));
@@ -49,6 +65,8 @@ export function addSession(program: Command, terminal: Terminal): void {
 
 const loginExamples = `
 An access token (sampan token create) or a robot secret works as the password.
+With a second factor, a new access token is saved in place of the password.
+sampan logout revokes it.
 
 Examples:
   sampan login registry.example.com
@@ -59,7 +77,8 @@ Examples:
   sampan logout
   sampan logout registry.example.com`;
 
-interface LoginOptions {
+interface LoginOptions extends CodeOptions {
+  readonly expires?: number;
   readonly username?: string;
   readonly user?: string;
   readonly passwordStdin?: boolean;
@@ -77,14 +96,42 @@ async function logIn(
   const server = createServerClient(url, credentials, createWarningPrinter(terminal));
   // Every registry serves this path, and it accepts robot accounts and tokens too.
   const answer = await server.ask("GET", "/v2/");
-  const isAccepted = answer.status >= 200 && answer.status < 300;
+  const step = answer.status === 401 ? secondFactorStepIn(answer.text) : null;
+  const isAccepted = step !== null || (answer.status >= 200 && answer.status < 300);
   if (isAccepted || answer.status === 401) await diagnose(terminal, url, isAccepted);
   if (!isAccepted) throw server.refused(answer);
-  const login = { username: user, password: server.password() };
+  const login = {
+    username: user,
+    password: await secretToSave({ terminal, server, options }, step),
+  };
+  const replaced = step === null ? null : await savedCredentials(terminal, url);
   const location = await saveLogin(terminal, new URL(url).host, login);
   await rememberServer(terminal.environment, url);
+  await revokeLoginToken(terminal, url, replaced);
   if (options.json === true) printJson(terminal, { url, user, kept: location });
   else terminal.out(`logged in to ${url} as ${user}\ncredentials saved in ${location}\n`);
+}
+
+/** Returns the password, or an access token if the password alone is not enough. */
+async function secretToSave(
+  call: Call<LoginOptions>,
+  step: SecondFactorStep | null,
+): Promise<string> {
+  const { terminal, server, options } = call;
+  if (step === null) {
+    rejectUnused(
+      { "--code": options.code, "--expires": options.expires },
+      "without a second factor",
+    );
+    return server.password();
+  }
+  const request = loginTokenRequest(options.expires);
+  if (step === "code") return (await createTokenWithCode(call, request)).secret;
+  rejectUnused({ "--code": options.code }, "until the second factor is set up");
+  terminal.err(`${server.user} must set up a second factor.\n`);
+  const { recovery_codes: codes, token } = await enrol(call, { token: request });
+  terminal.err(`${recoveryCodesText(codes)}\n`);
+  return (token ?? (await createTokenWithCode(call, request))).secret;
 }
 
 /** Warns of what would stop container clients. Throws if a proxy caused the login to fail. */
@@ -126,7 +173,9 @@ async function logOut(
 ): Promise<void> {
   const { environment } = terminal;
   const url = serverUrl(terminal, given);
+  const saved = await savedCredentials(terminal, url);
   const found = await deleteLogin(terminal, new URL(url).host);
+  await revokeLoginToken(terminal, url, saved);
   if (lastServer(environment) === url) await forgetServer(environment);
   if (options.json === true) printJson(terminal, { url, loggedOut: found });
   else terminal.out(found ? `logged out of ${url}\n` : `not logged in to ${url}\n`);

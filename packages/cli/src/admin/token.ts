@@ -1,19 +1,26 @@
 // `sampan token`: the current user's personal access tokens.
 
-import type { ApiAccessToken, ApiAccessTokenCreated } from "@sampan/registry/schema";
+import {
+  type ApiAccessToken,
+  type ApiAccessTokenCreated,
+  type ApiAccessTokenRequest,
+  type ApiUser,
+  secondFactorStepIn,
+} from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { findIn, printList } from "./client/lists.ts";
 import { api } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
+import { type CodeOptions, codeOption, createTokenWithCode } from "./client/second-factor.ts";
 import { parseLifetime, wholeSeconds } from "./client/times.ts";
-import { append, type Noun, verb } from "./client/verb.ts";
+import { append, type Call, type Noun, verb } from "./client/verb.ts";
 
 const daysDefault = 90;
 
-interface Creation {
+interface Creation extends CodeOptions {
   readonly expires?: number;
   readonly readOnly?: boolean;
-  readonly project?: readonly string[];
+  readonly project?: string[];
 }
 
 const create = verb<Creation>({
@@ -34,6 +41,7 @@ const create = verb<Creation>({
       parse: append,
       repeatable: true,
     },
+    codeOption,
   ],
   quiet: "the token",
   examples: [
@@ -44,16 +52,37 @@ const create = verb<Creation>({
   async run(call, name) {
     const { expires = daysDefault, readOnly = false, project = null } = call.options;
     // Check for typos here: the server accepts projects that do not exist yet.
-    for (const one of project ?? []) await call.server.demand("GET", api`/projects/${one}`);
+    for (const one of project ?? []) {
+      const answer = await call.server.ask("GET", api`/projects/${one}`);
+      if (answer.status !== 200 && secondFactorStepIn(answer.text) === null)
+        throw call.server.refused(answer);
+    }
     const days = expires === -1 ? null : expires;
     const request = { name, expires_in_days: days, read_only: readOnly, projects: project };
-    const { body } = await call.server.demand("POST", api`/users/current/tokens`, request);
-    const token = body as ApiAccessTokenCreated;
+    const token = await createToken(call, request);
     const end = wholeSeconds(token.expires_at ?? undefined) ?? "never";
     const text = `created token ${name} (expires: ${end}); it is shown only once: ${token.secret}`;
     printDone(call, { text, json: token, name: token.secret });
   },
 });
+
+/** With a second factor, neither the password nor the saved token is enough. */
+async function createToken(
+  call: Call<CodeOptions>,
+  request: ApiAccessTokenRequest,
+): Promise<ApiAccessTokenCreated> {
+  if (call.options.code !== undefined) return createTokenWithCode(call, request);
+  const { server } = call;
+  const answer = await server.ask("POST", api`/users/current/tokens`, request);
+  if (answer.status >= 200 && answer.status < 300) return answer.body as ApiAccessTokenCreated;
+  const user =
+    answer.status === 403
+      ? ((await server.ask("GET", api`/users/current`)).body as ApiUser | null)
+      : null;
+  if (user?.second_factor || secondFactorStepIn(answer.text) === "code")
+    return createTokenWithCode(call, request);
+  throw server.refused(answer);
+}
 
 const list = verb({
   name: "list",

@@ -7,6 +7,7 @@ import { readPassword, updateSavedLogin } from "./client/credentials.ts";
 import { findIn, printList } from "./client/lists.ts";
 import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
+import { ownPassword } from "./client/second-factor.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
@@ -80,6 +81,8 @@ const show = verb({
         admin: adminOf(user),
         state: stateOf(user),
         login: user.auth_source,
+        "second factor":
+          user.second_factor && `on, ${user.second_factor.recovery_codes_left} recovery codes left`,
         created: wholeSeconds(user.creation_time),
         comment: user.comment,
       },
@@ -171,9 +174,10 @@ const password = verb<{ newPasswordStdin?: boolean }>({
     const name = given ?? server.user;
     if (name === null) throw new CommandFailure("not logged in; run sampan login", 2);
     const { user_id: id = 0 } = await readUser(server, name);
+    const own =
+      name === server.user ? { user: name, password: (await ownPassword(call)).password } : null;
     const chosen = await newPassword(call);
     const { host } = new URL(server.url);
-    const own = name === server.user ? { user: name, password: server.password() } : null;
     const change = { old_password: own?.password ?? "", new_password: chosen.password };
     await server.demand("PUT", api`/users/${id}/password`, change);
     if (own !== null) await updateSavedLogin(terminal, host, { ...own, next: chosen.password });
@@ -212,7 +216,7 @@ export const userNoun: Noun = {
   nouns: [admin],
 };
 
-async function readUser(server: ServerClient, name: string): Promise<Partial<ApiUser>> {
+export async function readUser(server: ServerClient, name: string): Promise<Partial<ApiUser>> {
   // Only administrators can list users.
   if (name === server.user) {
     return (await server.demand("GET", api`/users/current`)).body as Partial<ApiUser>;

@@ -21,7 +21,7 @@ export function addResetPassword(user: Command, terminal: Terminal): void {
       "Reset a user's password without the old one. This writes directly to the data " +
         "directory on this machine, or to the database or cluster that stores its metadata, so " +
         "the server must be stopped. Without --password-stdin, a password is generated. A disabled user " +
-        "is enabled.",
+        "is enabled, and a second factor is removed.",
     )
     .option("--password-stdin", "read the new password from standard input")
     .option("--json", "print JSON")

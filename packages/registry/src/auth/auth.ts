@@ -26,6 +26,7 @@ import {
   providerUnavailable,
   readOnly,
   robotEnded,
+  secondFactorMissing,
   tooMany,
   unavailable,
   userDisabled,
@@ -33,8 +34,8 @@ import {
   workloadFailed,
   wrongPassword,
 } from "./failure.ts";
-import type { Identity, TokenAccess } from "./identity.ts";
-import { actorOf, anonymous, isAnonymous, scannedRepositoryOf } from "./identity.ts";
+import type { Identity, PasswordRef, TokenAccess } from "./identity.ts";
+import { actorOf, anonymous, isAnonymous, passwordRefOf, scannedRepositoryOf } from "./identity.ts";
 import type { Lane } from "./passwords/check-queue.ts";
 import type { PasswordChange, PasswordChangeFailure } from "./passwords/password-change.ts";
 import { changePassword } from "./passwords/password-change.ts";
@@ -122,6 +123,12 @@ export interface Auth {
 
   /** Authenticates a management API request: Basic credentials, or anonymous if there are none. */
   identify(presented: Presented): Promise<Result<Identity, AuthFailure>>;
+
+  /**
+   * The first step of a login: accepts a correct password even if its account needs a second factor.
+   * Returns null for a valid credential that is not a password.
+   */
+  checkPassword(presented: Presented): Promise<Result<PasswordRef | null, AuthFailure>>;
 
   /** Issues a token for the permitted subset of the scopes. Anonymous clients get one too. */
   issueToken(
@@ -269,6 +276,7 @@ export function createAuth(
     may: (identity, repository, action) =>
       mayUse(store, identity, { repository, actions: [action] }),
     personOf: (identity) => personOf(store, identity, env.clock.now()),
+    checkPassword: (presented) => checkPassword(verification, presented),
     identify: (presented) => identify(verification, presented),
     ...shared,
   };
@@ -286,7 +294,8 @@ const openAuth = {
   may: () => true,
   personOf: async () => everybody,
   identify: async () => ok(everybody),
-} satisfies Pick<Auth, "check" | "may" | "personOf" | "identify">;
+  checkPassword: async () => ok(null),
+} satisfies Pick<Auth, "check" | "may" | "personOf" | "identify" | "checkPassword">;
 
 interface AuthState {
   readonly store: Store;
@@ -383,12 +392,29 @@ async function identify(
   { authorization, clientAddress, noteUser }: Presented,
 ): Promise<Result<Identity, AuthFailure>> {
   if (authorization === null) return ok(anonymous);
-  const verified = await verification.verify(authorization, clientAddress);
+  return accountOf(await verification.verify(authorization, clientAddress), noteUser);
+}
+
+async function checkPassword(
+  verification: Verification,
+  { authorization, clientAddress, noteUser }: Presented,
+): Promise<Result<PasswordRef | null, AuthFailure>> {
+  const verified = await verification.verifyFirstStep(authorization ?? "", clientAddress);
+  if (!verified.ok && verified.error.code === "password-alone") {
+    noteUser?.(verified.error.user);
+    return ok(verified.error.ref);
+  }
+  const account = accountOf(verified, noteUser);
+  return account.ok ? ok(passwordRefOf(account.value)) : account;
+}
+
+function accountOf(verified: Verified, noteUser: NoteUser | undefined): Checked {
   if (verified.ok) noteUser?.(actorOf(verified.value));
   if (verified.ok && verified.value.type !== "token") return verified;
   // A registry token is valid only on /v2/: its holder may be a client that must not manage
   // anything.
   if (verified.ok || verified.error.code === "wrong") return err(wrongPassword);
+  if (verified.error.code === "password-alone") return err(secondFactorMissing(verified.error));
   if (verified.error.code === "robot-ended") return err(robotEnded(verified.error));
   if (verified.error.code === "user-disabled") return err(userDisabled(verified.error));
   if (verified.error.code === "account-refused") return err(accountRefused(verified.error));

@@ -2,11 +2,13 @@
 
 import type { RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
+import { secondFactorPhrases } from "../schema/second-factor.ts";
 import type { BearerError } from "./challenge.ts";
 import { basicChallenge, bearerChallenge } from "./challenge.ts";
 import type { AccountRefused } from "./external/external-logins.ts";
 import type { Identity, UserDisabled } from "./identity.ts";
 import type { Need } from "./permissions/need.ts";
+import type { PasswordAlone } from "./verification/password-alone.ts";
 import type { RobotEnded, WorkloadFailure } from "./verification/secret-login.ts";
 import type { VerifyFailure } from "./verification/verification.ts";
 
@@ -54,6 +56,16 @@ export function userDisabled({ user, cause }: UserDisabled): AuthFailure {
     message: messages[cause ?? "disabled"],
     challenge: basicChallenge,
   };
+}
+
+export function secondFactorMissing({
+  user,
+  step,
+}: Pick<PasswordAlone, "user" | "step">): AuthFailure {
+  const message =
+    `the user ${user} ${secondFactorPhrases[step]}, so the password alone is refused; ` +
+    "use an access token in its place, or run: sampan login";
+  return { code: "unauthorized", message, challenge: basicChallenge };
 }
 
 export function accountRefused({ message }: AccountRefused): AuthFailure {
@@ -190,6 +202,8 @@ export function verifyFailure(origin: string, need: Need, failure: VerifyFailure
     case "wrong":
       if (failure.scheme === "basic") return rejected(need, wrongPassword);
       return challengeFor(origin, need, failure.scheme === "bearer" ? "invalid_token" : null);
+    case "password-alone":
+      return rejected(need, secondFactorMissing(failure));
     case "robot-ended":
       return rejected(need, robotEnded(failure));
     case "user-disabled":

@@ -6,6 +6,7 @@ import { assert, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { salvageUser } from "../features/damaged-records/accounts.store.ts";
 import { migrateOverrides } from "../features/routing/migration.store.ts";
+import { removeFactor } from "../features/second-factor/second-factor.store.ts";
 import type { FormatFailure } from "../features/system/installation.store.ts";
 import { install, isInstalled } from "../features/system/installation.store.ts";
 import type { UpgradeOptions } from "../features/system/upgrade.store.ts";
@@ -102,7 +103,7 @@ async function migrate(
 
 /**
  * Sets a user's password without the old one, for the command that opens the store directly while
- * the server is stopped. A null password generates one.
+ * the server is stopped. A null password generates one. Also removes the second factor.
  */
 export async function resetPassword(
   env: Env,
@@ -136,6 +137,8 @@ export async function resetPassword(
   const change = { name: what.user, passwordHash: hash.value, enable: true, actor: "host", nowMs };
   const changed = await setPasswordHash(store, change);
   if (!changed.ok) return changed;
+  const removed = await removeFactor({ env, store }, changed.value, by.actor);
+  if (!removed.ok) return removed;
   return ok({ generatedPassword: what.password === null ? password : null });
 }
 

@@ -45,8 +45,7 @@ export type Identity =
  * still have (revalidation.ts). Absent if no credential was required.
  */
 export type CredentialRef =
-  /** `stamp` is the fingerprint of the password hash. */
-  | { readonly type: "password"; readonly userId: number; readonly stamp: string }
+  | PasswordRef
   /** `stamp` is the fingerprint of the CLI secret's hash. */
   | { readonly type: "cli-secret"; readonly userId: number; readonly stamp: string }
   /** An ID token of the OIDC provider. `stamp` is as for a password. */
@@ -70,6 +69,21 @@ export type CredentialRef =
   | { readonly type: "scanner"; readonly repository: RepositoryName; readonly expiresMs: number }
   /** The same for a preheat provider (preheat-credential.ts). */
   | { readonly type: "preheat"; readonly repository: RepositoryName; readonly expiresMs: number };
+
+export interface PasswordRef {
+  readonly type: "password";
+  readonly userId: number;
+  /** The fingerprint of the password hash. */
+  readonly stamp: string;
+  /** The second factor whose code the login gave. */
+  readonly factorId?: string | undefined;
+}
+
+/** Returns null unless a user logged in with a password or at the provider. */
+export function passwordRefOf(identity: Identity): PasswordRef | null {
+  const ref = identity.type === "user" ? identity.credentialRef : undefined;
+  return ref?.type === "password" ? ref : null;
+}
 
 /** A login with a workload's token (workload-login.ts). `stamp` is the revision of the rule. */
 export interface WorkloadRef {

@@ -15,7 +15,6 @@ import {
   type Session,
   useSession,
 } from "../features/logins/sessions.store.ts";
-import { findUserById } from "../features/users/users.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { AccountUses } from "./account-uses.ts";
@@ -23,8 +22,7 @@ import type { CurrentConfiguration } from "./current-configuration.ts";
 import type { Rechecks } from "./external/external-rechecks.ts";
 import { externalRefOf, type Identity } from "./identity.ts";
 import { unnoted } from "./tokens/access-token-login.ts";
-import { userIdentity } from "./verification/revalidation.ts";
-import { secretFingerprint } from "./verification/secret-fingerprint.ts";
+import { identityOn } from "./verification/revalidation.ts";
 
 export interface Sessions {
   /** Starts a session for a user who logged in with a password, and returns its secret. */
@@ -34,7 +32,7 @@ export interface Sessions {
   ): Promise<Result<string, CommitFailure | { readonly code: "no-password" }>>;
   /**
    * Returns the session's user, or null if the session has ended or never existed. With `isUse`,
-   * the request extends the session. Takes three reads and caches no session, so changes in any
+   * the request extends the session. Caches no session, so changes in any
    * process apply at once.
    */
   identify(secret: string, isUse: boolean): Promise<Identity | null>;
@@ -72,9 +70,16 @@ export function createSessions(
       }
       const secret = Buffer.from(env.random.bytes(secretBytes)).toString("base64url");
       const nowMs = env.clock.now();
-      const { userId, stamp } = user.credentialRef;
+      const { userId, stamp, factorId } = user.credentialRef;
       const hint = logoutHint === undefined ? {} : { logoutHint };
-      const session: Session = { userId, stamp, createdMs: nowMs, usedMs: nowMs, ...hint };
+      const session: Session = {
+        userId,
+        stamp,
+        factorId,
+        createdMs: nowMs,
+        usedMs: nowMs,
+        ...hint,
+      };
       const idleMsMax = (await idleMs()) * (1 + unwrittenShare);
       const name = nameOf(secret);
       const created = await createSession(store, {
@@ -88,8 +93,8 @@ export function createSessions(
     },
     async identify(secret, isUse) {
       const name = nameOf(secret);
-      const found = await readSession(store, name);
       const nowMs = env.clock.now();
+      const found = await readSession(store, name, nowMs);
       const promisedMs = await idleMs();
       const unwrittenMs = promisedMs * unwrittenShare;
       if (found === null || isIdle(found.session, nowMs, promisedMs + unwrittenMs)) return null;
@@ -102,7 +107,7 @@ export function createSessions(
         await useSession(store, name, nowMs).catch((error: unknown) => unnoted(env, error));
       }
       if (standing === "unchanged") return found.identity;
-      return (await readSession(store, name))?.identity ?? null;
+      return (await readSession(store, name, nowMs))?.identity ?? null;
     },
     end: (secret) => deleteSession(store, nameOf(secret), env.clock.now()),
   };
@@ -116,14 +121,18 @@ export function nameOf(secret: string): string {
 async function readSession(
   store: Store,
   name: string,
+  nowMs: number,
 ): Promise<{ readonly session: Session; readonly identity: Identity } | null> {
   return withSnapshot(store, async (snapshot) => {
     const session = await findSession(snapshot, name);
     if (session === null) return null;
-    const user = await findUserById(snapshot, session.userId);
-    const holds =
-      user !== null && !user.disabled && secretFingerprint(user.passwordHash) === session.stamp;
-    return holds ? { session, identity: userIdentity(user) } : null;
+    const { userId, stamp, factorId } = session;
+    const identity = await identityOn(
+      snapshot,
+      { type: "password", userId, stamp, factorId },
+      nowMs,
+    );
+    return identity === null ? null : { session, identity };
   });
 }
 

@@ -53,6 +53,7 @@ export * from "./sbom.ts";
 export * from "./scan.ts";
 export * from "./scanner.ts";
 export * from "./scrub.ts";
+export * from "./second-factor.ts";
 export * from "./security-hub.ts";
 export * from "./session.ts";
 export * from "./storage.ts";

@@ -8,6 +8,8 @@ export const loginRequestSchema = {
   properties: {
     principal: { type: "string", maxLength: 1024 },
     password: { type: "string", maxLength: 1024 },
+    /** Not in Harbor. A code from the authenticator, or a recovery code. */
+    code: { type: "string", maxLength: 64 },
   },
 } as const;
 export type ApiLoginRequest = XStatic<typeof loginRequestSchema>;

@@ -32,6 +32,12 @@ export const userSchema = {
     imported_from: { type: "string" },
     /** Not in Harbor. */
     disabled: { type: "boolean" },
+    /** Not in Harbor. Absent if the user has no second factor. */
+    second_factor: {
+      type: "object",
+      required: ["recovery_codes_left"],
+      properties: { recovery_codes_left: { type: "integer" } },
+    },
     creation_time: time,
     update_time: time,
   },

@@ -56,8 +56,8 @@ export function describeErrorResponse(
   const { status } = answer;
   switch (status) {
     case 401:
-      // The password was correct but the account is unusable, so logging in again would not help.
-      if (/^the (?:robot|user) /.test(message)) return `${message} (at ${to.url})`;
+      // The password was correct, so the server's message has the cause.
+      if (/^the (?:robot|user|code) /.test(message)) return `${message} (at ${to.url})`;
       return to.user === null
         ? `${to.url} requires authentication; log in with: sampan login ${to.url}`
         : `wrong user or password for ${to.user} at ${to.url}`;

@@ -1,22 +1,39 @@
 // Starts a browser session.
 
+import { type SecondFactorStep, secondFactorStepIn } from "@sampan/registry/schema";
 import { ApiError, request } from "../../api/client.ts";
 import { queryClient, sessionKey } from "../../api/queries.ts";
 import { loadSession } from "../../api/session.ts";
 import { text } from "./messages.ts";
+import { factorText } from "./second-factor-messages.ts";
 
 /** Throws an error with a message for the user if the registry rejects the credentials. */
-export async function logIn(principal: string, password: string): Promise<void> {
-  const body = new URLSearchParams({ principal, password });
-  await request("POST", "/c/login", { body }).catch((error: unknown) => {
+export function postLogin(target: string, body: object): Promise<Response> {
+  return request("POST", target, { body }).catch((error: unknown) => {
     throw error instanceof ApiError ? explain(error) : error;
   });
+}
+
+/** Returns null after a login, or the step that a correct password still needs. */
+export async function logIn(
+  principal: string,
+  password: string,
+  code = "",
+): Promise<SecondFactorStep | null> {
+  try {
+    await postLogin("/c/login", new URLSearchParams({ principal, password, code }));
+  } catch (error) {
+    const step = error instanceof ApiError ? secondFactorStepIn(error.message) : null;
+    if (step === null) throw error;
+    return step;
+  }
   const session = await loadSession();
   if (session.user === null) throw new Error(text("noCookie"));
   await queryClient.cancelQueries({ queryKey: sessionKey });
   // The cache holds what a visitor, or the previous user, was allowed to see.
   queryClient.removeQueries({ type: "inactive" });
   queryClient.setQueryData(sessionKey, session);
+  return null;
 }
 
 function explain(error: ApiError): Error {
@@ -25,6 +42,9 @@ function explain(error: ApiError): Error {
     return seconds === undefined ? error : new Error(text("lockedOut", { count: Number(seconds) }));
   }
   if (error.message.startsWith("cross-site ")) return new Error(text("unknownAddress"));
+  const time = /^the code is wrong .* (\S+)$/.exec(error.message)?.[1];
+  if (time !== undefined)
+    return new Error(factorText("wrongCode", { time: new Date(time).toLocaleString() }));
   if (error.status !== 401) return error;
   if (error.message.startsWith("wrong ")) return new Error(text("wrongPassword"));
   return /^the user .* is disabled/.test(error.message) ? new Error(text("userDisabled")) : error;

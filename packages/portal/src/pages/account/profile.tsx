@@ -21,6 +21,7 @@ import {
 import { logIn } from "./log-in.ts";
 import { useText } from "./messages.ts";
 import { NewPassword } from "./new-password.tsx";
+import { SecondFactorSection } from "./second-factor.tsx";
 
 export function ProfilePage(): ReactNode {
   const t = useText();
@@ -46,6 +47,7 @@ export function ProfilePage(): ReactNode {
       <Section title={t("password")} description={t("passwordHint")}>
         <PasswordForm user={user} />
       </Section>
+      <SecondFactorSection user={user} />
     </SimpleGrid>
   );
 }
@@ -100,8 +102,9 @@ function PasswordForm({ user }: { readonly user: ApiUser }): ReactNode {
       },
     );
     form.reset();
-    // The change has ended all of the user's sessions, including this one.
-    await logIn(user.username, password);
+    // The change has ended all of the user's sessions, including this one. A user with a second
+    // factor goes to the sign-in page.
+    if (user.second_factor === undefined) await logIn(user.username, password);
   };
   const action = useAction(change, { success: t("passwordChanged"), showsError: true });
   return (

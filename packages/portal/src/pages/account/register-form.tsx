@@ -6,6 +6,7 @@ import type { ReactNode } from "react";
 import { request } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
+import { beginEnrolment, type Enrolment } from "./enrolment.tsx";
 import {
   emailProblem,
   passwordProblem,
@@ -17,7 +18,11 @@ import { logIn } from "./log-in.ts";
 import { useText } from "./messages.ts";
 import { NewPassword } from "./new-password.tsx";
 
-export function RegisterForm(): ReactNode {
+export function RegisterForm({
+  onEnrol,
+}: {
+  readonly onEnrol: (enrolment: Enrolment) => void;
+}): ReactNode {
   const t = useText();
   const form = useForm({
     initialValues: { username: "", email: "", realname: "", password: "", repeated: "" },
@@ -38,7 +43,8 @@ export function RegisterForm(): ReactNode {
       password,
     };
     await request("POST", "/users", { body });
-    await logIn(body.username, password);
+    const step = await logIn(body.username, password);
+    if (step === "enrol") onEnrol(await beginEnrolment({ principal: body.username, password }));
   };
   const action = useAction(register, { showsError: true });
   return (

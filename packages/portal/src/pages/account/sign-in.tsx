@@ -16,14 +16,15 @@ import {
 } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import { Clock, Network, Package, ShieldCheck } from "lucide-react";
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { Link, Navigate, useOutletContext, useSearchParams } from "react-router";
-import { useAction } from "../../api/queries.ts";
+import { queryClient, useAction } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { Preferences } from "../../shell/header-menus.tsx";
 import logo from "../../shell/logo.svg";
 import { ConnectionNotes } from "../health/connection-notes.tsx";
+import { beginEnrolment, CodeInput, type Enrolment, EnrolmentDialog } from "./enrolment.tsx";
 import { required } from "./fields.ts";
 import { logIn } from "./log-in.ts";
 import { useText } from "./messages.ts";
@@ -39,7 +40,14 @@ export function SignInPage(): ReactNode {
   const { user, info } = useSession();
   const [parameters] = useSearchParams();
   const next = returnPath(parameters.get("next"));
-  if (user !== null || info.sampan_auth === "none") return <Navigate to={next} replace />;
+  const [enrolment, setEnrolment] = useState<Enrolment | null>(null);
+  const endEnrolment = () => {
+    queryClient.removeQueries({ type: "inactive" });
+    setEnrolment(null);
+  };
+  // An enrolment signs the user in, but the page must stay until they have saved the recovery codes.
+  const isDone = user !== null && enrolment === null;
+  if (isDone || info.sampan_auth === "none") return <Navigate to={next} replace />;
 
   const isRegistering = info.self_registration && parameters.has("register");
   const title = t(isRegistering ? "register" : "signIn");
@@ -66,7 +74,12 @@ export function SignInPage(): ReactNode {
           {oidc("localAccount")}
         </Anchor>
       )}
-      {isRegistering ? <RegisterForm /> : !hidesForm && <SignInForm />}
+      {isRegistering ? (
+        <RegisterForm onEnrol={setEnrolment} />
+      ) : (
+        !hidesForm && <SignInForm onEnrol={setEnrolment} />
+      )}
+      {enrolment && <EnrolmentDialog enrolment={enrolment} onClose={endEnrolment} />}
       <ConnectionNotes />
       {info.self_registration && (
         <Text size="sm" ta="center">
@@ -117,15 +130,22 @@ export function SignInLayout({
   );
 }
 
-function SignInForm(): ReactNode {
+function SignInForm({ onEnrol }: { readonly onEnrol: (enrolment: Enrolment) => void }): ReactNode {
   const t = useText();
+  const [needsCode, setNeedsCode] = useState(false);
   const form = useForm({
-    initialValues: { username: "", password: "" },
+    initialValues: { username: "", password: "", code: "" },
     validate: { username: required, password: required },
   });
-  const action = useAction(() => logIn(form.values.username.trim(), form.values.password), {
-    showsError: true,
-  });
+  const signIn = async (): Promise<void> => {
+    const { username, password, code } = form.values;
+    const principal = username.trim();
+    const step = await logIn(principal, password, code);
+    if (step === "enrol") onEnrol(await beginEnrolment({ principal, password }));
+    if (step === "code" && needsCode) form.setFieldError("code", required(code));
+    setNeedsCode(step === "code");
+  };
+  const action = useAction(signIn, { showsError: true });
   return (
     <form noValidate onSubmit={form.onSubmit(() => action.mutate())}>
       <Stack>
@@ -146,6 +166,7 @@ function SignInForm(): ReactNode {
           maxLength={1024}
           {...form.getInputProps("password")}
         />
+        {needsCode && <CodeInput autoFocus {...form.getInputProps("code")} />}
         <Button type="submit" loading={action.isPending} mt={4}>
           {t("signIn")}
         </Button>

@@ -13,8 +13,10 @@ import { EmptyState } from "../../components/states.tsx";
 import { RowMenu, Toolbar } from "../../components/toolbar.tsx";
 import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useFactorText } from "../account/second-factor-messages.ts";
 import { LdapImportButton } from "../groups/ldap-import.tsx";
 import { useText } from "./messages.ts";
+import { ResetFactorDialog } from "./reset-factor-dialog.tsx";
 import { ResetPasswordDialog } from "./reset-password-dialog.tsx";
 import { type UserChange, UserChangeDialog } from "./user-change-dialog.tsx";
 import { UserDialog } from "./user-dialog.tsx";
@@ -23,7 +25,7 @@ import { UserTokensDialog } from "./user-tokens-dialog.tsx";
 /** This user cannot be deleted or demoted, and is the caller if authentication is off. */
 const initialAdminId = 1;
 
-type UserAction = "edit" | "password" | "tokens" | UserChange;
+type UserAction = "edit" | "password" | "factor" | "tokens" | UserChange;
 
 /** The login provider owns such a user's profile and password. */
 function isExternal({ auth_source: source = "local" }: ApiUser): boolean {
@@ -33,6 +35,7 @@ function isExternal({ auth_source: source = "local" }: ApiUser): boolean {
 export function UsersPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
+  const factor = useFactorText();
   const ownId = useSession().user?.user_id ?? initialAdminId;
   const list = useListState({ defaultSort: "username" });
   const users = usePage<ApiUser>("/users", {
@@ -55,6 +58,7 @@ export function UsersPage(): ReactNode {
               <Badge color="blue">{t("administrator")}</Badge>
             )}
             {isExternal(user) && <Badge color="gray">{user.auth_source?.toUpperCase()}</Badge>}
+            {user.second_factor && <Badge color="green">{factor("title")}</Badge>}
             {user.user_id === ownId && <Badge color="gray">{t("you")}</Badge>}
           </Group>
           <Text size="xs" c="dimmed">
@@ -134,6 +138,7 @@ interface UserMenuProps {
 function UserMenu({ user, isSelf, onChoose }: UserMenuProps): ReactNode {
   const t = useText();
   const common = useCommonText();
+  const factor = useFactorText();
   const isProtected = isSelf || user.user_id === initialAdminId;
   const adminChange = user.sysadmin_flag ? "revokeAdmin" : "grantAdmin";
   return (
@@ -143,6 +148,9 @@ function UserMenu({ user, isSelf, onChoose }: UserMenuProps): ReactNode {
       )}
       {!isSelf && !isExternal(user) && (
         <Menu.Item onClick={() => onChoose("password")}>{t("resetPassword")}</Menu.Item>
+      )}
+      {!isSelf && user.second_factor && (
+        <Menu.Item onClick={() => onChoose("factor")}>{factor("reset")}</Menu.Item>
       )}
       <Menu.Item onClick={() => onChoose("tokens")}>{t("tokens")}</Menu.Item>
       {!isProtected && (
@@ -171,6 +179,7 @@ interface ActionDialogProps {
 function ActionDialog({ action, ...props }: ActionDialogProps): ReactNode {
   if (action === "edit") return <UserDialog {...props} />;
   if (action === "password") return <ResetPasswordDialog {...props} />;
+  if (action === "factor") return <ResetFactorDialog {...props} />;
   if (action === "tokens") return <UserTokensDialog {...props} />;
   return <UserChangeDialog change={action} {...props} />;
 }

@@ -83,6 +83,16 @@ export function SettingsForm({ items }: { items: ApiConfiguration }): ReactNode 
       <SimpleGrid cols={{ base: 1, md: 2 }}>
         <Section title={t("authentication")}>
           <Stack>
+            <NativeSelect
+              {...described("second_factor_required")}
+              data={(["none", "admins", "all"] as const).map((value) => ({
+                value,
+                label: t(`factor-${value}`),
+              }))}
+              styles={narrow}
+              value={values.second_factor_required}
+              onChange={(event) => edit({ second_factor_required: event.currentTarget.value })}
+            />
             {duration("session_timeout", "minutes")}
             {duration("token_expiration", "minutes")}
             {toggle("self_registration", (items["auth_mode"]?.value ?? "db_auth") !== "db_auth")}

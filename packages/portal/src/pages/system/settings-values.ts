@@ -8,6 +8,7 @@ export interface Settings {
   readonly self_registration: boolean;
   readonly session_timeout: number | string;
   readonly token_expiration: number | string;
+  readonly second_factor_required: string;
   readonly project_creation_restriction: string;
   readonly public_project_restriction: string;
   readonly anonymous_access: boolean;
@@ -27,6 +28,7 @@ export function settingsOf(items: ApiConfiguration): Settings {
     self_registration: value("self_registration") === true,
     session_timeout: Number(value("session_timeout")),
     token_expiration: Number(value("token_expiration")),
+    second_factor_required: String(value("second_factor_required") ?? "none"),
     project_creation_restriction: String(value("project_creation_restriction")),
     public_project_restriction: String(value("public_project_restriction")),
     anonymous_access: value("anonymous_access") !== false,

@@ -6,6 +6,8 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import { findAccessToken, hasEnded } from "../../features/logins/access-tokens.store.ts";
 import { findRobot } from "../../features/robots/robots.store.ts";
+import { readRequirement } from "../../features/second-factor/requirement.store.ts";
+import { missingStep } from "../../features/second-factor/second-factor.core.ts";
 import { findUserById, type User } from "../../features/users/users.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
@@ -59,13 +61,23 @@ export async function personOf(store: Store, identity: Identity, nowMs: number):
   );
 }
 
-async function identityOn(
+/** Returns the owner of the credential, or null if it is no longer valid. */
+export async function identityOn(
   reader: Reader,
   credentialRef: CredentialRef,
   nowMs: number,
 ): Promise<Identity | null> {
   switch (credentialRef.type) {
-    case "password":
+    case "password": {
+      const { userId, stamp, factorId } = credentialRef;
+      const [user, required] = await Promise.all([
+        findUserById(reader, userId),
+        readRequirement(reader),
+      ]);
+      if (user === null || user.disabled || secretFingerprint(user.passwordHash) !== stamp)
+        return null;
+      return missingStep(user, required, factorId) === null ? userIdentity(user, factorId) : null;
+    }
     case "cli-secret":
     case "id-token": {
       if (credentialRef.type === "id-token" && credentialRef.expiresMs <= nowMs) return null;
@@ -103,7 +115,8 @@ async function identityOn(
 }
 
 /** Returns the identity of a user who logged in with a password or at the provider. */
-export function userIdentity(user: User): Identity {
+export function userIdentity(user: User, factorId?: string): Identity {
   const stamp = secretFingerprint(user.passwordHash);
-  return accountIdentity(user, { type: "password", userId: user.id, stamp });
+  const factor = factorId === undefined ? {} : { factorId };
+  return accountIdentity(user, { type: "password", userId: user.id, stamp, ...factor });
 }

@@ -18,6 +18,7 @@ import type { Tokens } from "../tokens/tokens.ts";
 import { createCredentialCache, createCredentialKeys, revalidateMs } from "./credential-cache.ts";
 import { parseAuthorization } from "./credentials.ts";
 import type { FailedLogins } from "./failed-logins.ts";
+import { type PasswordAlone, refusePasswordAlone, reportPasswordAlone } from "./password-alone.ts";
 import { identityNow } from "./revalidation.ts";
 import type { BasicCredentials, RobotEnded, SecretLogin, WorkloadFailure } from "./secret-login.ts";
 
@@ -26,6 +27,7 @@ export type VerifyFailure =
    * A wrong, expired or forged credential. `other` is an unsupported scheme or a malformed header.
    */
   | { readonly code: "wrong"; readonly scheme: "basic" | "bearer" | "other" }
+  | PasswordAlone
   | RobotEnded
   | UserDisabled
   | AccountRefused
@@ -39,6 +41,11 @@ export type Verified = Result<Identity, VerifyFailure>;
 export interface Verification {
   /** Returns synchronously for a recently validated credential. Hot path. */
   verify(authorization: string, clientAddress: string | null): Verified | Promise<Verified>;
+  /** Like `verify`, for a login that asks for a code next. A password alone is then no failed login. */
+  verifyFirstStep(
+    authorization: string,
+    clientAddress: string | null,
+  ): Verified | Promise<Verified>;
   /** Forces every cached credential to be revalidated before its next use. */
   revalidate(): void;
   /** Clears cached rejections. Call it after setting a password or re-enabling an account. */
@@ -180,11 +187,30 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
   }
 
   return {
-    verify,
+    verify: reportingPasswordAlone(env, deps, verify),
+    verifyFirstStep: verify,
     revalidate() {
       changes += 1;
     },
     forgetWrong: () => wrong.clear(),
+  };
+}
+
+/** A result from the cache is not reported, which bounds the writes that a client can cause. */
+function reportingPasswordAlone(
+  env: Env,
+  deps: VerificationDeps,
+  verify: Verification["verify"],
+): Verification["verify"] {
+  return (authorization, clientAddress) => {
+    const verifying = verify(authorization, clientAddress);
+    if (!(verifying instanceof Promise)) return verifying;
+    return verifying.then(async (verified) => {
+      if (!verified.ok && verified.error.code === "password-alone") {
+        await reportPasswordAlone(env, deps, verified.error, clientAddress);
+      }
+      return verified;
+    });
   };
 }
 
@@ -193,10 +219,10 @@ function isRefusal(failure: VerifyFailure): boolean {
   const { code } = failure;
   // A login in the browser restores an external user at once.
   if (code === "user-disabled" && failure.cause !== undefined) return false;
-  return code === "wrong" || code === "robot-ended" || code === "user-disabled";
+  return ["wrong", "password-alone", "robot-ended", "user-disabled"].includes(code);
 }
 
-/** Returns null for a failure of the store or the provider, which is not a failed login. */
+/** Returns null for a failure of the store or the provider, and for a login that may still succeed. */
 function auditedReason(failure: VerifyFailure): LoginFailureReason | null {
   switch (failure.code) {
     case "wrong":
@@ -209,6 +235,7 @@ function auditedReason(failure: VerifyFailure): LoginFailureReason | null {
       return "disabled";
     case "too-many":
       return "throttled";
+    case "password-alone":
     case "provider-unavailable":
     case "issuer-unavailable":
     case "contended":
@@ -285,7 +312,7 @@ async function verifyToken(
 }
 
 async function verifyBasic(
-  { secrets, passwords }: VerificationDeps,
+  { secrets, passwords, store }: VerificationDeps,
   credentials: BasicCredentials,
   clientAddress: string | null,
 ): Promise<Verified> {
@@ -297,6 +324,7 @@ async function verifyBasic(
   }
   const { user: name, password } = credentials;
   const login = await passwords.login({ name, password, clientAddress });
-  if (login.ok) return login;
-  return login.error.code === "wrong" ? wrong : err(login.error);
+  if (!login.ok) return login.error.code === "wrong" ? wrong : err(login.error);
+  const refusal = await refusePasswordAlone(store, login.value);
+  return refusal === null ? login : err(refusal);
 }

@@ -37,6 +37,8 @@ export function fullEvent(event: LogEvent): ApiEvent {
 
 const reasonTexts: Readonly<Record<LoginFailureReason, string>> = {
   wrong: "wrong user name or password",
+  "wrong-code": "wrong code of the second factor",
+  "no-code": "a password without its second factor",
   disabled: "the account is disabled",
   expired: "the account has expired",
   throttled: "too many logins",

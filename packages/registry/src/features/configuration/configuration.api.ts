@@ -16,6 +16,7 @@ import { sendToSyslog } from "../audit/syslog-client.ts";
 import { tieGroups } from "../groups/group-issuers.store.ts";
 import { claimItems, isClaimPath } from "../oidc/claims.core.ts";
 import { denyDuringUpgrade } from "../system/releases.api.ts";
+import { denyRequirement } from "../second-factor/requirement.api.ts";
 import {
   absentItems,
   type Configuration,
@@ -106,6 +107,10 @@ async function update(
   const restriction = newRestriction(before, after);
   const tooEarly = restriction && (await denyDuringUpgrade(context, `change ${restriction}`));
   if (tooEarly) return tooEarly;
+  if (after.second_factor_required !== before.second_factor_required) {
+    const refused = denyRequirement(context, request.identity, after.second_factor_required);
+    if (refused !== null) return refused;
+  }
   const { env, store } = context;
   const endpoint = after.audit_log_forward_endpoint;
   if (endpoint !== "" && endpoint !== before.audit_log_forward_endpoint) {

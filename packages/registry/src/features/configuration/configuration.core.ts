@@ -67,6 +67,13 @@ export const configurationItems = {
     means: "Idle time after which a browser session expires, in minutes",
     refuse: positive,
   },
+  second_factor_required: {
+    default: "none",
+    means: "Which local users must have a second factor: none, admins or all",
+    refuse: oneOf("none", "admins", "all"),
+    isAdded: true,
+    isExtra: true,
+  },
   robot_token_duration: {
     default: 30,
     means: "Default lifetime of a robot account, in days",
@@ -295,7 +302,11 @@ function absentFault(name: string, value: unknown): string | null {
 
 /** Returns an item with which a change restricts access and which release 0.4.0 would ignore, or null. */
 export function newRestriction(before: Configuration, after: Configuration): string | null {
-  const items = ["anonymous_access", "public_project_restriction"] as const;
+  const items = [
+    "anonymous_access",
+    "public_project_restriction",
+    "second_factor_required",
+  ] as const;
   return (
     items.find(
       (item) => after[item] !== before[item] && after[item] !== defaultConfiguration[item],

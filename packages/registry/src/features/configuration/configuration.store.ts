@@ -53,6 +53,16 @@ export async function readFullConfiguration(reader: Reader): Promise<Configurati
   return { ...defaultConfiguration, ...base, ...added, ...Object.fromEntries(known) };
 }
 
+/** Reads a single key. The item must have `isExtra`. */
+export async function readExtraItem<Name extends keyof Configuration>(
+  reader: Reader,
+  name: Name,
+): Promise<Configuration[Name]> {
+  const extra = await findSetting<Partial<Configuration>>(reader, extraSetting);
+  const configuration: Configuration = { ...defaultConfiguration, ...extra };
+  return configuration[name];
+}
+
 /** Always writes the first record, so that concurrent changes conflict. */
 async function putItems(transaction: Transaction, change: Partial<Configuration>): Promise<void> {
   for (const setting of [configurationSetting, addedSetting, extraSetting]) {

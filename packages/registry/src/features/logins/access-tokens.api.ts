@@ -56,7 +56,7 @@ export const accessTokenRoutes: readonly Route[] = [
     path: own,
     access: "user",
     schema: { body: accessTokenRequestSchema, reply: accessTokenCreatedSchema },
-    handle: create,
+    handle: createOwnToken,
   },
   {
     operation: "sampanListOwnAccessTokens",
@@ -95,7 +95,7 @@ export const accessTokenRoutes: readonly Route[] = [
 const daysDefault = 90;
 const dayMs = 24 * 60 * 60_000;
 
-async function create(
+export async function createOwnToken(
   context: Context,
   request: ApiRequest<unknown, unknown, ApiAccessTokenRequest>,
 ): Promise<ApiReply> {

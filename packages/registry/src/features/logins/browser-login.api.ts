@@ -1,19 +1,20 @@
 // Browser login and logout under /c/, the paths that Harbor's portal uses. Sessions and their CSRF
 // protection are in auth/sessions.ts.
 
+import type { Identity } from "../../auth/identity.ts";
 import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { csrfTokenOf, sessionCookie, sessionIn } from "../../auth/sessions.ts";
-import {
-  authFailed,
-  commitFailed,
-  csrfHeader,
-  failed,
-  unauthorized,
-} from "../../management/failure.ts";
+import { commitFailed, csrfHeader, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
-import type { ApiLoginRequest, ApiUserExistsRequest } from "../../schema/index.ts";
+import type { ApiUserExistsRequest } from "../../schema/index.ts";
 import { loginRequestSchema, userExistsRequestSchema } from "../../schema/index.ts";
+import {
+  type LoginRequest,
+  noPassword,
+  proveCode,
+  provePassword,
+} from "../second-factor/proof.api.ts";
 import { findUser, findUserByEmail } from "../users/users.store.ts";
 
 export const browserLoginRoutes: readonly Route[] = [
@@ -47,16 +48,19 @@ export const browserLoginRoutes: readonly Route[] = [
   },
 ];
 
-async function login(
+async function login(context: Context, request: LoginRequest): Promise<ApiReply> {
+  const user = await provePassword(context, request);
+  if (!user.ok) return user.error;
+  const proved = await proveCode(context, request, user.value);
+  return proved.ok ? beginSession(context, request, proved.value) : proved.error;
+}
+
+export async function beginSession(
   context: Context,
-  request: ApiRequest<unknown, unknown, ApiLoginRequest>,
+  request: ApiRequest,
+  identity: Identity,
 ): Promise<ApiReply> {
-  const { principal, password } = request.body;
-  const authorization = `Basic ${Buffer.from(`${principal}:${password}`).toString("base64")}`;
-  const { clientAddress, noteUser } = request;
-  const identified = await context.auth.identify({ authorization, clientAddress, noteUser });
-  if (!identified.ok) return authFailed(identified.error);
-  const begun = await context.auth.sessions.begin(identified.value);
+  const begun = await context.auth.sessions.begin(identity);
   if (begun.ok) {
     const headers = {
       "Set-Cookie": sessionCookie(begun.value, isSecure(context, request)),
@@ -64,10 +68,7 @@ async function login(
     };
     return { status: 200, headers, body: null };
   }
-  if (begun.error.code !== "no-password") return commitFailed(begun.error);
-  return unauthorized(
-    "a browser session requires a user's password, not a token, a CLI secret or a robot secret",
-  );
+  return begun.error.code === "no-password" ? noPassword : commitFailed(begun.error);
 }
 
 function isSecure(context: Context, { headers }: ApiRequest): boolean {

@@ -19,6 +19,8 @@ export interface Session {
   readonly userId: number;
   /** A fingerprint of the user's password at login. Changing the password ends the session. */
   readonly stamp: string;
+  /** The second factor that the login proved. Adding or removing one ends the session. */
+  readonly factorId?: string | undefined;
   /** Wall clock, milliseconds since the epoch. */
   readonly createdMs: number;
   /** The approximate time of the last request. It is not written on every request. */

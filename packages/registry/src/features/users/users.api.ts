@@ -236,7 +236,7 @@ function oidcMeta({ id, createdMs, updatedMs }: User, { subject, issuer }: Exter
 }
 
 export function apiUser(user: User): ApiUser {
-  const { external } = user;
+  const { external, secondFactor } = user;
   return {
     user_id: user.id,
     username: user.name,
@@ -248,6 +248,9 @@ export function apiUser(user: User): ApiUser {
     auth_source: external?.provider ?? "local",
     ...(external?.provider === "oidc" ? { oidc_user_meta: oidcMeta(user, external) } : {}),
     disabled: user.disabled,
+    ...(secondFactor && {
+      second_factor: { recovery_codes_left: secondFactor.recoveryHashes.length },
+    }),
     ...(user.imported === undefined ? {} : { imported_from: user.imported.origin }),
     creation_time: isoTime(user.createdMs),
     update_time: isoTime(user.updatedMs),

@@ -13,6 +13,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, reserveNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
+import type { SecondFactor } from "../second-factor/second-factor.core.ts";
 import type { EntryIdentity } from "./entry-identity.core.ts";
 import {
   entryKeys,
@@ -57,6 +58,7 @@ export interface User {
   /** The groups that the provider last reported. Absent for a local user. */
   readonly groupIds?: readonly number[];
   readonly imported?: ImportedUser;
+  readonly secondFactor?: SecondFactor;
 }
 
 /** What the next import of a user needs. */
@@ -115,11 +117,19 @@ export function isAdministrator({ admin, external }: User): boolean {
 /** `birthTs` identifies the creating transaction, so that a retry recognizes its own user. */
 type UserRecord = User & { readonly birthTs?: string };
 
+/**
+ * Release 0.4.0 ignores a second factor. The stored `passwordHash` of a user who has one therefore
+ * matches no password, and the real hash is in `guardedHash`.
+ */
+const guardHash = `$scrypt$ln=6,r=8,p=1$AAAA$${"A".repeat(43)}`;
+
+type StoredUser = Partial<UserRecord> &
+  Omit<UserRecord, OptionalField> & { readonly guardedHash?: string };
+
 function decodeRecord(bytes: Uint8Array): UserRecord {
-  const record = decodeJson<Partial<UserRecord> & Omit<UserRecord, OptionalField>>(
-    bytes,
-    userVersion,
-  );
+  const { guardedHash = guardHash, ...stored } = decodeJson<StoredUser>(bytes, userVersion);
+  const record =
+    stored.passwordHash === guardHash ? { ...stored, passwordHash: guardedHash } : stored;
   return { ...record, email: "", realName: "", comment: "", disabled: false, ...record };
 }
 
@@ -379,7 +389,11 @@ async function findLookAlikes(reader: Reader, name: string): Promise<User[]> {
 }
 
 export function putUser(transaction: Transaction, record: UserRecord): void {
-  transaction.put(userKey(record.name), encodeJson(userVersion, record));
+  const guard = record.secondFactor && {
+    passwordHash: guardHash,
+    guardedHash: record.passwordHash,
+  };
+  transaction.put(userKey(record.name), encodeJson(userVersion, { ...record, ...guard }));
 }
 
 /** A use is not an event, and does not count as an update. */

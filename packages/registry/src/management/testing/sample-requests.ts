@@ -38,12 +38,19 @@ const inProject = (project: string) => [
 ];
 const inSystem = [{ kind: "system", namespace: "/", access: createRobots }];
 
+const login = { principal: "admin", password: adminPassword };
+
 /** Overrides for operations whose smallest request would not reach the authorization check. */
 const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanPostToken: () => ({ body: { grant_type: "other" } }),
   setCliSecret: () => ({ body: { secret: "Chosen-123" } }),
   sampanImportUser: () => ({ body: { origin: "other", username: "admin" } }),
-  sampanLogin: () => ({ body: { principal: "admin", password: adminPassword } }),
+  sampanLogin: () => ({ body: login }),
+  sampanCreateAuthenticatorKey: () => ({ body: login }),
+  sampanEnableSecondFactor: () => ({ body: { ...login, secret: "A".repeat(32), code: "wrong" } }),
+  sampanLoginForAccessToken: () => ({ body: { ...login, token: { name: "laptop" } } }),
+  sampanReplaceRecoveryCodes: () => ({ body: login }),
+  sampanDisableSecondFactor: () => ({ body: login }),
   sampanOidcOnboard: () => ({ body: { username: "ann" } }),
   sampanSetProjectWithdrawnTrust: () => ({ body: { formats: [] } }),
   sampanSetSystemWithdrawnTrust: () => ({ body: { formats: [] } }),

@@ -61,7 +61,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
   NativeReportSummary: ["coverage", "error"],
   SecuritySummary: ["not_covered_cnt"],
   WebhookTargetObject: ["has_auth_header", "has_secret", "backlog", "dropped", "last_error"],
-  UserResp: ["auth_source", "disabled", "imported_from"],
+  UserResp: ["auth_source", "disabled", "imported_from", "second_factor"],
   // The older audit log format is a subset of the newer one.
   AuditLog: [
     "operation_description",

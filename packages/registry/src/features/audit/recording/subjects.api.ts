@@ -28,6 +28,7 @@ export const unaudited: ReadonlySet<string> = new Set([
   "pingRegistry",
   "pingScanner",
   "sampanCheckStore",
+  "sampanCreateAuthenticatorKey",
   "sampanDryRunReplication",
   "sampanPlanRestore",
   "sampanPostToken",

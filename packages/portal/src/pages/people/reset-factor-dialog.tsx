@@ -1,0 +1,25 @@
+// Asks before an administrator removes a user's second factor.
+
+import type { ApiUser } from "@sampan/registry/schema";
+import type { ReactNode } from "react";
+import { path, request } from "../../api/client.ts";
+import { ConfirmDialog } from "../../components/dialogs.tsx";
+import { useFactorText } from "../account/second-factor-messages.ts";
+
+export function ResetFactorDialog(props: {
+  readonly user: ApiUser;
+  readonly onClose: () => void;
+}): ReactNode {
+  const t = useFactorText();
+  const reset = () => request("DELETE", path`/users/${props.user.user_id}/second-factor`);
+  return (
+    <ConfirmDialog
+      title={t("reset")}
+      submitLabel={t("reset")}
+      submit={reset}
+      onClose={props.onClose}
+    >
+      {t("resetWarning", { name: props.user.username })}
+    </ConfirmDialog>
+  );
+}

@@ -1,0 +1,42 @@
+// Removes a user's second factor, and logs the changes of one.
+
+import { type Env, ok, type Result } from "@sampan/env";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import { createOutbox } from "../../events/outbox.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { findUserById, putUser, type User } from "../users/users.store.ts";
+
+/** Removes the factor that `known` has. Does nothing if it is gone or has been replaced. */
+export function removeFactor(
+  { env, store }: { readonly env: Env; readonly store: Store },
+  known: User,
+  actor: string,
+): Promise<Result<null, CommitFailure>> {
+  return runTransaction<null, never>(store, async (transaction) => {
+    const found = await findUserById(transaction, known.id);
+    if (found === null) return ok(null);
+    const { secondFactor, ...user } = found;
+    if (secondFactor === undefined || secondFactor.id !== known.secondFactor?.id) return ok(null);
+    putUser(transaction, user);
+    addFactorEvent(env, transaction, { user, actor, details: "second factor removed" });
+    return ok(null);
+  });
+}
+
+export function addFactorEvent(
+  env: Env,
+  transaction: Transaction,
+  change: { readonly user: User; readonly details: string; readonly actor?: string },
+): void {
+  const { name } = change.user;
+  const { details, actor = name } = change;
+  const outbox = createOutbox(transaction, { actor, occurredMs: env.clock.now() });
+  outbox.add({
+    type: "managed",
+    resource: "user",
+    operation: "update",
+    name,
+    project: null,
+    details,
+  });
+}
