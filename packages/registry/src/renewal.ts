@@ -10,6 +10,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import type { Distribution } from "./distribution/distribution.ts";
+import { masterKeysOf } from "./features/keys/master-keys.ts";
 import type { Replication } from "./features/replication/replication.ts";
 import type { HttpHandler } from "./http/server.ts";
 import { type Epochs, epochsOf } from "./meta/epoch.ts";
@@ -177,7 +178,8 @@ function fence<S extends Store>(store: S, retired: AbortSignal): S {
     onBegin: (step) => shared.onBegin(until(retired, step)),
     onChange: (step) => shared.onChange(until(retired, step)),
   };
-  return forwardTo(() => store, { transact, epochs });
+  // A wrapper that copies this store gets only its own members.
+  return forwardTo(() => store, { transact, epochs, masterKeys: masterKeysOf(store) });
 }
 
 /** Forgets the step at the signal, so that its instance can be freed. */
