@@ -41,7 +41,7 @@ export function isClaimPath(name: string): boolean {
 }
 
 /**
- * Returns only the claims that `profileOf` reads. The names in `paths` are also looked up as nested claims.
+ * Returns only the claims that Sampan reads. The names in `paths` are also looked up as nested claims.
  * Such a value gets a key of its own, so the results for two sources can be merged key by key.
  */
 export function usedClaims(
@@ -55,7 +55,21 @@ export function usedClaims(
     if (Object.hasOwn(claims, name)) return [name, claims[name]];
     return [nestedKey(name), paths.includes(name) ? valueAt(claims, name) : undefined];
   });
+  const { oidc_groups_claim: groups } = settings;
+  const isElsewhere =
+    valueAt(claims["_claim_names"], groups) !== undefined ||
+    (groups === "groups" && String(claims["hasgroups"]) === "true");
+  if (isElsewhere) entries.push([overageKey(groups), true]);
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+}
+
+/** Takes a result of `usedClaims`. Returns true if the user has groups that the provider left out. */
+export function hasOverage(used: Claims, { oidc_groups_claim: groups }: ClaimSettings): boolean {
+  return overageKey(groups) in used && claimOf(used, groups) === undefined;
+}
+
+function overageKey(claim: string): string {
+  return `overage ${claim}`;
 }
 
 /** Reads a result of `usedClaims`. A top-level claim wins over a nested one from any source. */

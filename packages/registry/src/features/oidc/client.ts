@@ -6,6 +6,7 @@ import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from
 import * as openid from "openid-client";
 import type { Claims } from "./claims.core.ts";
 import type { Tokens } from "./grant-secrets.core.ts";
+import { type FetchedGroups, fetchGraphGroups } from "./group-overage.ts";
 import { unsafeUrlReason } from "./issuer-url.core.ts";
 import { type IssuerMetadata, type Issuers, issuerLimits } from "./issuers.ts";
 
@@ -33,6 +34,8 @@ export interface OidcClient {
   verify(idToken: string, isFromIssuer: boolean): Outcome<Claims & { readonly sub: string }>;
   /** Returns null if the provider has no UserInfo endpoint. */
   userInfo(accessToken: string, subject: string): Outcome<Claims | null>;
+  /** Fetches the groups that did not fit into the ID token. */
+  overageGroups(accessToken: string): Promise<FetchedGroups>;
   /** Returns null if the provider has no logout endpoint. */
   logoutUrl(idToken: string | null, returnUrl: string): string | null;
 }
@@ -116,6 +119,7 @@ export async function connect(
           ? null
           : openid.fetchUserInfo(config, accessToken, subject),
       ),
+    overageGroups: (accessToken) => fetchGraphGroups(env, issuers, metadata, accessToken),
     logoutUrl(idToken, returnUrl) {
       if (unsafeUrlReason(String(metadata["end_session_endpoint"])) !== null) return null;
       const hint: Record<string, string> = idToken === null ? {} : { id_token_hint: idToken };

@@ -1,72 +1,20 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import type { AddressInfo } from "node:net";
 import { basic } from "../../auth/testing/auth-world.ts";
-import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { codeOf } from "../../management/testing/api-world.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { disablePolicies } from "../backup/restore-policies.ts";
 import { unverifiedClaims } from "./claims.core.ts";
-import { listGrants } from "./grants.store.ts";
 import { issuerLimits } from "./issuers.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
 import { createOidcProvider, exchangeLimits } from "./provider.ts";
-import { clientId, clientSecret, startProvider, type TestProvider } from "./testing/provider.ts";
-import { createVisitor, type Visitor } from "./testing/visitor.ts";
+import { clientSecret, startProvider } from "./testing/provider.ts";
+import type { Visitor } from "./testing/visitor.ts";
+import { checkOidc } from "./testing/world.ts";
 
 const minuteMs = 60_000;
 const current = "GET /api/v2.0/users/current";
-
-interface World extends Api {
-  readonly origin: string;
-  readonly provider: TestProvider;
-  visitor(): Visitor;
-  configure(items: object): Promise<void>;
-  /** Signs `ann` in, in a new browser. */
-  signedIn(): Promise<Visitor>;
-  subjects(): Promise<string[]>;
-}
-
-function checkOidc(sentence: string, body: (world: World) => Promise<void>): void {
-  check(sentence, async (api) => {
-    const origin = `http://127.0.0.1:${(api.server.address() as AddressInfo).port}`;
-    const provider = await startProvider(origin);
-    provider.accounts.set("ann", { name: "Ann Lee", email: "ann@example.com", groups: ["dev"] });
-    const configure = async (items: object) => {
-      const answer = await api.call("PUT /api/v2.0/configurations", { body: items });
-      equal(answer.status, 200, answer.text);
-    };
-    const visitor = () => createVisitor(origin);
-    const signedIn = async () => {
-      const ann = visitor();
-      equal(await ann.signIn("ann"), "/projects");
-      return ann;
-    };
-    const subjects = async () => {
-      const all = { after: null, limit: 10 };
-      const grants = await withSnapshot(api.store, (reader) => listGrants(reader, all));
-      return grants.map((grant) => grant.subject).sort();
-    };
-    try {
-      await configure({
-        auth_mode: "oidc_auth",
-        oidc_name: "Staff",
-        oidc_endpoint: provider.issuer,
-        oidc_client_id: clientId,
-        oidc_client_secret: clientSecret,
-        oidc_scope: "openid,profile,email,groups,offline_access",
-        oidc_extra_redirect_parms: '{"prompt":"consent"}',
-        oidc_groups_claim: "groups",
-        oidc_admin_group: "admins",
-        oidc_auto_onboard: true,
-        session_timeout: 10_000,
-      });
-      await body({ ...api, origin, provider, visitor, configure, signedIn, subjects });
-    } finally {
-      await provider.close();
-    }
-  });
-}
 
 async function cliLogin(ann: Visitor) {
   const user = (await (await ann.send("/api/v2.0/users/current")).json()) as {

@@ -19,6 +19,7 @@ import {
   claimItems,
   claimOf,
   groupsOf,
+  hasOverage,
   issuedMsOf,
   profileOf,
   usedClaims,
@@ -58,7 +59,16 @@ export interface OidcProvider {
   ): Outcome<ExternalProfile>;
   recheck(configuration: Configuration, subject: string): Promise<RecheckVerdict>;
   checkBearer(configuration: Configuration, token: string): Promise<BearerVerdict>;
+  /** Returns the latest user who has no groups because the provider refused to list them, or null. */
+  groupsRefusal(): GroupsRefusal | null;
   close(): void;
+}
+
+export interface GroupsRefusal {
+  readonly profile: ExternalProfile;
+  readonly reason: string;
+  /** On the monotonic clock. */
+  readonly atMs: number;
 }
 
 /**
@@ -70,8 +80,8 @@ export const exchangeLimits: { readonly running: number; readonly waiting: numbe
   waiting: 32,
 };
 
-/** Longer than the four requests of a recheck can take. */
-const leaseMs = 60_000;
+/** Longer than the four requests of a recheck and the listing of its groups can take. */
+const leaseMs = 70_000;
 const leasePollMs = 100;
 const leaseWaitMs = 10_000;
 /** The lifetime of an access token for which the provider states none. */
@@ -81,6 +91,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
   const verifying = createIssuers(env);
   const trusting = createIssuers(env, { insecure: true });
   const exchanges = new Semaphore(exchangeLimits.running);
+  const refusals = createRefusals(env);
 
   async function client(configuration: Configuration): Outcome<Connection> {
     const connected = await connect(env, configuration.oidc_verify_cert ? verifying : trusting, {
@@ -89,7 +100,9 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       clientSecret: await readConfigurationSecret(store, configuration, "oidc_client_secret"),
     });
     const claimRules = () => readClaimRules(store);
-    return connected.ok ? ok({ ...connected.value, claimRules }) : connected;
+    return connected.ok
+      ? ok({ ...connected.value, claimRules, noteGroups: refusals.note })
+      : connected;
   }
 
   async function signIn(
@@ -190,6 +203,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     },
     client,
     signIn,
+    groupsRefusal: refusals.latest,
     async recheck(configuration, subject) {
       const id = grantIdOf(configuration, subject);
       if ((await withSnapshot(store, (reader) => findGrant(reader, id))) === null) {
@@ -218,6 +232,17 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       trusting.close();
     },
   };
+}
+
+function createRefusals(env: Env) {
+  let latest: GroupsRefusal | null = null;
+  const note: Connection["noteGroups"] = (profile, reason) => {
+    if (reason !== null) {
+      env.log.warn("cannot list the OIDC groups of a user", { user: profile.name, reason });
+      latest = { profile, reason, atMs: env.clock.monotonic() };
+    } else if (latest?.profile.subject === profile.subject) latest = null;
+  };
+  return { note, latest: () => latest };
 }
 
 const storeBusy = err({ code: "unavailable", message: "the metadata store is busy" } as const);
@@ -306,7 +331,11 @@ interface ClaimRules {
   readonly paths: readonly string[];
 }
 
-type Connection = OidcClient & { claimRules(): Promise<ClaimRules> };
+interface Connection extends OidcClient {
+  claimRules(): Promise<ClaimRules>;
+  /** `refusal` is why the profile lacks its groups, or null if it has them. */
+  noteGroups(profile: ExternalProfile, refusal: string | null): void;
+}
 
 interface ReadClaims {
   readonly profile: ExternalProfile;
@@ -355,12 +384,21 @@ async function readClaims(
   const allInfo = (info.ok ? info.value : null) ?? {};
   const infoClaims = usedClaims(allInfo, configuration, paths);
   const claims = { ...idClaims, ...infoClaims };
+  const fetched = hasOverage(claims, configuration)
+    ? await client.overageGroups(accessToken)
+    : null;
+  // An outage confirms nothing, so the stored roles last only as long as in any outage of the provider.
+  // A refusal is permanent, and must not cost the user the roles that need no group.
+  if (fetched?.ok) claims[configuration.oidc_groups_claim] = fetched.value;
+  else if (fetched?.error.code === "unavailable") return err(fetched.error);
+  const profile = profileOf(subject, claims, configuration, filter);
+  client.noteGroups(profile, fetched?.ok === false ? fetched.error.message : null);
   const isIgnored = (name: string) =>
     claimOf(claims, name) === undefined &&
     [tokenClaims, allInfo].some((source) => valueAt(source, name) !== undefined);
   const onlyInToken = Object.entries(idClaims).filter(([name]) => !(name in infoClaims));
   return ok({
-    profile: profileOf(subject, claims, configuration, filter),
+    profile,
     idClaims: Object.fromEntries(onlyInToken),
     groupHashes: groupsOf(claims, configuration).map(hashGroup).sort(),
     ignoredItems: claimItems.filter((item) => isIgnored(configuration[item])),

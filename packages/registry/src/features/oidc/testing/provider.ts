@@ -24,6 +24,8 @@ export interface TestProvider {
   downPaths: RegExp | null;
   /** The token endpoint waits for this promise before it responds. */
   tokenGate: Promise<void> | null;
+  /** Fields to add to the discovery document. */
+  discovery: Record<string, unknown>;
   /** Claims to change in the ID tokens that the token endpoint returns. */
   alteredClaims: Record<string, unknown> | null;
   /** If true, those ID tokens are signed with a key that the provider does not publish. */
@@ -134,6 +136,8 @@ export async function startProvider(...registries: string[]): Promise<TestProvid
     created.use(async (context, next) => {
       if (context.path === "/token") await self.tokenGate;
       await next();
+      if (context.path.startsWith("/.well-known/"))
+        Object.assign(Object(context.body), self.discovery);
       const body = context.body as { id_token?: string } | undefined;
       const { alteredClaims, usesUnknownKey } = self;
       if (body?.id_token === undefined || (alteredClaims === null && !usesUnknownKey)) return;
@@ -151,6 +155,7 @@ export async function startProvider(...registries: string[]): Promise<TestProvid
     requests: [],
     downPaths: null,
     tokenGate: null,
+    discovery: {},
     alteredClaims: null,
     usesUnknownKey: false,
     rotateKey() {
