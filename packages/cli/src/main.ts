@@ -2,6 +2,7 @@
 // commands load their heavy dependencies lazily.
 
 import type { Command } from "commander";
+import { accessNoun } from "./admin/access.ts";
 import { advisoriesNoun } from "./admin/advisories.ts";
 import { allowlistNoun } from "./admin/allowlist.ts";
 import { artifactNoun } from "./admin/artifact.ts";
@@ -120,6 +121,7 @@ function addCommands(program: Command, terminal: Terminal): void {
   addNoun(program, terminal, groupNoun);
   for (const noun of [memberNoun, roleNoun, robotNoun, tokenNoun, secondFactorNoun])
     addNoun(program, terminal, noun);
+  addNoun(program, terminal, accessNoun);
   addNoun(program, terminal, ldapNoun);
   addNoun(program, terminal, oidcNoun);
   program.commandsGroup("Administration:");

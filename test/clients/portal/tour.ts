@@ -103,6 +103,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/users", "developer@example.com"],
     ["/admin/groups", "No groups"],
     ["/admin/roles", "Limited guest"],
+    ["/admin/access", "Project visibility"],
     ["/admin/authentication", "Login provider"],
     ["/admin/robots", "deployer"],
     ["/admin/keys", "Sealing key"],

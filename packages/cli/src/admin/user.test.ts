@@ -1,11 +1,11 @@
-// `sampan user disable` and `enable`, against a real server.
+// `sampan user disable`, `enable` and `delete`, and `sampan access report`, against a real server.
 
 import { equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createDirectory, password, run, up } from "../testing/running-server.ts";
 
-test("a disabled user is listed as such and cannot log in until enabled", async (context) => {
+test("a disabled user cannot log in until enabled, and robots stop only on request", async (context) => {
   const data = join(await createDirectory(context), "data");
   const { url } = await up(context, data, { SAMPAN_ADMIN_PASSWORD: password });
   const sampan = (line: string, login: Record<string, string> = {}) =>
@@ -13,7 +13,15 @@ test("a disabled user is listed as such and cannot log in until enabled", async 
   const created = await sampan("user create alice --email alice@example.com -q");
   const alice = { SAMPAN_USER: "alice", SAMPAN_PASSWORD: created.out.trim() };
 
-  equal((await sampan("user disable alice")).out, "disabled user alice\n");
+  await sampan("project create team", alice);
+  await sampan("robot create ci --project team", alice);
+  const disabled = await sampan("user disable alice");
+  equal(disabled.out, "disabled user alice\n");
+  match(disabled.err, /still work:\n {2}robot\$team\+ci\n.*--disable-robots/);
+  match(
+    (await sampan("access report --project team")).out,
+    /team\+ci +active +team +pull,push .* alice \(inactive\)/,
+  );
   match((await sampan("user list")).out, /^admin .* enabled +local\nalice .* disabled +local$/m);
   match((await sampan("user show alice")).out, /state +disabled/);
   match((await sampan("whoami", alice)).err, /the user alice is disabled/);
@@ -21,6 +29,12 @@ test("a disabled user is listed as such and cannot log in until enabled", async 
 
   equal((await sampan("user enable alice")).out, "enabled user alice\n");
   equal((await sampan("whoami -q", alice)).out, "alice\n");
+
+  match((await sampan("user disable alice --disable-robots --json")).out, /team\+ci/);
+  await sampan("robot enable team+ci");
+  const environment = { SAMPAN_URL: url, SAMPAN_PASSWORD: password };
+  await run(["user", "delete", "alice"], { environment, answers: ["y", "y"] });
+  match((await sampan("access report --csv")).out, /^"type","name",.*team\+ci","disabled"/s);
 });
 
 test("a running server writes failed logins to the audit log", async (context) => {

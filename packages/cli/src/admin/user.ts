@@ -11,6 +11,7 @@ import { ownPassword } from "./client/second-factor.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
+import { disableRobotsOption, type RobotOptions, withdrawAccess } from "./robots/user-robots.ts";
 
 const userWord = { "<NAME>": "the user name" } as const;
 const fullNameOption = { flags: "--full-name <TEXT>", means: "full name" };
@@ -114,26 +115,28 @@ const update = verb<{ email?: string; fullName?: string; comment?: string }>({
   },
 });
 
-const remove = verb<{ yes?: boolean }>({
+const remove = verb<RobotOptions & { yes?: boolean }>({
   name: "delete",
   words: userWord,
   description: "Delete a user. The user's roles and tokens are deleted; pushed artifacts remain.",
-  options: [yesOption],
+  options: [yesOption, disableRobotsOption],
   examples: ["sampan user delete alice --yes"],
   async run(call, name) {
     const { user_id: id = 0 } = await readUser(call.server, name);
     await confirm(call, `${name} will lose all roles and tokens.`);
-    await call.server.demand("DELETE", api`/users/${id}`);
-    printDone(call, { text: `deleted user ${name}`, json: { username: name } });
+    const change = () => call.server.demand("DELETE", api`/users/${id}`);
+    const robots = await withdrawAccess(call, { id, name, change, mayPrompt: !call.options.yes });
+    printDone(call, { text: `deleted user ${name}`, json: { username: name, ...robots } });
   },
 });
 
-const disable = verb({
+const disable = verb<RobotOptions>({
   name: "disable",
   words: userWord,
   description: "Disable a user. The password, sessions and tokens stop working.",
-  notes: "The user's roles are retained. Robots that the user created continue to work.",
-  examples: ["sampan user disable alice"],
+  options: [disableRobotsOption],
+  notes: "The user's roles are retained. Robots that the user created are listed.",
+  examples: ["sampan user disable alice", "sampan user disable alice --disable-robots"],
   run: (call, name) => setDisabled(call, name, true),
 });
 
@@ -145,11 +148,19 @@ const enable = verb({
   run: (call, name) => setDisabled(call, name, false),
 });
 
-async function setDisabled(call: Call, username: string, disabled: boolean): Promise<void> {
+async function setDisabled(
+  call: Call<RobotOptions>,
+  username: string,
+  disabled: boolean,
+): Promise<void> {
   const { user_id: id = 0 } = await readUser(call.server, username);
-  await call.server.demand("PUT", api`/users/${id}/disabled`, { disabled });
+  const change = () => call.server.demand("PUT", api`/users/${id}/disabled`, { disabled });
+  let robots = {};
+  if (disabled)
+    robots = await withdrawAccess(call, { id, name: username, change, mayPrompt: false });
+  else await change();
   const text = `${stateOf({ disabled })} user ${username}`;
-  printDone(call, { text, json: { username, disabled } });
+  printDone(call, { text, json: { username, disabled, ...robots } });
 }
 
 function adminOf(user: Partial<ApiUser>): string {

@@ -43,7 +43,7 @@ export function Duration({ start, end }: { start?: string; end?: string }): Reac
   return <span className="nowrap">{format.duration(Date.parse(end) - Date.parse(start))}</span>;
 }
 
-function NoValue(): ReactNode {
+export function NoValue(): ReactNode {
   return (
     <Text span inherit c="dimmed">
       —

@@ -54,6 +54,6 @@ export function accessCsvHeader(): string {
   return csvLine(columns);
 }
 
-export function accessCsvLine(row: ApiAccessRow): string {
+export function accessCsvLine(row: Partial<ApiAccessRow>): string {
   return csvLine(columns.map((column) => [row[column] ?? ""].flat().join(" ")));
 }

@@ -46,7 +46,9 @@ export const { useText } = defineMessages(
     disableUser: "Disable user",
     disableUserWarning:
       "The password, sessions and access tokens of {{name}} stop working until you enable the " +
-      "user again. Their project roles stay, and robots that they created keep working.",
+      "user again. Their project roles stay.",
+    userRobots: "They created these robots, which keep working unless you disable them:",
+    disableUserRobots: "Disable these robots too",
     enableUser: "Enable user",
     enableUserWarning:
       "The password of {{name}}, and all their sessions and access tokens that have not " +
@@ -220,7 +222,9 @@ export const { useText } = defineMessages(
     revokeAdminWarning: "{{name}} 将只保留其在各项目中的角色。",
     disableUser: "禁用用户",
     disableUserWarning:
-      "在重新启用之前，{{name}} 的密码、会话和访问令牌都将失效。其项目角色会保留，其创建的机器人账户不受影响。",
+      "在重新启用之前，{{name}} 的密码、会话和访问令牌都将失效。其项目角色会保留。",
+    userRobots: "该用户创建了以下机器人账户，如不禁用，它们将继续有效：",
+    disableUserRobots: "同时禁用这些机器人账户",
     enableUser: "启用用户",
     enableUserWarning:
       "{{name}} 的密码以及未过期的会话和访问令牌将恢复有效。如果该账户曾被盗用，请先重置密码并撤销令牌。",

@@ -17,6 +17,12 @@ export const peopleRoutes: RouteObject[] = [
     lazy: async () => ({ Component: (await import("./robots.tsx")).SystemRobotsPage }),
   },
   {
+    path: "access",
+    lazy: async () => ({
+      Component: (await import("../access/access-report.tsx")).AccessReportPage,
+    }),
+  },
+  {
     path: "labels",
     lazy: async () => ({ Component: (await import("../project/labels.tsx")).GlobalLabelsPage }),
   },

@@ -1,9 +1,12 @@
 // Asks before a user is promoted, demoted, disabled, enabled or deleted.
 
-import type { ApiUser } from "@sampan/registry/schema";
-import type { ReactNode } from "react";
+import { Checkbox, List, Stack } from "@mantine/core";
+import type { ApiUser, ApiUserRobot } from "@sampan/registry/schema";
+import { type ReactNode, useRef, useState } from "react";
 import { path, request } from "../../api/client.ts";
+import { useJson } from "../../api/queries.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
+import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 
@@ -26,16 +29,45 @@ export function UserChangeDialog({ user, change, onClose }: UserChangeDialogProp
   const t = useText();
   const common = useCommonText();
   const { method, suffix, body } = changes[change];
+  const target = path`/users/${user.user_id}`;
+  const endsAccess = change === "disableUser" || change === "deleteUser";
+  const created = useJson<ApiUserRobot[]>(`${target}/robots`, { enabled: endsAccess });
+  const robots = created.data?.filter((robot) => endsAccess && !robot.disabled) ?? [];
+  const [disablesRobots, setDisablesRobots] = useState(false);
+  // If only the second request fails, another attempt must not delete the user again.
+  const isUserChanged = useRef(false);
+  const submit = async (): Promise<void> => {
+    if (!isUserChanged.current) await request(method, target + suffix, { body });
+    isUserChanged.current = true;
+    if (disablesRobots) await request("POST", `${target}/robots/disable`);
+  };
   return (
     <ConfirmDialog
       title={t(change)}
       submitLabel={t(change)}
       isDestructive={change !== "enableUser" && change !== "grantAdmin"}
       success={change === "deleteUser" ? t("userDeleted") : common("saved")}
-      submit={() => request(method, path`/users/${user.user_id}` + suffix, { body })}
+      isDisabled={created.isLoading}
+      submit={submit}
       onClose={onClose}
     >
       {t(`${change}Warning`, { name: user.username })}
+      {endsAccess && <ErrorAlert error={created.error} />}
+      {robots.length > 0 && (
+        <Stack gap="xs" mt="sm">
+          {t("userRobots")}
+          <List size="sm">
+            {robots.map(({ id, name }) => (
+              <List.Item key={id}>{name}</List.Item>
+            ))}
+          </List>
+          <Checkbox
+            label={t("disableUserRobots")}
+            checked={disablesRobots}
+            onChange={(event) => setDisablesRobots(event.currentTarget.checked)}
+          />
+        </Stack>
+      )}
     </ConfirmDialog>
   );
 }
