@@ -1,7 +1,7 @@
 // `sampan access`: the report of which accounts can do what.
 
 import { type ApiAccessRow, accessCsvHeader, accessCsvLine } from "@sampan/registry/schema";
-import { rejectUnused } from "../ignored-flags.ts";
+import { rejectUnused } from "../input.ts";
 import { pagesOf, printRows } from "./client/lists.ts";
 import { api, withQuery } from "./client/paths.ts";
 import { type Noun, verb } from "./client/verb.ts";

@@ -4,7 +4,7 @@ import { ok as success } from "@sampan/env";
 import type { RepositoryName } from "@sampan/oci/model";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { directoryPassword, useMemoryProvider } from "../../auth/testing/memory-provider.ts";
-import { permissionsOfRole, repositoryActions, roleIds } from "../../core/rbac.ts";
+import { repositoryActions, roleIds } from "../../core/rbac.ts";
 import { filterOf } from "../../core/repository-limit.ts";
 import { authorize } from "../../management/authorization.ts";
 import type { Context } from "../../management/route.ts";
@@ -128,6 +128,15 @@ async function populate(api: Api): Promise<Map<string, string | null>> {
   return logins;
 }
 
+/** Each of these separates two roles, or a limit from the whole project. */
+const probes = [
+  "tag:list",
+  "member:list",
+  "artifact:delete",
+  "label:create",
+  "robot:create",
+] as const;
+
 async function assertAgreement(api: Api, logins: Map<string, string | null>): Promise<void> {
   const rows = (await report(api)).filter(({ state }) => state === "active");
   const context = { store: api.store, auth: api.auth } as Context;
@@ -163,7 +172,7 @@ async function assertAgreement(api: Api, logins: Map<string, string | null>): Pr
         });
         equal(listed.includes(action), real.ok, `${name}: ${action} ${repository}`);
       }
-      for (const permission of permissionsOfRole("projectAdmin")) {
+      for (const permission of probes) {
         const asked = { identity: login.value, project, isName: true, repository };
         const real = await authorize(context, { project: permission }, asked);
         equal(listed.includes(permission), real.ok, `${name}: ${permission} ${repository}`);
@@ -192,6 +201,19 @@ check("the report lists exactly what each credential is allowed, and its source"
     await report(api, "project=other&page_size=2"),
     rows.filter(({ project }) => project === "other" || project === "*"),
   );
+
+  await send(api, "PUT /projects/other", { metadata: { internal: "true" } });
+  const few = [...logins].filter(([name]) =>
+    ["visitor", "eve/read", "robot$team+ci"].includes(name),
+  );
+  await assertAgreement(api, new Map(few));
+  await send(api, "PUT /configurations", { anonymous_access: false });
+  const shared = (await report(api)).filter(({ via }) => via === "visibility");
+  deepEqual(
+    shared.map(({ type, project }) => `${type} ${project}`),
+    ["authenticated library", "authenticated other"],
+  );
+  equal((await api.call("GET /api/v2.0/projects/library", { authorization: null })).status, 401);
 });
 
 check(

@@ -3,7 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { type ActiveProvider, isFrom } from "../../auth/external/external-logins.ts";
-import { anonymous, type Identity } from "../../auth/identity.ts";
+import type { Identity } from "../../auth/identity.ts";
 import { subjectIn } from "../../auth/permissions/permissions.ts";
 import { endedOf } from "../../auth/robots/robot-login.ts";
 import { tokenIdentity } from "../../auth/tokens/access-token-login.ts";
@@ -63,12 +63,12 @@ export async function* systemRows(source: Source): Rows {
 /** Groups have rows of their own, because their members have no account before their first login. */
 export async function* projectRows(source: Source, project: Project): Rows {
   const { reader } = source;
-  const ofVisitor = allowedIn(await subjectIn(reader, anonymous, project.name), project);
+  const isOpen = source.configuration.anonymous_access;
+  const ofVisitor = allowedIn({ type: "anonymous" }, project);
   const ofAnyLogin = allowedIn(nonMember, project);
-  if (ofVisitor.permissions.length > 0) {
+  if (isOpen && ofVisitor.permissions.length > 0) {
     yield { ...everyone("anonymous"), via: "visibility", ...ofVisitor };
-  }
-  if (ofAnyLogin.permissions.length > ofVisitor.permissions.length) {
+  } else if (ofAnyLogin.permissions.length > 0) {
     yield { ...everyone("authenticated"), via: "visibility", ...ofAnyLogin };
   }
   for (const member of await listGroupMembers(reader, project.name)) {
