@@ -11,6 +11,9 @@ test("a supernode uses given keys unchanged, and a node joins with two of them",
   const keys = join(directory, "keys");
   equal((await run(["supernode", "keys", keys], {})).code, 0);
   match((await run(["supernode", "keys", keys], {})).err, /it is not empty/);
+  match((await run(["supernode", "keys", keys, "--revoke"], {})).err, /needs --rotate/);
+  match((await run(["supernode", "keys", directory, "--rotate"], {})).err, /no cluster keys/);
+  match((await run(["supernode", "keys", keys, "--rotate"], {})).out, /wrote the new swarm CA/);
   const names = await readdir(keys);
 
   const data = join(directory, "server");

@@ -9,7 +9,8 @@
 //                                                    └─► source-fetch ─► source
 //
 // Agents announce their state again after a supernode restarts. Supernodes share only their
-// addresses (roster.ts) and recent permissions. Agents assign blobs to them (core/rendezvous.ts).
+// addresses (roster.ts), keys, evictions and recent permissions. Agents assign blobs to them
+// (core/rendezvous.ts).
 
 import { setMaxListeners } from "node:events";
 import type { Env } from "@sampan/env";

@@ -204,3 +204,14 @@ test("the preheat port does not open without a usable token", async (context) =>
   assert.equal(resolveConfig([readEnvironment({ SAMPAN_PREHEAT_LISTEN: ":8003" }, [])]).ok, false);
   await assert.rejects(open(context, "\n"), /cannot use the preheat token in .*token: it /);
 });
+
+test("a rotation of the CA needs the token and an explicit choice", async (context) => {
+  const { call } = await open(context);
+  assert.equal((await call("POST", "/ca/rotate", { revoke: true }, "")).status, 401);
+  assert.equal((await call("GET", "/ca/rotate")).status, 405);
+  assert.equal((await call("POST", "/ca/rotate", { revoke: "no" })).status, 422);
+  assert.deepEqual(await call("POST", "/ca/rotate", { revoke: false }), {
+    status: 409,
+    body: { message: "the keys are read-only" },
+  });
+});

@@ -4,7 +4,6 @@ import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { setImmediate } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { allFeatures } from "../../wire/features.ts";
 import type { Link } from "../../wire/link.ts";
@@ -97,7 +96,7 @@ export async function createRotatingCluster(context: TestContext) {
   async function settle(): Promise<void> {
     for (const link of [...links, ...links]) {
       const isAnswered = link.ping?.();
-      while (links.has(link) && !isAnswered?.()) await setImmediate();
+      while (links.has(link) && !isAnswered?.()) await real.clock.sleep(1);
     }
   }
 

@@ -1,5 +1,6 @@
 // Requests to the preheat port of a supernode. They follow no redirect.
 
+import { Readable } from "node:stream";
 import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { tryParseJson } from "@sampan/env/parse";
 import { createHttpClient } from "@sampan/oci/remote";
@@ -60,7 +61,7 @@ async function send(env: Env, url: URL, token: string, body?: object) {
       method: body ? "POST" : "GET",
       url,
       headers: { authorization: `Bearer ${token}` },
-      ...(body && { body: Buffer.from(JSON.stringify(body)) }),
+      ...(body && { body: jsonBody(body) }),
       repeatable: !body,
       signal: late.signal,
     });
@@ -72,6 +73,11 @@ async function send(env: Env, url: URL, token: string, body?: object) {
     timer.cancel();
     http.close();
   }
+}
+
+function jsonBody(value: object) {
+  const content = Buffer.from(JSON.stringify(value));
+  return { bytes: content.length, open: () => Readable.from([content]) };
 }
 
 interface Shape {
