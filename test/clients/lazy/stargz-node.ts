@@ -15,6 +15,7 @@ import {
   startDaemon,
 } from "../../harness/command.ts";
 import type { Need } from "../client.ts";
+import { sampanProgram } from "../registry/registry-under-test.ts";
 import { sampan } from "../swarm/cluster.ts";
 
 const daemonName = "containerd-stargz-grpc";
@@ -78,6 +79,8 @@ export interface StargzNode {
   enter(command: string, ...args: string[]): Promise<string>;
   /** Runs `sampan agent COMMAND stargz` for this node. */
   agent(command: "setup" | "doctor", ...args: string[]): Promise<string>;
+  /** Starts `sampan agent watch-layers` for this node. */
+  watch(): Child;
   /** Returns the number of layers that the snapshotter has mounted, and has failed to mount. */
   mounts(): { readonly lazy: number; readonly failed: number };
   /** Removes the containers, stops the daemons and deletes the folder. */
@@ -149,16 +152,14 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
       unwatch();
     }
   };
+  const files = ["--config", at("containerd.toml"), "--snapshotter-config", at("stargz.toml")];
   const node: StargzNode = {
     containerd,
     snapshotter,
     ctr,
     enter: (...command) => run("nsenter", [...inside, ...command]),
-    agent: (command, ...args) => {
-      const files = ["--config", containerd.configuration];
-      files.push("--snapshotter-config", snapshotter.configuration);
-      return sampan(["agent", command, "stargz", ...files, ...args]);
-    },
+    agent: (command, ...args) => sampan(["agent", command, "stargz", ...files, ...args]),
+    watch: () => launch("nsenter", [...inside, ...watcherCommand(), ...files]),
     mounts: () => ({ lazy: count(true), failed: count(false) }),
     async pull(image, { login, snapshotter: name = "stargz" } = {}) {
       const args = ["--hosts-dir", at("hosts"), ...(login ? ["--user", login] : []), image];
@@ -209,6 +210,10 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
     throw error;
   }
   return node;
+}
+
+function watcherCommand(): string[] {
+  return [process.execPath, sampanProgram(), "agent", "watch-layers"];
 }
 
 async function holdNamespaces(network: string | undefined): Promise<Child> {

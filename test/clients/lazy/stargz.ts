@@ -2,7 +2,7 @@
 // writes. Images are pulled through CRI, as by the kubelet. Background fetching is off, so every first
 // read of a file needs the network.
 
-import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,6 +16,7 @@ import {
   expectBytes,
   type FileImage,
   fileBytes,
+  fileCount,
   imageBytes,
   startCountedSwarm,
   writeFileImage,
@@ -144,16 +145,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
       },
     },
     ...restartChecks(swarm, node, () => ({ app, running })),
-    {
-      name: "starts an image lazily from the registry while the agent is down",
-      run: async () => {
-        const image = await push("lazy/other", 3);
-        await agent.stop();
-        const before = swarm.registry.answeredBytes;
-        await startLazily(image).finally(agent.restart);
-        expectBytes("registry", swarm.registry.answeredBytes - before, fileBytes, imageBytes / 5);
-      },
-    },
+    ...directChecks(swarm, node, { admin, push, startLazily }),
     {
       name: "starts again although it has lost the login of a private image",
       run: async () => {
@@ -178,6 +170,62 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
         await pull(containerd.socket, app.lazy);
         const container = node.run(app.lazy, ["busybox", "sha256sum", "/data/46"], "overlayfs");
         equal(await container.succeeded(), app.sumOf(46));
+      },
+    },
+  ];
+}
+
+interface Steps {
+  admin(...args: string[]): Promise<string>;
+  push(repository: string, seed: number): Promise<Pushed>;
+  startLazily(image: Pushed, login?: CriAuth): Promise<void>;
+}
+
+function directChecks(
+  swarm: CountedSwarm,
+  node: StargzNode,
+  { admin, push, startLazily }: Steps,
+): Check[] {
+  const { agent, registry } = swarm;
+  let image: Pushed;
+  return [
+    {
+      name: "starts a private image lazily from the registry while the agent is down",
+      run: async () => {
+        image = await push("lazy-private/direct", 3);
+        const robot = JSON.parse(
+          await admin("robot", "create", "node", "--project=lazy-private", "--json"),
+        );
+        await agent.stop();
+        const before = registry.answeredBytes;
+        await startLazily(image, { username: robot.name, password: robot.secret }).finally(
+          agent.restart,
+        );
+        expectBytes("registry", registry.answeredBytes - before, fileBytes, imageBytes / 5);
+      },
+    },
+    {
+      name: "reads all of it after the rotation of its secret, because the watcher has fetched it",
+      run: async () => {
+        await startLazily(await push("lazy/served", 4));
+        const running = node.run(image.lazy, [
+          "busybox",
+          "sh",
+          "-c",
+          "echo up; exec busybox sleep 3600",
+        ]);
+        await running.waitFor("the container", () => running.output().includes("up\n"));
+        const watcher = node.watch();
+        const isFetched = () => watcher.output().match(/fetched a layer.*\/direct:/g)?.length === 2;
+        await watcher.waitFor("both layers", isFetched).finally(() => watcher.stop());
+        doesNotMatch(watcher.output(), /\/served:/);
+        await admin("robot", "refresh", "lazy-private+node");
+        const indexes = Array.from({ length: fileCount }, (_, index) => index);
+        const command = ["busybox", "sha256sum", ...indexes.map((index) => `/data/${index}`)];
+        const reader = node.ctr("tasks", "exec", "--exec-id", "read", running.id, ...command);
+        equal(await reader.succeeded(), indexes.map(image.sumOf).join(""));
+        await node.ctr("tasks", "kill", "--signal", "KILL", running.id).succeeded();
+        await running.ended;
       },
     },
   ];

@@ -7,7 +7,7 @@ import { createConnection, createServer, type Server } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import type { Kubelet, LazyNode, ReportDeps } from "@sampan/server/lazy-layers";
+import type { Kubelet, LazyNode, MountedLayers, ReportDeps } from "@sampan/server/lazy-layers";
 import type { Command } from "commander";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
@@ -27,6 +27,8 @@ import {
 export const watcherUnit = "sampan-watch-layers.service";
 /** Each check pauses the snapshotter's background fetching for 5 s. */
 const intervalMs = 30_000;
+/** Listing the layers pauses nothing. */
+const listIntervalMs = 2_000;
 const providerConfigFlag = "--image-credential-provider-config";
 const providerProgramsFlag = "--image-credential-provider-bin-dir";
 
@@ -90,23 +92,30 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
     service: "watch-layers",
     log: { level: "info", format: "pretty", stream },
   });
-  const { createAskAgent, createLayerRepair, createUseReports, findPodLogins } = await import(
-    "@sampan/server/lazy-layers"
-  );
+  const {
+    createAskAgent,
+    createDirectLayers,
+    createLayerRepair,
+    createUseReports,
+    findPodLogins,
+    layerFiles,
+  } = await import("@sampan/server/lazy-layers");
   const repairLayers = createLayerRepair();
   const reportUse = createUseReports(env);
   const loginsOf: ReportDeps["loginsOf"] = async (pod, repository) =>
     findPodLogins(env, await findKubelet(root, options), pod, repository);
-  const run = async (): Promise<void> => {
+  const signal = terminal.stopSignal();
+  const fetchDirectLayers = createDirectLayers(env, signal);
+  const connect = async () => {
+    const settings = await readSnapshotterSettings(snapshotter);
+    const askAgent = createAskAgent(env, (registry) => agentOf(settings, registry));
+    const node = await connectLazyNode(request, snapshotter);
+    return { log: env.log, files: layerFiles, node, loginsOf, askAgent };
+  };
+  let deps: Awaited<ReturnType<typeof connect>> | null = null;
+  const check = async (): Promise<void> => {
     try {
-      const settings = await readSnapshotterSettings(snapshotter);
-      const askAgent = createAskAgent(env, (registry) => agentOf(settings, registry));
-      const deps = {
-        log: env.log,
-        node: await connectLazyNode(request, snapshotter),
-        loginsOf,
-        askAgent,
-      };
+      deps = await connect();
       await repairLayers(deps);
       await reportUse(deps);
     } catch (error) {
@@ -114,10 +123,20 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
       env.log.warn("cannot check the lazy layers", { reason: error.message });
     }
   };
+  const startFetches = async (): Promise<void> => {
+    if (deps === null) return;
+    void fetchDirectLayers(deps).catch((error: unknown) => {
+      // `check` reports a snapshotter that does not respond.
+      if (!(error instanceof IoError)) throw error;
+    });
+  };
   const presence = await announce(snapshotter);
   env.log.info("watching lazy layers", { snapshotter: snapshotter.socket });
   try {
-    await runPeriodically(env.clock, { intervalMs, run }, terminal.stopSignal());
+    await Promise.all([
+      runPeriodically(env.clock, { intervalMs, run: check }, signal),
+      runPeriodically(env.clock, { intervalMs: listIntervalMs, run: startFetches }, signal),
+    ]);
   } finally {
     presence.close();
   }
@@ -139,7 +158,7 @@ export async function findKubelet(root: string, options: WatchOptions): Promise<
 export async function connectLazyNode(
   request: SetupRequest,
   snapshotter: Snapshotter,
-): Promise<LazyNode> {
+): Promise<LazyNode & MountedLayers> {
   const { createLazyNode } = await import("@sampan/server/lazy-layers");
   return createLazyNode({
     containerd: await containerdSocket(request),

@@ -43,6 +43,17 @@ async function mountAndRotate(cluster: VirtualCluster, clock: Clock) {
   return { agent, url: headers.location ?? "" };
 }
 
+test("the agent reports a layer as mounted only while the snapshotter asks for it", () =>
+  play(async (cluster, clock) => {
+    const { agent, url } = await mountAndRotate(cluster, clock);
+    const ask = async () => (await get(`${blobUrl}&mounted`, connectTo(agent.agent))).status;
+    equal(await ask(), 410);
+    await read(agent, url);
+    equal(await ask(), 204);
+    await clock.sleep(121_000);
+    equal(await ask(), 410);
+  }));
+
 test("a mount's read waits for a new login, also across a restart of the agent", () =>
   play(async (cluster, clock) => {
     const { agent, url } = await mountAndRotate(cluster, clock);

@@ -31,6 +31,8 @@ const checkRange = "bytes=0-1";
 const loginsMax = 1_024;
 /** The snapshotter retries every second, which could make a registry lock the account. */
 const refusedMs = 30_000;
+/** The watcher's checks make the snapshotter ask for each incomplete layer at least every 90 s. */
+const servedMs = 120_000;
 const waitForLogin: Refusal = {
   status: 503,
   challenge: null,
@@ -43,6 +45,8 @@ export class LazyMounts {
   readonly #key: string;
   /** For each layer, the last mount or check that its registry allowed. */
   readonly #allowed = new BoundedCache<string, BlobRequest>({ max: loginsMax });
+  /** The layers that the snapshotter has recently asked for with a grant. */
+  readonly #served: BoundedCache<string, true>;
   readonly #refused: BoundedCache<string, true>;
   /** A login that has failed for one layer is not tried for the others of its repository. */
   readonly #failedLogins: BoundedCache<string, Refusal>;
@@ -50,6 +54,7 @@ export class LazyMounts {
   constructor(env: Env, deps: BlobResponseDeps, store: MountKeyStore | undefined) {
     this.#env = env;
     this.#deps = deps;
+    this.#served = new BoundedCache({ max: loginsMax, clock: env.clock, ttlMs: servedMs });
     this.#refused = new BoundedCache({ max: loginsMax, clock: env.clock });
     this.#failedLogins = new BoundedCache({ max: loginsMax, clock: env.clock });
     this.#key = store?.loaded || Buffer.from(env.random.bytes(32)).toString("hex");
@@ -61,7 +66,11 @@ export class LazyMounts {
     const { request } = incoming;
     const isCheck = request.headers.range === checkRange;
     const hasGrant = this.#hasGrant(request, wanted);
-    if (hasGrant && !isCheck) await this.#read(incoming, wanted);
+    if (hasGrant) this.#served.set(layerKey(wanted), true);
+    if (request.url?.endsWith("&mounted") && isFromThisMachine(request))
+      // `agent watch-layers` fetches a layer in full unless its reads come here.
+      incoming.response.writeHead(this.#served.has(layerKey(wanted)) ? 204 : 410).end();
+    else if (hasGrant && !isCheck) await this.#read(incoming, wanted);
     else if (hasGrant) await this.#check(incoming, wanted);
     else if (isCheck && isSnapshotter(request, wanted)) await this.#mount(incoming, wanted);
     else return false;
@@ -169,6 +178,10 @@ function isSnapshotter(request: IncomingMessage, { registry }: BlobRequest): boo
 function isLocal({ headers: { host = "" }, socket }: IncomingMessage): boolean {
   if (isLoopbackName(host)) return true;
   return socket.remoteAddress !== undefined && socket.remoteAddress === socket.localAddress;
+}
+
+function isFromThisMachine({ socket: { localAddress, remoteAddress } }: IncomingMessage): boolean {
+  return remoteAddress === localAddress || isLoopbackName(remoteAddress ?? "");
 }
 
 /** With the registry's challenge, a read would fail at its token service, and never reach the agent. */

@@ -13,6 +13,7 @@ export interface AgentRequest {
   readonly repository: string;
   /** Such as `blobs/sha256:…`. */
   readonly path: string;
+  readonly query?: string;
   /** Called only after a denial. */
   readonly logins: () => Promise<readonly Login[]>;
 }
@@ -32,11 +33,12 @@ export function createAskAgent(
   env: Pick<Env, "clock">,
   agentOf: (registry: string) => string | null,
 ): AskAgent {
-  return async ({ repository, path, logins }) => {
+  return async ({ repository, path, query, logins }) => {
     const [registry = "", ...name] = repository.split("/");
     const agent = agentOf(registry);
     if (agent === null) return null;
     const url = new URL(`http://${agent}/v2/${name.join("/")}/${path}?ns=${registry}`);
+    if (query !== undefined) url.search += `&${query}`;
     const http = createHttpClient(env, { stallMs, connectionsMax: 1 });
     const send = async (headers: Record<string, string>): Promise<number> => {
       const response = await http.send({ method: "HEAD", url, headers, repeatable: true });

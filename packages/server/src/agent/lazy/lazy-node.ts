@@ -76,6 +76,11 @@ export interface LazyNode {
   removeImage(image: Image): Promise<void>;
 }
 
+export interface MountedLayers extends Pick<LazyNode, "snapshots"> {
+  /** Checks the layer, and returns its mount point. Returns null if it is not available. */
+  directoryOf(layer: Snapshot): Promise<string | null>;
+}
+
 export interface LazySockets {
   readonly containerd: string;
   readonly snapshotter: string;
@@ -105,7 +110,7 @@ function sender(socket: string): Send {
     );
 }
 
-export function createLazyNode(sockets: LazySockets): LazyNode {
+export function createLazyNode(sockets: LazySockets): LazyNode & MountedLayers {
   const containerd = sender(sockets.containerd);
   const snapshotter = sender(sockets.snapshotter);
   return {
@@ -125,7 +130,13 @@ export function createLazyNode(sockets: LazySockets): LazyNode {
     },
     images: () => listImages(containerd),
     containers: () => listContainers(containerd),
-    check: (layer) => checkLayer(snapshotter, layer),
+    check: async (layer) => (await viewLayer(snapshotter, layer)).availability,
+    async directoryOf(layer) {
+      // Mount { source = 2, options = 4 }. A base layer is a bind mount, and any other an overlay's top.
+      const { mount } = await viewLayer(snapshotter, layer);
+      if (mount === undefined) return null;
+      return /^lowerdir=([^:\n]+)/m.exec(mount.texts(4).join("\n"))?.[1] ?? mount.text(2);
+    },
     async setSource({ name }, image) {
       const info = Buffer.concat([encode(name), encodeField(6, encode(sourceLabel, image))]);
       // UpdateSnapshotRequest { snapshotter = 1, info = 2, update_mask = 3 }
@@ -169,16 +180,21 @@ function ignoreMissing(error: unknown): null {
   throw error;
 }
 
-async function checkLayer(snapshotter: Send, { name }: Snapshot): Promise<Availability> {
+async function viewLayer(
+  snapshotter: Send,
+  { name }: Snapshot,
+): Promise<{ readonly availability: Availability; readonly mount?: Message | undefined }> {
   const key = `sampan-check/${randomUUID()}`;
   try {
     // ViewSnapshotRequest { snapshotter = 1, key = 2, parent = 3 }. The layer may have been removed.
     const request = encode(pluginName, key, name);
-    await snapshotter(`${snapshotService}/View`, request, checkTimeoutMs).catch(ignoreMissing);
-    return "available";
+    const view = await snapshotter(`${snapshotService}/View`, request, checkTimeoutMs).catch(
+      ignoreMissing,
+    );
+    return { availability: "available", mount: view?.messages(1)[0] };
   } catch (error) {
-    if (errorCode(error) === "unreachable") return "silent";
-    if (/^layer .* unavailable/.test(errorMessage(error))) return "broken";
+    if (errorCode(error) === "unreachable") return { availability: "silent" };
+    if (/^layer .* unavailable/.test(errorMessage(error))) return { availability: "broken" };
     throw error;
   } finally {
     await snapshotter(`${snapshotService}/Remove`, encode(pluginName, key)).catch(ignoreMissing);
