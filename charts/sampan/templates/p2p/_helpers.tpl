@@ -32,6 +32,18 @@ Returns nothing if there is no registry, or if the user's settings configure tha
 {{- end }}
 {{- end }}
 
+{{/* (list $ GIVEN): the user's `privateSources`, and the chart's own registry. */}}
+{{- define "sampan.p2p.privateSources" -}}
+{{- $ := first . }}
+{{- $items := list (include "sampan.text" (index . 1) | default "auto") }}
+{{- with include "sampan.registry.url" $ }}
+  {{- $url := urlParse . }}
+  {{- $port := regexMatch ":[0-9]+$" $url.host | ternary "" (printf ":443,%s:80" $url.host) }}
+  {{- if not (contains "*" .) }}{{ $items = append (without $items "none") (print $url.host $port) }}{{ end }}
+{{- end }}
+{{- join "," $items }}
+{{- end }}
+
 {{/* (list $ COMPONENT SETTINGS): items of `env` for the chart's SETTINGS and the user's. */}}
 {{- define "sampan.p2p.env" -}}
 {{- $ := first . }}
@@ -46,6 +58,9 @@ Returns nothing if there is no registry, or if the user's settings configure tha
     {{- end }}
     {{- $_ := set $given $name $value }}
   {{- end }}
+{{- end }}
+{{- if and (eq $component "supernode") $.Values.registry.enabled }}
+  {{- $_ := set $given "privateSources" (include "sampan.p2p.privateSources" (list $ $given.privateSources)) }}
 {{- end }}
 {{- include "sampan.settingsEnv" $managed }}
 {{- include "sampan.settingsEnv" $given }}

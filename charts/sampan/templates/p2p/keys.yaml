@@ -15,5 +15,6 @@ data:
   authority.key: {{ b64enc $authority.Key }}
   signing.key: {{ genPrivateKey "ed25519" | b64enc }}
   join.key: {{ randBytes 32 | b64enc }}
+  defaults-version: {{ b64enc "2" }}
   {{- end }}
 {{- end }}

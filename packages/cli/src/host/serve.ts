@@ -94,6 +94,7 @@ const supernodeSettings = {
   supernodeCache: { ...settings.supernodeCache, description: "Disk space for cached images." },
   diskReserve: settings.diskReserve,
   sources: settings.sources,
+  privateSources: settings.privateSources,
   upstreams: settings.upstreams,
   originLimit: settings.originLimit,
   offlineMaxAge: settings.offlineMaxAge,

@@ -63,6 +63,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
     "Registries that P2P pulls from:",
     [
       "sources",
+      "privateSources",
       "defaultRegistry",
       "upstreams",
       "originLimit",

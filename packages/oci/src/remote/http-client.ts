@@ -84,8 +84,11 @@ export interface HttpClientOptions extends TlsOptions {
    * Decides whether a resolved IP address may be contacted. Set it if host names come from
    * untrusted input. By default all addresses are allowed.
    */
-  readonly mayReach?: (address: string) => boolean;
+  readonly mayReach?: MayReach;
 }
+
+/** `host` is the `NAME:PORT` that has resolved to the address. */
+export type MayReach = (address: string, host: string) => boolean;
 
 /**
  * IoError codes of `send`: `unreachable`, `stalled`, `forbidden` (mayReach). An aborted signal rejects
@@ -123,9 +126,11 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
   /** For an https:// proxy, whose certificate is always verified against the system's CAs. */
   const secureProxy = new https.Agent(pool);
   const tunnels = new Map<string, http.Agent>();
-  const lookup = options.mayReach === undefined ? null : guardedLookup(options.mayReach);
+  const { mayReach } = options;
+  const lookupFor = mayReach === undefined ? null : (port: number) => guardedLookup(mayReach, port);
 
   const directRoute = (url: URL): Route => {
+    const lookup = lookupFor?.(portOf(url)) ?? null;
     return { type: "direct", agent: url.protocol === "https:" ? secure : plain, lookup };
   };
 
@@ -133,14 +138,14 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
     const proxy = await proxyFor(url);
     if (proxy === null) return directRoute(url);
     const { protocol } = url;
-    if (protocol === "http:" && lookup === null) {
+    if (protocol === "http:" && lookupFor === null) {
       const agent = proxy.url.protocol === "https:" ? secureProxy : plain;
       return { type: "forward", agent, proxy };
     }
     const { TunnelAgent } = await import("./connections/proxy-tunnel.ts");
     const { connectionsMax } = options;
     const agent =
-      tunnels.get(protocol) ?? new TunnelAgent(proxy, { protocol, connectionsMax, tls, lookup });
+      tunnels.get(protocol) ?? new TunnelAgent(proxy, { protocol, connectionsMax, tls, lookupFor });
     tunnels.set(protocol, agent);
     return { type: "tunnel", agent, proxy };
   };
@@ -189,7 +194,7 @@ export function createHttpClient(env: HttpEnv, options: HttpClientOptions): Http
   return {
     send: traceSend(env.tracer, async (request: HttpRequest) => {
       const { url } = request;
-      if (options.mayReach !== undefined) checkLiteral(url, options.mayReach);
+      if (mayReach !== undefined) checkLiteral(url, mayReach);
       const route = mayUseProxy(url) ? await proxyRoute(url) : directRoute(url);
       for (let retries = 0; ; retries++) {
         try {
@@ -266,23 +271,30 @@ function open(
 }
 
 /** An IP literal bypasses the DNS lookup, so it is checked here. */
-export function checkLiteral(url: URL, mayReach: (address: string) => boolean): void {
+export function checkLiteral(url: URL, mayReach: MayReach): void {
   const address = hostOf(url);
-  if (isIP(address) !== 0 && !mayReach(address)) throw forbidden(url.hostname);
+  if (isIP(address) !== 0 && !mayReach(address, `${url.hostname}:${portOf(url)}`))
+    throw forbidden(url.hostname);
 }
 
 /**
  * Checks the addresses at connection time, because a later DNS query could return others (DNS
  * rebinding).
  */
-export function guardedLookup(mayReach: (address: string) => boolean): LookupFunction {
+export function guardedLookup(mayReach: MayReach, port = 443): LookupFunction {
   return (name, options, callback) => {
+    const host = `${isIP(name) === 6 ? `[${name}]` : name}:${port}`;
+    const isAllowed = (address: string): boolean => mayReach(address, host);
     lookupName(name, options, (error, found, family) => {
       const addresses = typeof found === "string" ? [found] : (found ?? []).map(addressOf);
-      if (error === null && !addresses.every(mayReach)) callback(forbidden(name), found, family);
+      if (error === null && !addresses.every(isAllowed)) callback(forbidden(name), found, family);
       else callback(error, found, family);
     });
   };
+}
+
+function portOf(url: URL): number {
+  return Number(url.port || (url.protocol === "https:" ? 443 : 80));
 }
 
 function addressOf({ address }: LookupAddress): string {

@@ -17,7 +17,7 @@ const listingBytesMax = 16 * 1024 * 1024;
 export interface FtpOptions {
   readonly hosts: readonly string[] | null;
   readonly stallMs: number;
-  readonly mayReach: ((address: string) => boolean) | null;
+  readonly mayReach: ((address: string, host: string) => boolean) | null;
   readonly tlsFor: (url: URL) => ConnectionOptions;
 }
 
@@ -53,7 +53,7 @@ export async function withFtp<Value>(
   let isKept = false;
   try {
     const name = url.hostname.replace(/^\[|\]$/g, "");
-    const host = await checkedAddress(name, options.mayReach);
+    const host = await checkedAddress(name, `${url.hostname}:${portOf(url)}`, options.mayReach);
     signal.throwIfAborted();
     const access = { host, port: portOf(url), user, password };
     if (url.protocol === "ftp:") await client.access(access);
@@ -91,9 +91,13 @@ export function ftpError(url: URL, error: unknown, code: string): IoError {
   return new IoError(isStall ? "stalled" : code, `cannot read ${redactUrl(url)}: ${cause}`, error);
 }
 
-async function checkedAddress(name: string, mayReach: FtpOptions["mayReach"]): Promise<string> {
+async function checkedAddress(
+  name: string,
+  host: string,
+  mayReach: FtpOptions["mayReach"],
+): Promise<string> {
   const found = await lookup(name, { all: true });
-  if (mayReach !== null && !found.every(({ address }) => mayReach(address))) {
+  if (mayReach !== null && !found.every(({ address }) => mayReach(address, host))) {
     throw new IoError("forbidden", `connections to ${name} are not allowed`);
   }
   // Only one address is tried, and many FTP servers do not listen on IPv6.

@@ -26,7 +26,7 @@ export interface OriginSourceOptions {
    * Decides whether an IP address may be contacted; if not, the call throws IoError `forbidden`.
    * The default refuses cloud metadata addresses. Null allows all, for a user's own downloads.
    */
-  readonly mayReach?: ((address: string) => boolean) | null;
+  readonly mayReach?: ((address: string, host: string) => boolean) | null;
   /** True if an earlier process may have cached a file, so that `stat` should not begin to read it. */
   readonly hasOlderCache?: boolean;
   /** Skips certificate verification. */

@@ -1,6 +1,12 @@
 // Public API for cluster identities, tickets and signatures.
 
-export { type Cluster, createClusterKeys, openCluster, openExistingCluster } from "./authority.ts";
+export {
+  type Cluster,
+  createClusterKeys,
+  newKeysMark,
+  openCluster,
+  openExistingCluster,
+} from "./authority.ts";
 export { nodeIdOf } from "./certificate.ts";
 export { ClusterSync, type KeyStatus } from "./cluster-sync.ts";
 export { evictNode, isNodeId, readEvicted, readmitNode } from "./evictions.ts";

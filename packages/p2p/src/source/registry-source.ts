@@ -1,7 +1,7 @@
 // An upstream registry as a source. Every request uses the client's own credential, and the
 // registry's response is passed on. Supernodes use it, as do agents when they go back to source.
 
-import { type Env, err, IoError, ok } from "@sampan/env";
+import { type Env, err, errorCode, errorMessage, IoError, ok } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import {
   cacheHeader,
@@ -63,6 +63,11 @@ import type { FoundManifest, ManifestRequest, Source } from "./source.ts";
 export interface RegistrySourceOptions extends LocationOptions {
   /** Allowed registries, as `host` or `host:port`. Null allows all. */
   readonly registries: readonly string[] | null;
+  /**
+   * A supernode's policy for the addresses of `NAME:PORT`. A request that it forbids is declined. Without
+   * it, only cloud metadata addresses are forbidden, with an IoError.
+   */
+  readonly mayReach?: (address: string, host: string) => boolean;
   /** Registries to read from another host. `registries` must allow both names. */
   readonly upstreams?: readonly Upstream[];
   /** A connection without progress for this long fails with `stalled`. */
@@ -100,7 +105,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     isBulk: true,
     insecure: options.insecure ?? false,
     ...(typeof options.certsDir === "string" ? { certsDirs: [options.certsDir] } : {}),
-    mayReach: (address) => !isForbiddenAddress(address),
+    mayReach: options.mayReach ?? ((address) => !isForbiddenAddress(address)),
   });
   const http = options.at === undefined ? withCircuitBreaker(env.clock, client) : client;
   const blobs = options.isPatient === true ? withPatience(env.clock, http) : http;
@@ -126,7 +131,7 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     return { registry, repository };
   };
 
-  const ask: Ask = async ({ method, of, path, query, headers, signal, onResponse }) => {
+  const askRegistry: Ask = async ({ method, of, path, query, headers, signal, onResponse }) => {
     const upstream = upstreamOf(of, options.upstreams ?? []);
     const location = locationOf(upstream, options);
     if (location === null)
@@ -161,6 +166,14 @@ export function createRegistrySource(env: Env, options: RegistrySourceOptions): 
     if (of.credential !== "" && login === null) return ok(await send(of.credential));
     return await askWithToken(tokens, { ...tokenScopeOf(location), login, signal }, send);
   };
+
+  // A forbidden address is no outage, during which a node would serve old tags from its records.
+  const ask: Ask = (request) =>
+    askRegistry(request).catch((error: unknown) => {
+      if (options.mayReach === undefined || errorCode(error) !== "forbidden") throw error;
+      const message = `${errorMessage(error)}; see the supernode's --private-sources`;
+      return err(sourceFailure("declined", 502, message));
+    });
 
   return {
     find: (wanted, signal) => find(ask, measured, wanted, signal),

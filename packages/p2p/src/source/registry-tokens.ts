@@ -4,7 +4,7 @@
 // anonymous token for them, or a user's token if they sent a name and password.
 
 import { createHash } from "node:crypto";
-import { type Env, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import {
   type Authorization,
@@ -115,7 +115,7 @@ async function classify(
       return err({ refused: "login", message });
     return err({ refused: status === 401 || status === 403 ? "repository" : null, message });
   } catch (error) {
-    if (signal.aborted) throw error;
+    if (signal.aborted || errorCode(error) === "forbidden") throw error;
     return err({ refused: null, message: errorMessage(error) });
   }
 }

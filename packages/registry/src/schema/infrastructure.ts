@@ -71,6 +71,9 @@ const supernodeSchema = {
     ca_expiry_time: time,
     ca: swarmCaSchema,
     unreachable_supernodes: { type: "array", items: text },
+    /** Private hosts that nodes have asked for, and that no setting lists. */
+    unlisted_sources: { type: "array", items: text },
+    allows_unlisted_sources: boolean,
     /** Since `start_time`. */
     received_bytes: trafficSchema,
   },

@@ -193,6 +193,15 @@ const network: Kind<Network> = {
 
 export const networks: Kind<readonly Network[]> = { ...listOf(network), name: "networks" };
 
+/** A host, a network, or one of the words `any` and `auto`. */
+export const hostOrNetwork: Kind<string | Network> = {
+  name: "hosts and networks",
+  placeholder: "HOST|CIDR",
+  allowed: "a host such as registry.internal:5000, a network such as 10.1.0.0/16, any or auto",
+  parse: (text) =>
+    isIP(text.replace(/\/.*/, "")) === 0 ? registryHost.parse(text) : network.parse(text),
+};
+
 export function count(limits: { readonly min: number; readonly max: number }): Kind<number> {
   const { min, max } = limits;
   return {

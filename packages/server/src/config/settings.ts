@@ -17,6 +17,7 @@ import {
   duration,
   durationOrOff,
   file,
+  hostOrNetwork,
   httpUrl,
   type Kind,
   listOf,
@@ -418,8 +419,15 @@ export const settings = {
     default: "any",
     description:
       "Registries and file servers that nodes may read through the supernode. Each read uses the " +
-      "client's own credentials. Cloud metadata addresses are always blocked. Files on loopback " +
-      "addresses are blocked unless such a host is listed or the supernode listens on loopback.",
+      "client's own credentials. Cloud metadata addresses are always blocked. With `any`, hosts " +
+      "on private addresses also need `privateSources`.",
+  }),
+  privateSources: setting(listOf(hostOrNetwork), {
+    default: "auto",
+    description:
+      "Private hosts and networks that nodes may read through the supernode. The hosts in `sources`, " +
+      "`upstreams` and `plainHttp` need not be listed. `auto` adds no others, unless the supernode " +
+      "listens on loopback, or its data directory or cluster keys are from before 0.5.0: then it is `any`.",
   }),
   upstreams: setting(upstreams, {
     default: "none",

@@ -14,6 +14,7 @@ const supernodeNames: readonly SettingName[] = [
   "supernodeCache",
   "diskReserve",
   "sources",
+  "privateSources",
   "upstreams",
   "originLimit",
   "offlineMaxAge",

@@ -256,6 +256,11 @@ export async function readFormat(
   return ok("known");
 }
 
+/** Returns the version of Sampan that created an open directory. */
+export async function readCreator(path: string): Promise<string> {
+  return parseFormat((await readOrNull(join(path, "FORMAT"))) ?? "")?.createdBy ?? "";
+}
+
 interface Format {
   readonly holds: Held["holds"];
   readonly version: number;

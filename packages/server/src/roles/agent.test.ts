@@ -413,6 +413,30 @@ async function getFile(
   }
 }
 
+test("a supernode reads only its own registry and the listed private hosts", async (context) => {
+  const content = Buffer.from(env.random.bytes(100_000));
+  const [listed, unlisted] = [await serveFile(context, content), await serveFile(context, content)];
+  const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
+  context.after(() => rm(directory, { recursive: true }));
+  const world = await startWorld(context, directory, { listen: free, privateSources: listed.host });
+  const agent = await startAgent(context, world, "a");
+  deepEqual(await getFile(agent, `http://${listed.host}/a.bin`, true), content);
+  const byName = unlisted.host.replace("127.0.0.1", "localhost");
+  for (const base of [`http://${unlisted.host}`, `http://${byName}`, `ftp://${byName}`])
+    match(String(await getFile(agent, `${base}/a.bin`, true)), /are not allowed/);
+  equal(unlisted.reads, 0);
+  deepEqual(await getFile(agent, `http://${unlisted.host}/a.bin`, false), content);
+  equal(await pullsBySwarm(world, agent), true);
+  const mirror = `http://127.0.0.1:${agent.ready.listen.port}`;
+  const refused = await fetch(`${mirror}/v2/app/manifests/1?ns=${unlisted.host}`);
+  match(`${refused.status} ${await refused.text()}`, /^502 .*--private-sources/);
+  const health = new URL("/api/v2.0/system/health?refresh=true", world.registry);
+  const report = await (await fetch(health, { headers: { authorization } })).text();
+  for (const host of [byName, unlisted.host]) ok(report.includes(host), report);
+  await agent.stop();
+  await world.stop();
+});
+
 test("a file stays cached across restarts, and the allowlist applies to it", async (context) => {
   const content = Buffer.from(env.random.bytes(1_500_000));
   const origin = await serveFile(context, content);

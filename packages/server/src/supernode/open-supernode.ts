@@ -38,9 +38,9 @@ import { createLazyOrigin } from "../lazy-origin.ts";
 import { openJobPorts } from "../preheat/job-ports.ts";
 import { advertisedAddress } from "./addresses.ts";
 import { saveAdvertisedAddress } from "./advertised-address.ts";
-import { fileAddressGuard } from "./file-address-guard.ts";
 import { reportOf } from "./p2p-source.ts";
 import type { RunningSupernode } from "./running-supernode.ts";
+import { createSourceGuard, isUpgradedCluster } from "./source-guard.ts";
 
 export interface SupernodeDeps {
   readonly directory: Pick<DataDirectory, "path" | "cluster" | "pieces">;
@@ -80,8 +80,11 @@ export async function openSupernode(
   const agentPulls = await openAgentPulls(env.log, directory.pieces);
   closers.add("last pulls of agents", () => agentPulls.flush());
   const originLimit = createOriginLimit(env.clock, config.originLimit);
+  const isUpgraded = await isUpgradedCluster(directory.path, config.clusterKeys);
+  const guard = createSourceGuard(env, { config, isUpgraded, listen: parts.listen });
   const registries = createRegistrySource(env, {
     registries: config.sources,
+    mayReach: guard.mayReachRegistry,
     upstreams: config.upstreams,
     plainHttp: config.plainHttp,
     certsDir: config.certsDir,
@@ -93,7 +96,7 @@ export async function openSupernode(
   const files = createLazyOrigin(env, {
     hasOlderCache: pieces.list().some(({ digest }) => isFileId(digest)),
     hosts: config.sources,
-    mayReach: fileAddressGuard(parts.listen, config.sources),
+    mayReach: guard.mayReachFile,
     certsDir: config.certsDir,
     stallMs: sourceStallMs,
     isPatient: true,
@@ -165,6 +168,7 @@ export async function openSupernode(
     status: () => supernode.status(),
     nodes: () => supernode.nodes(),
     activity: () => supernode.activity(),
+    unlistedSources: guard.unlisted,
     preheat: supernode.preheat,
     run: async (signal) => {
       const evictions = cluster.followEvictions(review, signal);

@@ -84,6 +84,7 @@ function summarize(supernode: RunningSupernode): ApiSupernode {
   const { cache, isCacheFull, node, supernodes, swarms, unreachableSupernodes } =
     supernode.status();
   const { nodes, receivedBytes, startedMs } = supernode.activity();
+  const unlisted = supernode.unlistedSources?.();
   const connected = nodes.filter(({ isConnected }) => isConnected).length;
   return {
     id: node,
@@ -101,6 +102,8 @@ function summarize(supernode: RunningSupernode): ApiSupernode {
     ca_expiry_time: new Date(supernode.caExpiresMs()).toISOString(),
     ca: formatKeyStatus(supernode.keys.status()),
     unreachable_supernodes: [...unreachableSupernodes],
+    allows_unlisted_sources: unlisted?.allowed ?? false,
+    unlisted_sources: unlisted?.hosts ?? [],
     received_bytes: trafficOf(receivedBytes),
   };
 }

@@ -7,6 +7,7 @@ import type {
   SupernodeActivity,
   SupernodeStatus,
 } from "@sampan/p2p/supernode";
+import type { UnlistedSources } from "./source-guard.ts";
 
 export interface RunningSupernode {
   /** The advertised address. */
@@ -21,6 +22,7 @@ export interface RunningSupernode {
   status(): SupernodeStatus;
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
+  unlistedSources?(): UnlistedSources;
   readonly preheat: Preheater;
   run(signal: AbortSignal): Promise<void>;
 }

@@ -1,9 +1,40 @@
-// Decides which addresses a supernode may contact for a file. Any node can name any URL, and
-// services on loopback, such as the admin port, trust their callers to be on the same machine.
+// Decides which addresses a supernode may contact for its nodes. Any node can name any host, and the
+// supernode may reach private networks that the node cannot (ADR 0021).
 
+import { existsSync } from "node:fs";
 import { BlockList, isIP } from "node:net";
-import { isForbiddenAddress, isLoopbackName } from "@sampan/p2p/source";
-import { type Address, isLoopback } from "../config/config.ts";
+import { join } from "node:path";
+import type { Env } from "@sampan/env";
+import { isRegistryHost } from "@sampan/oci/model";
+import { newKeysMark } from "@sampan/p2p/identity";
+import { isForbiddenAddress, isListed, isLoopbackName } from "@sampan/p2p/source";
+import { createAddressGuard } from "@sampan/registry/address-guard";
+import { type Address, type Config, isLoopback } from "../config/config.ts";
+import { readCreator } from "../data-directory/data-directory.ts";
+
+export interface SourceGuardOptions {
+  readonly config: Pick<Config, "sources" | "privateSources" | "upstreams" | "plainHttp">;
+  readonly listen: Address;
+  /** See `isUpgradedCluster`. */
+  readonly isUpgraded: boolean;
+}
+
+export interface UnlistedSources {
+  /** True if they are allowed only because the cluster is an upgraded one. */
+  readonly allowed: boolean;
+  /** The private `NAME:PORT` that nodes have recently asked for. */
+  readonly hosts: string[];
+}
+
+export interface SourceGuard {
+  readonly mayReachRegistry: (address: string, host: string) => boolean;
+  readonly mayReachFile: (address: string, host: string) => boolean;
+  readonly unlisted: () => UnlistedSources;
+}
+
+/** A further host replaces the one that was asked for longest ago. */
+const unlistedMax = 20;
+const refusalShownMs = 3_600_000;
 
 /** A connection to an unspecified address also reaches this machine. */
 const loopback = new BlockList();
@@ -12,16 +43,66 @@ loopback.addSubnet("0.0.0.0", 8, "ipv4");
 loopback.addSubnet("::", 127, "ipv6");
 
 /**
- * Loopback is allowed only if every node is on this machine, because the supernode listens on
- * loopback, or if the operator lists a loopback host in `sources`.
+ * Returns true for a cluster of a release that read every private host. A pod's data directory may be new at
+ * each start, so its keys count too.
  */
-export function fileAddressGuard(
-  listen: Address,
-  sources: readonly string[] | null,
-): (address: string) => boolean {
-  const allowsLoopback = isLoopback(listen.host) || sources?.some(isLoopbackName) === true;
-  return (address) => {
+export async function isUpgradedCluster(data: string, keys: string | null): Promise<boolean> {
+  if (keys !== null && !existsSync(join(keys, newKeysMark))) return true;
+  return /^0\.[1-4]\./.test(await readCreator(data));
+}
+
+export function createSourceGuard(
+  { clock, log }: Pick<Env, "clock" | "log">,
+  { config, isUpgraded, listen }: SourceGuardOptions,
+): SourceGuard {
+  const { plainHttp, privateSources, sources, upstreams } = config;
+  const words = privateSources.filter((each) => typeof each === "string");
+  const hosts = words.filter((word) => word !== "auto" && word !== "any");
+  const isPublicOrListed = createAddressGuard(
+    privateSources.filter((each) => typeof each !== "string"),
+  );
+  const isAllowed = (address: string, host: string): boolean =>
+    isPublicOrListed(address) || isListed(host, hosts);
+  const configured = [...plainHttp, ...upstreams.map(({ host }) => host)];
+  const isAuto = words.includes("auto");
+  // If the supernode listens on loopback, its nodes are on this machine and reach what it reaches.
+  const isLocal = isLoopback(listen.host);
+  // With `sources`, a node can name only listed hosts, which choose their own storage and token service.
+  const allowsAll = words.includes("any") || (isAuto && (isLocal || sources !== null));
+  const allowsUnlisted = isAuto && isUpgraded && !allowsAll;
+  const askedAtMs = new Map<string, number>();
+
+  const noteUnlisted = (host: string): void => {
+    // The name comes from a node, and goes into a suggested command.
+    if (!isRegistryHost(host)) return;
+    if (!askedAtMs.delete(host) && !allowsUnlisted)
+      log.warn("refused to read a private host; allow it with --private-sources", { host });
+    askedAtMs.set(host, clock.monotonic());
+    for (const oldest of [...askedAtMs.keys()].slice(0, -unlistedMax)) askedAtMs.delete(oldest);
+  };
+  const mayReachRegistry = (address: string, host: string): boolean => {
     if (isForbiddenAddress(address)) return false;
-    return allowsLoopback || !loopback.check(address, isIP(address) === 6 ? "ipv6" : "ipv4");
+    if (allowsAll || isAllowed(address, host)) return true;
+    if (isListed(host, configured) || isListed(host, sources ?? [])) return true;
+    noteUnlisted(host);
+    return allowsUnlisted;
+  };
+  // Services on loopback, such as the admin port, trust their callers to be on the same machine.
+  const readsLoopbackFiles = isLocal || sources?.some(isLoopbackName) === true;
+  return {
+    mayReachRegistry,
+    mayReachFile(address, host) {
+      const isOwn = loopback.check(address, isIP(address) === 6 ? "ipv6" : "ipv4");
+      return isOwn && !readsLoopbackFiles
+        ? isAllowed(address, host)
+        : mayReachRegistry(address, host);
+    },
+    unlisted: () => ({
+      allowed: allowsUnlisted,
+      hosts: [...askedAtMs]
+        .filter(([, atMs]) => allowsUnlisted || clock.monotonic() - atMs < refusalShownMs)
+        .map(([host]) => host)
+        .sort(),
+    }),
   };
 }

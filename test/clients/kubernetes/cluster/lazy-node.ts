@@ -37,6 +37,7 @@ export async function startLazyNode(
 ): Promise<LazyNode> {
   const supernode = await startSupernode(join(folder, "supernode"), {
     SAMPAN_SUPERNODE_LISTEN: supernodeAddress,
+    SAMPAN_PRIVATE_SOURCES: bootstrapName,
   });
   atEnd(() => end(supernode.daemon));
   await rm(files.node(name), { recursive: true, force: true });

@@ -56,7 +56,12 @@ async function withOwnRegistry(cluster: Cluster): Promise<void> {
   const host = `${nodes[0].address}:${nodePort}`;
   const values = {
     outbound,
-    expose: { type: "nodePort", service: { nodePort }, tls: { existingSecret: "tls" } },
+    expose: {
+      type: "nodePort",
+      host: nodes[0].address,
+      service: { nodePort },
+      tls: { existingSecret: "tls" },
+    },
     p2p: { enabled: true, diskReserve: "64MiB", supernode: { replicas: 2 } },
   };
   await check("the agents join two supernodes with no manual step", async () => {
@@ -309,7 +314,7 @@ async function alone(cluster: Cluster, ids: readonly string[]): Promise<void> {
   const p2p = {
     enabled: true,
     existingSecret: "own-keys",
-    supernode: { persistence: { enabled: true } },
+    supernode: { persistence: { enabled: true }, settings: { privateSources: bootstrap.host } },
   };
 
   await check(

@@ -21,8 +21,8 @@ export async function openConnection(
   signal: AbortSignal,
 ): Promise<Socket> {
   checkLiteral(url, mayReach);
-  const lookup = guardedLookup(mayReach);
   const port = Number(url.port || 443);
+  const lookup = guardedLookup(mayReach, port);
   const proxy = await proxyFor(url);
   try {
     if (proxy !== null) {

@@ -17,8 +17,8 @@ export interface TunnelOptions {
   readonly protocol: string;
   readonly connectionsMax: number;
   readonly tls: { readonly rejectUnauthorized: boolean };
-  /** The guarded DNS lookup, or null if all addresses are allowed. */
-  readonly lookup: LookupFunction | null;
+  /** Returns the guarded DNS lookup. It is null if all addresses are allowed. */
+  readonly lookupFor: ((port: number) => LookupFunction) | null;
 }
 
 /** The request option that ends a connection attempt, which destroying the request does not do. */
@@ -51,7 +51,7 @@ export class TunnelAgent extends HttpsProxyAgent<string> {
     const target = {
       ...options,
       ...this.#options.tls,
-      host: await this.#checkedHost(name),
+      host: await this.#checkedHost(name, options.port),
       // Without this, the certificate of an IP address would be compared with the proxy's name.
       checkServerIdentity: (_: string, peer: PeerCertificate) => checkServerIdentity(name, peer),
     };
@@ -77,13 +77,13 @@ export class TunnelAgent extends HttpsProxyAgent<string> {
     }
   }
 
-  async #checkedHost(name: string): Promise<string> {
-    const { lookup, protocol, tls } = this.#options;
-    if (lookup === null) return name;
+  async #checkedHost(name: string, port: number): Promise<string> {
+    const { lookupFor, protocol, tls } = this.#options;
+    if (lookupFor === null) return name;
     const isVerified = protocol === "https:" && tls.rejectUnauthorized;
     try {
       const address = await new Promise<string>((resolve, reject) => {
-        lookup(name, { all: true }, (error, found) => {
+        lookupFor(port)(name, { all: true }, (error, found) => {
           if (error !== null) reject(error);
           else resolve(typeof found === "string" ? found : (found[0]?.address ?? ""));
         });

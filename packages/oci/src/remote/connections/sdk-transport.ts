@@ -74,7 +74,7 @@ class RoutingAgent extends https.Agent {
       protocol: "https:",
       connectionsMax: this.maxSockets,
       tls: { rejectUnauthorized: true },
-      lookup: null,
+      lookupFor: null,
     }) as unknown as Pool;
     this.#tunnel.addRequest(request, secure);
   }

@@ -13,7 +13,10 @@ export interface UnreachableSupernode {
 
 export interface SwarmView {
   readonly nodes: readonly ViewedNode[];
-  readonly supernodes: readonly Pick<ApiSupernode, "address" | "version" | "cache_full" | "ca">[];
+  readonly supernodes: readonly Pick<
+    ApiSupernode,
+    "address" | "version" | "cache_full" | "ca" | "unlisted_sources" | "allows_unlisted_sources"
+  >[];
   readonly unreachable: readonly UnreachableSupernode[];
   /** Infinity if no node reports it. */
   readonly caExpiresMs: number;

@@ -213,6 +213,44 @@ const supernodeUnreachable: SwarmCheck = {
     })),
 };
 
+const privateNetworkOpen: SwarmCheck = {
+  name: "swarm-private-network-open",
+  severity: "warning",
+  description: "A supernode of a cluster from before 0.5.0 reads any private host for its nodes.",
+  remedy: "List the hosts that nodes need in `--private-sources`.",
+  isLocal: true,
+  run: async ({ view }) =>
+    (await view()).supernodes
+      .filter((each) => each.allows_unlisted_sources)
+      .map(({ address, unlisted_sources: hosts = [] }) => ({
+        object: `supernode ${address}`,
+        message: `Nodes can read any host of the private network through the supernode ${address}.`,
+        remedy:
+          "Restart it with the private hosts that nodes need. Judging by their requests since its start, " +
+          `that is \`--private-sources ${shellWord(hosts.join(",") || "none")}\`.`,
+        page,
+      })),
+};
+
+const sourceRefused: SwarmCheck = {
+  name: "swarm-source-refused",
+  severity: "warning",
+  description: "In the last hour, a supernode refused to read a private host that is not listed.",
+  remedy: "If nodes may read that host, add it to `--private-sources`.",
+  isLocal: true,
+  run: async ({ view }) =>
+    (await view()).supernodes
+      .filter((each) => !each.allows_unlisted_sources && each.unlisted_sources?.length)
+      .map(({ address, unlisted_sources: hosts = [] }) => ({
+        object: `supernode ${address}`,
+        message: `The swarm does not share content of these unlisted private hosts: ${hosts.join(", ")}.`,
+        remedy:
+          "If all nodes may read them, add them to the supernode's list and restart it: " +
+          `\`--private-sources ${shellWord(hosts.join(","))}\`.`,
+        page,
+      })),
+};
+
 export const swarmChecks: readonly SwarmCheck[] = [
   nodeGone,
   nodeBypassing,
@@ -222,6 +260,8 @@ export const swarmChecks: readonly SwarmCheck[] = [
   caExpiry,
   caRotation,
   supernodeUnreachable,
+  privateNetworkOpen,
+  sourceRefused,
 ];
 
 /** Host names need not be unique. */
