@@ -7,7 +7,7 @@ export const { useText } = defineMessages(
   {
     title: "Access report",
     hint: "What each user, group, token and robot can do. Each row is one source of access.",
-    filter: "Filter by account, group or creator",
+    filter: "Account, group or creator",
     projectFilter: "Exact project name",
     download: "Download CSV",
     tooLong:
