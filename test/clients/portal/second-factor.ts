@@ -3,6 +3,7 @@
 
 import { equal } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { join } from "node:path";
 import type { Page } from "playwright-core";
 import type { Client } from "../client.ts";
 import { freeEndpoint } from "../registry/registry-under-test.ts";
@@ -27,7 +28,7 @@ export const portalSecondFactor: Client = {
   onlyWay: "http",
   notInShortRun: true,
   async prepare({ folder, atEnd }) {
-    const site = await startDemoSite(folder, await freeEndpoint());
+    const site = await startDemoSite(join(folder, "second-factor"), await freeEndpoint());
     atEnd(site.stop);
     const browser = await launchBrowser();
     atEnd(() => browser.close());
