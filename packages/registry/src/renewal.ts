@@ -10,10 +10,10 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import type { Distribution } from "./distribution/distribution.ts";
-import { masterKeysOf } from "./features/keys/master-keys.ts";
 import type { Replication } from "./features/replication/replication.ts";
 import type { HttpHandler } from "./http/server.ts";
 import { type Epochs, epochsOf } from "./meta/epoch.ts";
+import { masterKeysOf } from "./meta/master-keys.ts";
 
 export interface Registry extends HttpHandler {
   /** Resolves when the registry can handle requests. */

@@ -159,8 +159,6 @@ export type { FormatFailure } from "../features/system/installation.store.ts";
 export {
   adminId,
   adminName,
-  exclusiveFormat,
-  formatVersion,
   install,
   isInstalled,
 } from "../features/system/installation.store.ts";
@@ -179,6 +177,7 @@ export {
   setPasswordHash,
   userNameCharsMax,
 } from "../features/users/users.store.ts";
+export { exclusiveFormat, formatVersion } from "../meta/format.ts";
 export type {
   CommitFailure,
   /** @deprecated Use `CommitFailure`. */

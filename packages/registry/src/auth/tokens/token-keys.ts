@@ -3,7 +3,12 @@
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { JWK } from "jose";
-import { ensureKey, hasEnded, type OpenKey, readKeys } from "../../features/keys/rings.ts";
+import {
+  ensureKey,
+  hasEnded,
+  type OpenKey,
+  readKeys,
+} from "../../features/keys/open-keys.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 
 export interface TokenKey extends OpenKey {

@@ -5,15 +5,15 @@ import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { epochsOf } from "../../meta/epoch.ts";
+import { masterKeysOf } from "../../meta/master-keys.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { createKeyRoutes } from "./keys.api.ts";
 import { keyRotationStuck, masterKeyMissing, masterKeyUnused } from "./keys.health.ts";
 import { replaceRevivedKey } from "./lost-revocations.ts";
-import { masterKeysOf } from "./master-keys.ts";
 import { createRotationJob } from "./rotation.job.ts";
 import type { SwarmKeys } from "./swarm-keys.ts";
 
-export { createMasterKeys, type MasterKeys } from "./master-keys.ts";
+export { createMasterKeys, type MasterKeys } from "../../meta/master-keys.ts";
 export { checkMasterKey, protectKeys } from "./startup.ts";
 export type { SwarmKeys } from "./swarm-keys.ts";
 

@@ -12,6 +12,7 @@ import {
   reply,
 } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
+import { type MasterKey, masterKeysOf } from "../../meta/master-keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
@@ -22,7 +23,6 @@ import {
   keySchema,
 } from "../../schema/keys.ts";
 import { rollCall } from "../pulls/roll-call.ts";
-import { type MasterKey, masterKeysOf } from "./master-keys.ts";
 import { type RingKind, readRequest, readRing, ringKinds, type StoredKey } from "./rings.store.ts";
 import {
   auditKey,

@@ -3,8 +3,8 @@
 import type { Env } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
+import { masterKeysOf } from "../../meta/master-keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { masterKeysOf } from "./master-keys.ts";
 import { type RingKind, readRequest, readRing, ringKinds } from "./rings.store.ts";
 import { describeBlockers, readMasterId } from "./rotation.ts";
 

@@ -4,10 +4,10 @@
 import type { Env } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { type Epoch, readEpoch } from "../../meta/epoch.ts";
+import type { MasterKeys } from "../../meta/master-keys.ts";
 import { listOlderRegistries } from "../system/releases.store.ts";
-import type { MasterKeys } from "./master-keys.ts";
+import { generateKey, requireMaster, wrapRing } from "./open-keys.store.ts";
 import { putOriginal, putRing, readRing } from "./rings.store.ts";
-import { generateKey, requireMaster, wrapRing } from "./rings.ts";
 
 /** Runs in the transaction that begins the epoch `next`. */
 export async function replaceRevivedKey(

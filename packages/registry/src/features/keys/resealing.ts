@@ -6,14 +6,14 @@ import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Store } from "@sampan/kv/txn";
 import { u8Segment } from "../../meta/key-segments.ts";
 import { featureBytes, keyPrefixes, under } from "../../meta/keys.ts";
+import { masterKeysOf } from "../../meta/master-keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeVersionedJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 import { hideStoredAddresses } from "../webhooks/hidden-addresses.ts";
-import { masterKeysOf } from "./master-keys.ts";
+import { unwrapRing } from "./open-keys.store.ts";
 import type { Ring } from "./rings.store.ts";
-import { unwrapRing } from "./rings.ts";
 import { reseal, type Secret, sealedMarks, sealWith } from "./sealed-secrets.ts";
 
 /** These have many records and no secrets. A new feature is searched unless it is added here. */

@@ -6,11 +6,11 @@
 // Until its first rotation, a kind has one key, in the setting where 0.4.0 reads it.
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import { fingerprintOf } from "../../meta/box.ts";
 import { textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, settingKey } from "../../meta/keys.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { decodeSetting, putSetting } from "../../meta/settings.ts";
-import { fingerprintOf } from "./box.ts";
 
 export const ringKinds = ["sealing", "token"] as const;
 export type RingKind = (typeof ringKinds)[number];

@@ -7,6 +7,7 @@ import type { Reader } from "@sampan/kv/txn";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { rollCall } from "../pulls/roll-call.ts";
+import { hasEnded } from "./open-keys.store.ts";
 import {
   putRing,
   type Ring,
@@ -15,7 +16,6 @@ import {
   readRing,
   ringKinds,
 } from "./rings.store.ts";
-import { hasEnded } from "./rings.ts";
 import {
   auditKey,
   blocks,

@@ -4,13 +4,20 @@
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
+import type { MasterKey, MasterKeys } from "../../meta/master-keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import type { KeyKind } from "../../schema/keys.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { type CounterRecord, listCounters } from "../pulls/counters.store.ts";
 import { excludeOlderReleases } from "../system/releases.store.ts";
-import type { MasterKey, MasterKeys } from "./master-keys.ts";
+import {
+  generateKey,
+  type OpenKey,
+  requireMaster,
+  unwrapRing,
+  wrapRing,
+} from "./open-keys.store.ts";
 import {
   putRing,
   type RingKind,
@@ -20,7 +27,6 @@ import {
   ringKinds,
   setRequest,
 } from "./rings.store.ts";
-import { generateKey, type OpenKey, requireMaster, unwrapRing, wrapRing } from "./rings.ts";
 
 export interface KeyDeps {
   readonly store: Store;

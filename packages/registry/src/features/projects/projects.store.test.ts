@@ -8,6 +8,7 @@ import { findManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositories } from "../../content/repositories/repositories.ts";
 import { listTags } from "../../content/tags/tags.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
+import { exclusiveFormat } from "../../meta/format.ts";
 import { formatKey } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
@@ -23,7 +24,7 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { exclusiveFormat, install, isInstalled } from "../system/installation.store.ts";
+import { install, isInstalled } from "../system/installation.store.ts";
 import { findUser, setPasswordHash } from "../users/users.store.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import {

@@ -8,10 +8,10 @@ import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { Client } from "../../auth/event-source.ts";
+import { exclusiveFormat } from "../../meta/format.ts";
+import { masterKeysOf } from "../../meta/master-keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { masterKeysOf } from "../keys/master-keys.ts";
-import { exclusiveFormat } from "../system/installation.store.ts";
 import { addCachePulls, putLostCaches } from "./caches.store.ts";
 import {
   type CounterRecord,

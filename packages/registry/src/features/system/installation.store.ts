@@ -6,6 +6,7 @@ import { assert, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { exclusiveFormat, formatVersion } from "../../meta/format.ts";
 import { formatKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -16,21 +17,6 @@ import { requireDeclaredHosts } from "../routing/names.store.ts";
 import { overridesMigratedKey } from "../routing/overrides.store.ts";
 import { installTrashSettings, type TrashSettings } from "../trash/period/period.store.ts";
 import { addUser, findUser } from "../users/users.store.ts";
-
-/**
- * Incremented when the key layout changes so that an older release would damage the data.
- * upgrade.store.ts migrates older records.
- *
- * - 2: artifacts by push time, events by project.
- * - 3: references to foreign layers and to the blobs of an index; look-alike user names.
- */
-export const formatVersion = 3;
-
-/**
- * The layout of format 3, with records that 0.4.0 must not serve. A store gets it only with the first
- * such record (releases.store.ts), so an upgrade can be rolled back until then.
- */
-export const exclusiveFormat = 4;
 
 /**
  * The first byte of the format record during a restore (features/backup/restore.store.ts). Every

@@ -1,9 +1,9 @@
 // Keeps registries of 0.4.0 and earlier away from records that they would ignore or could not read.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
+import { exclusiveFormat, formatVersion } from "../../meta/format.ts";
 import { formatKey } from "../../meta/keys.ts";
 import { listCounters } from "../pulls/counters.store.ts";
-import { exclusiveFormat, formatVersion } from "./installation.store.ts";
 
 /** Returns their instance IDs. One that has crashed is listed until the next `rollCall`. */
 export async function listOlderRegistries(reader: Reader): Promise<string[]> {

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { formatVersion } from "../../meta/format.ts";
 import { formatKey } from "../../meta/keys.ts";
 import { type MetaWorld, value, withMeta } from "../../meta/testing/meta-world.ts";
-import { formatVersion } from "./installation.store.ts";
 import {
   type Migration,
   pendingMigration,

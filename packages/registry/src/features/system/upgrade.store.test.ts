@@ -10,6 +10,7 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { readHead } from "../../events/log.ts";
 import { searchEvents } from "../../events/search.ts";
 import { createSequencer } from "../../events/sequencer.ts";
+import { formatVersion } from "../../meta/format.ts";
 import { formatKey, keyPrefixes } from "../../meta/keys.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
@@ -24,7 +25,7 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { accessoriesOf, signatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { createUser } from "../users/users.store.ts";
-import { formatVersion, isInstalled } from "./installation.store.ts";
+import { isInstalled } from "./installation.store.ts";
 import { upgrade } from "./upgrade.store.ts";
 
 const library = "library" as ProjectName;

@@ -21,6 +21,7 @@ import { putPushTime } from "../../content/manifests/push-times.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
 import { indexEvent } from "../../events/event-index.ts";
 import { readEntry } from "../../events/log.ts";
+import { formatVersion } from "../../meta/format.ts";
 import { allManifestsRange, eventsRange, formatKey, outlineKey, readKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -32,7 +33,6 @@ import { decodeProject, putIsPublic } from "../projects/projects.store.ts";
 import { manifestPullKey } from "../pulls/pull-keys.store.ts";
 import { usersRange } from "../users/user-keys.store.ts";
 import { decodeUser, putLookAlikeKeys, putUserNumber } from "../users/users.store.ts";
-import { formatVersion } from "./installation.store.ts";
 import { optionalBlobSteps } from "./upgrade-optional-blobs.store.ts";
 import type { UpgradeStep } from "./upgrade-step.store.ts";
 

@@ -9,12 +9,11 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasPrefix } from "../backup/backup-keys.store.ts";
+import { ensureKey } from "../keys/open-keys.store.ts";
 import { readRing } from "../keys/rings.store.ts";
-import { ensureKey } from "../keys/rings.ts";
 import { openSecret, type Secret, sealWith } from "../keys/sealed-secrets.ts";
-import { deliveriesPrefix, policiesPrefix } from "./keys.store.ts";
+import { deliveriesPrefix, policiesPrefix, standInFor } from "./keys.store.ts";
 import type { Policy, Target, TargetFields } from "./policy.core.ts";
-import { standInFor } from "./stand-in.ts";
 
 type Seal = (secret: Secret) => string;
 

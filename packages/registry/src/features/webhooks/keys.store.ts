@@ -43,3 +43,10 @@ export function paceKey(address: string): Key {
   const hash = createHash("sha256").update(origin + pathname + search);
   return bytes(prefix(8, null) + hash.digest("hex"));
 }
+
+/** Returns the URL that is stored in place of a sealed one (hidden-addresses.ts). It is idempotent. */
+export function standInFor(address: string): string {
+  if (/^\w+:\/\/[^/]+\/hidden-[0-9a-f]{32}$/.test(address)) return address;
+  const hash = createHash("sha256").update(address).digest("hex");
+  return `${URL.parse(address)?.origin ?? "http://invalid"}/hidden-${hash.slice(0, 32)}`;
+}

@@ -11,7 +11,7 @@ import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";
 import { takeId } from "../imported-ids/ids.store.ts";
 import { projectIdKey } from "../projects/project-keys.store.ts";
 import { deletePage, findRecord, listRecords, putRecord } from "../replication/records.store.ts";
-import { policiesRange, policyKey } from "./keys.store.ts";
+import { policiesRange, policyKey, standInFor } from "./keys.store.ts";
 import {
   matchTargets,
   type Policy,
@@ -23,7 +23,6 @@ import {
   type TargetFields,
 } from "./policy.core.ts";
 import { retryNow } from "./queues.store.ts";
-import { standInFor } from "./stand-in.ts";
 
 /** All policies share one cursor in the event log. The first policy creates it. */
 export const cursorName = "webhooks";
