@@ -126,6 +126,8 @@ function isRequired(value: Value): boolean {
   // One from 0.3.0 lacks these values.
   if (["kv.store.perPod", "p2p.agent.surge", "p2p.agent.runAsUser"].includes(value.path))
     return false;
+  // One from 0.4.0 lacks this group.
+  if (value.path.startsWith("masterKey")) return false;
   return value.members.length > 0 || (typeof value.default !== "object" && value.default !== "");
 }
 

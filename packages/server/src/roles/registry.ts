@@ -103,17 +103,13 @@ export async function runRegistry(
     const local = await openRecords(env, { data, config: role.config, signal });
     if (!local.ok) return signal.aborted ? ok(null) : local;
     closers.add("store", () => local.value.close());
-    const { directory, sharedBy, store } = local.value;
+    const { directory, store } = local.value;
     const unfinished = await explainUnfinishedRestore(store);
     if (unfinished !== null) return err(unfinished);
     const unlocked = await openMasterKeys(env, store, role.config);
     if (!unlocked.ok) return unlocked;
     const masterKeys = unlocked.value;
-    if (sharedBy !== null && role.config.blobs === null) {
-      env.log.warn(
-        "other registries can join only if they mount this blobs directory; S3 (--blobs) avoids that",
-      );
-    }
+    warnOfLocalBlobs(env, role.config, local.value);
 
     const opened = await openBlobStore(env, { records: local.value, config: role.config });
     if (!opened.ok) return opened;
@@ -236,6 +232,14 @@ export async function runRegistry(
     return ok(null);
   } finally {
     await closers.close();
+  }
+}
+
+function warnOfLocalBlobs(env: NodeEnv, config: Config, { sharedBy }: Records): void {
+  if (sharedBy !== null && config.blobs === null) {
+    env.log.warn(
+      "other registries can join only if they mount this blobs directory; S3 (--blobs) avoids that",
+    );
   }
 }
 

@@ -119,9 +119,8 @@ export function createPullCounter(
     if (isStopped || (record === stored && dropped === 0 && !isLast)) return;
     isStopped = isLast;
     const isRestart = stored === null && (await withSnapshot(store, hasCountedPulls));
-    const masterKeys = (await masterKeysOf(store).list()).map(({ id }) => id);
     const lost = await checkIn(store, {
-      record: masterKeys.length === 0 ? record : { ...record, masterKeys },
+      record: await withMasterKeys(store, record),
       writesBefore: stored?.writes ?? null,
       dropped: dropped === 0 ? null : `registry ${instance} had too many pulls to keep in memory`,
       isLast,
@@ -287,4 +286,10 @@ export function isFailureOfStore(error: unknown): boolean {
 function committed<Value>(result: Result<Value, CommitFailure>): Value {
   if (result.ok) return result.value;
   throw new IoError("busy", `cannot write pull times: the commit was ${result.error.code}`);
+}
+
+/** A rotation reads from the records whether every process has the new master key. */
+async function withMasterKeys(store: Store, record: CounterRecord): Promise<CounterRecord> {
+  const masterKeys = (await masterKeysOf(store).list()).map(({ id }) => id);
+  return masterKeys.length === 0 ? record : { ...record, masterKeys };
 }

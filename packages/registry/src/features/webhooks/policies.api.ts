@@ -1,6 +1,6 @@
 // Harbor's routes for the webhook policies of a project.
 
-import { err, ok, type Result } from "@sampan/env";
+import { err, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import type { IsWithin } from "../../http/networks.ts";
