@@ -6,7 +6,7 @@ import { isoTime } from "../../management/time.ts";
 import type { ApiEvent } from "../../schema/index.ts";
 
 /** Returns the fields that every reader sees, and that searches match. */
-export function apiEvent(event: LogEvent): ApiEvent {
+export function apiEvent(event: LogEvent): Omit<ApiEvent, "changes"> {
   const { resource, resourceType, operation } = auditTermsOf(event);
   return {
     id: event.seq,
