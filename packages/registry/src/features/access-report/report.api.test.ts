@@ -13,7 +13,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { type ApiAccessRow, accessCsvLine } from "../../schema/index.ts";
 import { accessTokenKey } from "../logins/login-keys.store.ts";
 import { createUser } from "../users/users.store.ts";
-import { recordsPerPage } from "./pages.ts";
+import { recordsPerPage } from "./pages.api.ts";
 
 const dayMs = 24 * 60 * 60_000;
 

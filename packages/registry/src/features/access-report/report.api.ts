@@ -36,7 +36,7 @@ async function report(
 ): Promise<ApiReply> {
   const { auth, env } = context;
   const { project, page_size: limit } = query;
-  const { parseCursor, readPage } = await import("./pages.ts");
+  const { parseCursor, readPage } = await import("./pages.api.ts");
   const cursor = parseCursor(query.cursor);
   if (cursor === null) {
     return failed("bad-request", "invalid cursor; use the Link header of the previous page");

@@ -8,7 +8,14 @@ import type { ApiAccessRow } from "../../schema/index.ts";
 import { decodeProject } from "../projects/projects.store.ts";
 import { decodeRobot } from "../robots/robots.store.ts";
 import { decodeUser } from "../users/users.store.ts";
-import { projectRows, type Rows, robotRows, type Source, systemRows, userRows } from "./rows.ts";
+import {
+  projectRows,
+  type Rows,
+  robotRows,
+  type Source,
+  systemRows,
+  userRows,
+} from "./rows.api.ts";
 
 /** A page ends after this many records, however few rows they have. */
 export const recordsPerPage = 100;
