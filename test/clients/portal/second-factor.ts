@@ -45,11 +45,11 @@ function codeOf(key: string, now = "now"): string {
 async function enrol(page: Page) {
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("img", { name: "QR code of the key" }).waitFor();
-  const key = await dialog.getByRole("code").innerText();
+  const key = (await dialog.getByRole("code").textContent()) ?? "";
   const usedCode = codeOf(key);
   await textbox(dialog, "Code").fill(usedCode);
   await button(dialog, "Turn on").click();
-  const recoveryCodes = (await dialog.locator("pre").innerText()).split("\n");
+  const recoveryCodes = ((await dialog.locator("pre").textContent()) ?? "").split("\n");
   equal(recoveryCodes.length, 10);
   return { key, usedCode, recoveryCodes };
 }

@@ -58,7 +58,8 @@ const create = verb<Creation>({
         throw call.server.refused(answer);
     }
     const days = expires === -1 ? null : expires;
-    const request = { name, expires_in_days: days, read_only: readOnly, projects: project };
+    const limit = { read_only: readOnly, ...(project && { projects: project }) };
+    const request = { name, expires_in_days: days, ...limit };
     const token = await createToken(call, request);
     const end = wholeSeconds(token.expires_at ?? undefined) ?? "never";
     const text = `created token ${name} (expires: ${end}); it is shown only once: ${token.secret}`;
