@@ -51,6 +51,7 @@ export const slowTests = [
   "packages/p2p/src/agent/downloads/segments.test.ts",
   "packages/p2p/src/agent/standby/standby.test.ts",
   "packages/p2p/src/agent/supernodes/several-supernodes.test.ts",
+  "packages/p2p/src/identity/rotation.test.ts",
   "packages/p2p/src/supernode/supernode.test.ts",
   "packages/registry/src/auth/first-start.test.ts",
   "packages/registry/src/blobs/filesystem.test.ts",

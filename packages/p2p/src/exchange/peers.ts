@@ -418,7 +418,9 @@ export class Peers {
     // The expiry is judged below.
     const checked = this.#deps.verifier.ticket(ticket, { digest, node }, 0);
     if (!checked.ok) {
-      this.#env.log.info("a peer sent an invalid ticket", { node, fault: checked.error });
+      // After a rotation, seeders still send tickets that the old key signed.
+      const level = checked.error === "forged" ? "debug" : "info";
+      this.#env.log[level]("a peer sent an invalid ticket", { node, fault: checked.error });
       return none;
     }
     const { clock } = this.#env;
