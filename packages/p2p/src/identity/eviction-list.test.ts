@@ -35,7 +35,7 @@ test("an eviction on any supernode applies on all, and so does its undoing", asy
   await agent("new-key", { address, token });
 });
 
-test("an eviction outlasts a change from a clock that was ahead, and a damaged nodes.json", async (context) => {
+test("an eviction outlasts a record from a fast clock, and a damaged nodes.json", async (context) => {
   const { env, keys } = await createRotatingCluster(context);
   const node = "a".repeat(32) as NodeId;
   const readmitted = [{ node, version: 2 * env.clock.now(), isEvicted: false, token: "" }];

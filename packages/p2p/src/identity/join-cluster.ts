@@ -81,12 +81,12 @@ export async function joinCluster(
   // rotation instead.
   const moves =
     saved === null || (read.ok && invitation !== used && !trusts(saved, read.value.authority));
-  const joinAnew = () => join(env, { ...options, token, key }, signal);
-  let identity = moves ? await joinAnew() : saved;
+  const joinWithToken = () => join(env, { ...options, token, key }, signal);
+  let identity = moves ? await joinWithToken() : saved;
   // An operator's token also replaces an expired certificate, which only its issuer renews. The token may
   // be revoked because of another node, so the renewal below is tried too.
   if (!moves && read.ok && joinKeys === undefined && saved.expiresMs < env.clock.now()) {
-    identity = await joinAnew().catch((error: unknown) => {
+    identity = await joinWithToken().catch((error: unknown) => {
       if (errorCode(error) === "refused" && !isEviction(errorMessage(error))) return saved;
       throw error;
     });

@@ -6,7 +6,7 @@ import type { Env } from "@sampan/env";
 import { tryParseJson } from "@sampan/env/parse";
 import { type Endorsement, endorsementsMax } from "../wire/key-messages.ts";
 import { fingerprintOf, isIssuedBy, nodeIdOf, publicKeyBytes } from "./certificate.ts";
-import { endorse } from "./endorsements.ts";
+import { endorse } from "../wire/endorsements.ts";
 import { joinKeyBytes } from "./join-token.ts";
 import type { Files } from "./key-files.ts";
 import { createNodeKey, type KeyPair, readKeyPair, writePrivateKey } from "./node-key.ts";

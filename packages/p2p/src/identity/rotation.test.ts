@@ -6,7 +6,7 @@ import type { Digest } from "@sampan/oci/model";
 import { SignedHashes } from "../exchange/signed-hashes.ts";
 import { openCluster } from "./authority.ts";
 import { readIssued } from "./certificate.ts";
-import { leadsTo } from "./endorsements.ts";
+import { leadsTo } from "../wire/endorsements.ts";
 import { rotateClusterKeys } from "./key-directory.ts";
 import { drawKeyFiles, drawSuccessor, parseKeySet } from "./key-set.ts";
 import { createRotatingCluster } from "./testing/rotating-cluster.ts";
@@ -14,7 +14,7 @@ import { createRotatingCluster } from "./testing/rotating-cluster.ts";
 const digest = `sha256:${"a".repeat(64)}` as Digest;
 const hashes = { digest, bytes: 1, first: 0, hashes: new Uint8Array(32) };
 
-test("all nodes accept each other at each stage, and at the end none accepts the old keys", async (context) => {
+test("all nodes accept each other at each stage, and finally refuse the old keys", async (context) => {
   const { agent, keys, settle, supernode, turn } = await createRotatingCluster(context);
   const [a, b] = [await supernode("a"), await supernode("b")];
   const invitation = { address: a.address, token: a.token() };
@@ -71,7 +71,7 @@ test("an absent node, a token and join keys still work two rotations later", asy
   }
 });
 
-test("a revocation keeps the connected agents and locks out all that has only the old keys", async (context) => {
+test("a revocation keeps connected agents and locks out other holders of the old keys", async (context) => {
   const { agent, keys, supernode, turn } = await createRotatingCluster(context);
   const [a, b] = [await supernode("a"), await supernode("b")];
   const { address } = b;
@@ -138,7 +138,7 @@ test("two rotations that begin at once end with one CA", async (context) => {
   deepEqual(a.sync.status(), { ...b.sync.status(), stage: "done" });
 });
 
-test("supernodes follow mounted keys, even if one starts anew during the rotation", async (context) => {
+test("supernodes follow mounted keys, even if one restarts during the rotation", async (context) => {
   const { agent, env, keys, supernode, turn } = await createRotatingCluster(context);
   const [a, b] = [
     await supernode("a", { isMounted: true }),
@@ -163,7 +163,7 @@ test("supernodes follow mounted keys, even if one starts anew during the rotatio
   equal(node.identity().authority, await readFile(join(keys, "authority.crt"), "utf8"));
 });
 
-test("a write that stops between two files loses neither a supernode's keys nor an agent's", async (context) => {
+test("a supernode and an agent keep their keys if a write stops between two files", async (context) => {
   const { agent, env, supernode, turn } = await createRotatingCluster(context);
   const { address, cluster, directory, sync, token } = await supernode("a");
   const node = await agent("node", { address, token: token() });

@@ -254,9 +254,7 @@ export function createSupernode(
     others: () => roster.addresses,
     activity: () => activity.status(),
     release: (digest) => swarms.release(digest),
-    nodes() {
-      return [...links].map(({ node, hello: { address, name } }) => ({ node, name, address }));
-    },
+    nodes: () => [...links].map(({ node, hello: { address, name } }) => ({ node, name, address })),
   };
 }
 

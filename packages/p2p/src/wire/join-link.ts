@@ -9,7 +9,7 @@ import {
   isIssuedBy,
   readCertificate,
 } from "../identity/certificate.ts";
-import { leadsTo } from "../identity/endorsements.ts";
+import { leadsTo } from "./endorsements.ts";
 import { dateFault } from "../identity/validity.ts";
 import { negotiatingProtocol } from "./features.ts";
 import type { MessageOf } from "./messages.ts";
