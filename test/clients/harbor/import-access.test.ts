@@ -63,7 +63,10 @@ test("--merge publishes neither side's private images, and warns of retention", 
   deepEqual(await sampan.api.read(`${team}/repositories`), []);
   match(messageOf(refused, "project acme-team"), /private in Harbor/);
 
-  await sampan.api.send("PUT", team, { public: false });
+  await sampan.api.send("PUT", team, { metadata: { internal: "true" } });
+  match(messageOf(await run({ merge }), "project acme-team"), /private in Harbor/);
+
+  await sampan.api.send("PUT", team, { metadata: { internal: "false" } });
   const merged = await run({ merge });
   deepEqual([failuresOf(merged), merged.content.copied], [[], 2]);
   match(messageOf(merged, "project acme-team"), /retention/);

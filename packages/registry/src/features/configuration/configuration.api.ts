@@ -15,8 +15,8 @@ import {
 import { sendToSyslog } from "../audit/syslog-client.ts";
 import { tieGroups } from "../groups/group-issuers.store.ts";
 import { claimItems, isClaimPath } from "../oidc/claims.core.ts";
-import { denyDuringUpgrade } from "../system/releases.api.ts";
 import { denyRequirement } from "../second-factor/requirement.api.ts";
+import { denyDuringUpgrade } from "../system/releases.api.ts";
 import {
   absentItems,
   type Configuration,

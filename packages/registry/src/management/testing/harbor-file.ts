@@ -110,6 +110,9 @@ const alsoAnswered: Readonly<Record<string, readonly number[]>> = {
   PingInstances: [403],
   DeleteInstance: [412],
   DeletePolicy: [412],
+  // Only Sampan returns these, during a rolling upgrade.
+  updateConfigurations: [412],
+  updateProject: [412],
 };
 
 /** These headers may be absent. */
