@@ -23,6 +23,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
     "scrub_interval",
     "scrub_rate",
     "scrub_depth",
+    "second_factor_required",
     "audit_pull_retention",
     "host_aliases",
     "ldap_start_tls",
