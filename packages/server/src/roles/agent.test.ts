@@ -69,8 +69,10 @@ async function start<Ready>(
 
 async function createWorld(context: TestContext): Promise<World> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
+  const world = await startWorld(context, directory, { listen: free });
+  // Hooks run in order, and the supernode writes to the directory until it has stopped.
   context.after(() => rm(directory, { recursive: true }));
-  return startWorld(context, directory, { listen: free });
+  return world;
 }
 
 /** At the same addresses, with what it had. */
