@@ -68,3 +68,25 @@ checkOidc(
     equal(await findingsOf(world, "oidc-groups-unreadable"), "");
   },
 );
+
+checkOidc("a role under a group's name is a finding while Graph supplies IDs", async (world) => {
+  const id = "0f8fad5b-d9cb-469f-a165-70867728950e";
+  const findings = () => findingsOf(world, "oidc-groups-by-name");
+  const grant = (group_name: string) =>
+    world.call("POST /api/v2.0/projects/team/members", {
+      body: { role_id: 3, member_group: { group_name } },
+    });
+  const graph = await useOverage(world, { hasgroups: true });
+  graph.lastPage = JSON.stringify({ value: [{ id }] });
+  equal(await findings(), "");
+  await world.signedIn();
+  match(await findings(), /Ann .*"admins"/);
+  await world.call("PUT /api/v2.0/configurations", { body: { oidc_admin_group: id } });
+  await grant(id);
+  equal(await findings(), "");
+  await grant("testers");
+  match(await findings(), /Ann .*"testers"/);
+  world.provider.alteredClaims = { groups: ["testers"] };
+  await world.signedIn();
+  equal(await findings(), "");
+});

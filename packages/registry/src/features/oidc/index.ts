@@ -10,7 +10,7 @@ import { isStoreFailure } from "../../meta/outcome.ts";
 import { issuerName } from "./issuer-url.core.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
 import { oidcRoutes } from "./oidc.api.ts";
-import { oidcGroupsUnreadable, oidcUnreachable } from "./oidc.health.ts";
+import { oidcGroupsByName, oidcGroupsUnreadable, oidcUnreachable } from "./oidc.health.ts";
 import type { OidcProvider } from "./provider.ts";
 
 const keepAlive = { delayMs: 10 * 60_000, intervalMs: 60 * 60_000 };
@@ -36,7 +36,11 @@ export function createOidcFeature(env: Env, { store }: { readonly store: Store }
       checkBearer: async (configuration, token) =>
         (await provider()).checkBearer(configuration, token),
     },
-    healthChecks: bindChecks({ env, store, provider }, [oidcUnreachable, oidcGroupsUnreadable]),
+    healthChecks: bindChecks({ env, store, provider }, [
+      oidcUnreachable,
+      oidcGroupsUnreadable,
+      oidcGroupsByName,
+    ]),
     loops: [
       {
         run: (signal) =>

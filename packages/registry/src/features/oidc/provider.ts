@@ -44,6 +44,7 @@ import {
 } from "./grants.store.ts";
 import type { GroupFilter } from "./group-filter.core.ts";
 import { createIssuers, issuerLimits } from "./issuers.ts";
+import { createOverageLog, type OverageLog } from "./overage-log.ts";
 
 type Outcome<T> = Promise<Result<T, ClientFailure>>;
 
@@ -59,16 +60,8 @@ export interface OidcProvider {
   ): Outcome<ExternalProfile>;
   recheck(configuration: Configuration, subject: string): Promise<RecheckVerdict>;
   checkBearer(configuration: Configuration, token: string): Promise<BearerVerdict>;
-  /** Returns the latest user who has no groups because the provider refused to list them, or null. */
-  groupsRefusal(): GroupsRefusal | null;
+  readonly latestOverage: OverageLog["latest"];
   close(): void;
-}
-
-export interface GroupsRefusal {
-  readonly profile: ExternalProfile;
-  readonly reason: string;
-  /** On the monotonic clock. */
-  readonly atMs: number;
 }
 
 /**
@@ -91,7 +84,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
   const verifying = createIssuers(env);
   const trusting = createIssuers(env, { insecure: true });
   const exchanges = new Semaphore(exchangeLimits.running);
-  const refusals = createRefusals(env);
+  const overages = createOverageLog(env);
 
   async function client(configuration: Configuration): Outcome<Connection> {
     const connected = await connect(env, configuration.oidc_verify_cert ? verifying : trusting, {
@@ -101,7 +94,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     });
     const claimRules = () => readClaimRules(store);
     return connected.ok
-      ? ok({ ...connected.value, claimRules, noteGroups: refusals.note })
+      ? ok({ ...connected.value, claimRules, noteGroups: overages.note })
       : connected;
   }
 
@@ -203,7 +196,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
     },
     client,
     signIn,
-    groupsRefusal: refusals.latest,
+    latestOverage: overages.latest,
     async recheck(configuration, subject) {
       const id = grantIdOf(configuration, subject);
       if ((await withSnapshot(store, (reader) => findGrant(reader, id))) === null) {
@@ -232,17 +225,6 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       trusting.close();
     },
   };
-}
-
-function createRefusals(env: Env) {
-  let latest: GroupsRefusal | null = null;
-  const note: Connection["noteGroups"] = (profile, reason) => {
-    if (reason !== null) {
-      env.log.warn("cannot list the OIDC groups of a user", { user: profile.name, reason });
-      latest = { profile, reason, atMs: env.clock.monotonic() };
-    } else if (latest?.profile.subject === profile.subject) latest = null;
-  };
-  return { note, latest: () => latest };
 }
 
 const storeBusy = err({ code: "unavailable", message: "the metadata store is busy" } as const);
@@ -333,8 +315,7 @@ interface ClaimRules {
 
 interface Connection extends OidcClient {
   claimRules(): Promise<ClaimRules>;
-  /** `refusal` is why the profile lacks its groups, or null if it has them. */
-  noteGroups(profile: ExternalProfile, refusal: string | null): void;
+  readonly noteGroups: OverageLog["note"];
 }
 
 interface ReadClaims {
@@ -392,7 +373,7 @@ async function readClaims(
   if (fetched?.ok) claims[configuration.oidc_groups_claim] = fetched.value;
   else if (fetched?.error.code === "unavailable") return err(fetched.error);
   const profile = profileOf(subject, claims, configuration, filter);
-  client.noteGroups(profile, fetched?.ok === false ? fetched.error.message : null);
+  client.noteGroups(profile, fetched);
   const isIgnored = (name: string) =>
     claimOf(claims, name) === undefined &&
     [tokenClaims, allInfo].some((source) => valueAt(source, name) !== undefined);
