@@ -27,6 +27,116 @@ info:
   version: 0.0.0
 openapi: 3.1.0
 paths:
+  /api/v2.0/access-report:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanGetAccessReport
+      parameters:
+        - in: query
+          name: project
+          required: false
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: page_size
+          required: false
+          schema:
+            default: 1000
+            maximum: 1000
+            minimum: 1
+            type: integer
+        - in: query
+          name: cursor
+          required: false
+          schema:
+            maxLength: 2048
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    actions:
+                      items:
+                        type: string
+                      type: array
+                    created_at:
+                      format: date-time
+                      type: string
+                    creator:
+                      type: string
+                    creator_inactive:
+                      type: boolean
+                    expires_at:
+                      format: date-time
+                      type: string
+                    group:
+                      type: string
+                    last_used_at:
+                      format: date-time
+                      type: string
+                    name:
+                      type: string
+                    permissions:
+                      items:
+                        type: string
+                      type: array
+                    project:
+                      type: string
+                    repositories:
+                      items:
+                        type: string
+                      type: array
+                    role:
+                      type: string
+                    state:
+                      enum:
+                        - active
+                        - disabled
+                        - expired
+                        - unconfirmed
+                        - damaged
+                      type: string
+                    type:
+                      enum:
+                        - anonymous
+                        - authenticated
+                        - group
+                        - user
+                        - token
+                        - robot
+                      type: string
+                    via:
+                      enum:
+                        - administrator
+                        - member
+                        - group
+                        - permissions
+                        - system
+                        - visibility
+                        - none
+                      type: string
+                  required:
+                    - type
+                    - name
+                    - state
+                    - via
+                    - actions
+                    - permissions
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/audit-logs:
     get:
       description: Requires a login.
@@ -71,6 +181,23 @@ paths:
               schema:
                 items:
                   properties:
+                    changes:
+                      items:
+                        properties:
+                          field:
+                            type: string
+                          new:
+                            type: string
+                          old:
+                            type: string
+                        required:
+                          - field
+                        type: object
+                      type: array
+                    client_address:
+                      type: string
+                    credential:
+                      type: string
                     id:
                       type: integer
                     op_time:
@@ -203,6 +330,23 @@ paths:
               schema:
                 items:
                   properties:
+                    changes:
+                      items:
+                        properties:
+                          field:
+                            type: string
+                          new:
+                            type: string
+                          old:
+                            type: string
+                        required:
+                          - field
+                        type: object
+                      type: array
+                    client_address:
+                      type: string
+                    credential:
+                      type: string
                     id:
                       type: integer
                     op_time:
@@ -255,6 +399,44 @@ paths:
                     - event_type
                   type: object
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/auditlog-exts/export:
+    get:
+      description: Requires a login.
+      operationId: sampanExportAuditLog
+      parameters:
+        - in: query
+          name: after
+          required: false
+          schema:
+            maximum: 9007199254740991
+            minimum: 0
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: format
+          required: false
+          schema:
+            default: csv
+            enum:
+              - csv
+              - jsonl
+            type: string
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -2313,6 +2495,11 @@ paths:
                       additionalProperties:
                         type: string
                       properties:
+                        internal:
+                          enum:
+                            - "true"
+                            - "false"
+                          type: string
                         public:
                           enum:
                             - "true"
@@ -2884,6 +3071,11 @@ paths:
                     additionalProperties:
                       type: string
                     properties:
+                      internal:
+                        enum:
+                          - "true"
+                          - "false"
+                        type: string
                       public:
                         enum:
                           - "true"
@@ -3929,6 +4121,23 @@ paths:
               schema:
                 items:
                   properties:
+                    changes:
+                      items:
+                        properties:
+                          field:
+                            type: string
+                          new:
+                            type: string
+                          old:
+                            type: string
+                        required:
+                          - field
+                        type: object
+                      type: array
+                    client_address:
+                      type: string
+                    credential:
+                      type: string
                     id:
                       type: integer
                     op_time:
@@ -3955,6 +4164,50 @@ paths:
                     - op_time
                   type: object
                 type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/projects/{project}/auditlog-exts/export:
+    get:
+      description: Requires project permission `log:list`.
+      operationId: sampanExportProjectLog
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: query
+          name: after
+          required: false
+          schema:
+            maximum: 9007199254740991
+            minimum: 0
+            type: integer
+        - in: query
+          name: q
+          required: false
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: format
+          required: false
+          schema:
+            default: csv
+            enum:
+              - csv
+              - jsonl
+            type: string
+      responses:
+        2XX:
           description: Success.
         default:
           content:
@@ -4512,6 +4765,23 @@ paths:
               schema:
                 items:
                   properties:
+                    changes:
+                      items:
+                        properties:
+                          field:
+                            type: string
+                          new:
+                            type: string
+                          old:
+                            type: string
+                        required:
+                          - field
+                        type: object
+                      type: array
+                    client_address:
+                      type: string
+                    credential:
+                      type: string
                     id:
                       type: integer
                     op_time:
@@ -17413,6 +17683,11 @@ paths:
                           additionalProperties:
                             type: string
                           properties:
+                            internal:
+                              enum:
+                                - "true"
+                                - "false"
+                              type: string
                             public:
                               enum:
                                 - "true"
@@ -17659,6 +17934,8 @@ paths:
                           type: integer
                         project_id:
                           type: integer
+                        project_internal:
+                          type: boolean
                         project_name:
                           type: string
                         project_public:
@@ -20045,6 +20322,91 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/keys:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanListKeys
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    creation_time:
+                      format: date-time
+                      type: string
+                    end_time:
+                      format: date-time
+                      type: string
+                    id:
+                      type: string
+                    kind:
+                      enum:
+                        - sealing
+                        - token
+                        - swarm-ca
+                        - master
+                      type: string
+                    state:
+                      enum:
+                        - pending
+                        - active
+                        - retiring
+                        - revoked
+                      type: string
+                    waiting_for:
+                      type: string
+                  required:
+                    - kind
+                    - id
+                    - state
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/keys/{kind}/rotate:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanRotateKey
+      parameters:
+        - in: path
+          name: kind
+          required: true
+          schema:
+            enum:
+              - sealing
+              - token
+              - swarm-ca
+              - master
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                revoke:
+                  type: boolean
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/system/kv:
     get:
       description: Requires system permission `configuration:read`.
@@ -20380,8 +20742,34 @@ paths:
                         type: integer
                       address:
                         type: string
+                      allows_unlisted_sources:
+                        type: boolean
                       blobs:
                         type: integer
+                      ca:
+                        properties:
+                          creation_time:
+                            format: date-time
+                            type: string
+                          id:
+                            type: string
+                          old_id:
+                            type: string
+                          stage:
+                            enum:
+                              - announced
+                              - active
+                              - done
+                            type: string
+                          waiting_for:
+                            items:
+                              type: string
+                            type: array
+                        required:
+                          - id
+                          - stage
+                          - waiting_for
+                        type: object
                       ca_expiry_time:
                         format: date-time
                         type: string
@@ -20417,6 +20805,10 @@ paths:
                       start_time:
                         format: date-time
                         type: string
+                      unlisted_sources:
+                        items:
+                          type: string
+                        type: array
                       unreachable_supernodes:
                         items:
                           type: string
@@ -20454,8 +20846,34 @@ paths:
                               type: integer
                             address:
                               type: string
+                            allows_unlisted_sources:
+                              type: boolean
                             blobs:
                               type: integer
+                            ca:
+                              properties:
+                                creation_time:
+                                  format: date-time
+                                  type: string
+                                id:
+                                  type: string
+                                old_id:
+                                  type: string
+                                stage:
+                                  enum:
+                                    - announced
+                                    - active
+                                    - done
+                                  type: string
+                                waiting_for:
+                                  items:
+                                    type: string
+                                  type: array
+                              required:
+                                - id
+                                - stage
+                                - waiting_for
+                              type: object
                             ca_expiry_time:
                               format: date-time
                               type: string
@@ -20491,6 +20909,10 @@ paths:
                             start_time:
                               format: date-time
                               type: string
+                            unlisted_sources:
+                              items:
+                                type: string
+                              type: array
                             unreachable_supernodes:
                               items:
                                 type: string
@@ -23395,10 +23817,14 @@ paths:
                     type: string
                   registry_url:
                     type: string
+                  sampan_anonymous_access:
+                    type: boolean
                   sampan_auth:
                     enum:
                       - password
                       - none
+                    type: string
+                  sampan_public_project_restriction:
                     type: string
                   sampan_robot_prefix:
                     type: string
@@ -24103,6 +24529,13 @@ paths:
                       type: object
                     realname:
                       type: string
+                    second_factor:
+                      properties:
+                        recovery_codes_left:
+                          type: integer
+                      required:
+                        - recovery_codes_left
+                      type: object
                     sysadmin_flag:
                       type: boolean
                     update_time:
@@ -24225,6 +24658,13 @@ paths:
                     type: object
                   realname:
                     type: string
+                  second_factor:
+                    properties:
+                      recovery_codes_left:
+                        type: integer
+                    required:
+                      - recovery_codes_left
+                    type: object
                   sysadmin_flag:
                     type: boolean
                   update_time:
@@ -24618,6 +25058,13 @@ paths:
                     type: object
                   realname:
                     type: string
+                  second_factor:
+                    properties:
+                      recovery_codes_left:
+                        type: integer
+                    required:
+                      - recovery_codes_left
+                    type: object
                   sysadmin_flag:
                     type: boolean
                   update_time:
@@ -24778,6 +25225,106 @@ paths:
                 - new_password
               type: object
         required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/users/{user}/robots:
+    get:
+      description: Requires system permission `configuration:read`.
+      operationId: sampanListUserRobots
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    disabled:
+                      type: boolean
+                    id:
+                      type: integer
+                    name:
+                      type: string
+                  required:
+                    - id
+                    - name
+                    - disabled
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/users/{user}/robots/disable:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanDisableUserRobots
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            minimum: 1
+            type: integer
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                items:
+                  properties:
+                    disabled:
+                      type: boolean
+                    id:
+                      type: integer
+                    name:
+                      type: string
+                  required:
+                    - id
+                    - name
+                    - disabled
+                  type: object
+                type: array
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/users/{user}/second-factor:
+    delete:
+      description: Requires a login.
+      operationId: sampanResetSecondFactor
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            minimum: 1
+            type: integer
       responses:
         2XX:
           description: Success.
@@ -24968,6 +25515,9 @@ paths:
           application/json:
             schema:
               properties:
+                code:
+                  maxLength: 64
+                  type: string
                 password:
                   maxLength: 1024
                   type: string
@@ -25055,6 +25605,404 @@ paths:
         required: true
       responses:
         2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/second-factor/disable:
+    post:
+      description: Requires no login.
+      operationId: sampanDisableSecondFactor
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                code:
+                  maxLength: 64
+                  type: string
+                password:
+                  maxLength: 1024
+                  type: string
+                principal:
+                  maxLength: 1024
+                  type: string
+              required:
+                - principal
+                - password
+              type: object
+        required: true
+      responses:
+        2XX:
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/second-factor/enable:
+    post:
+      description: Requires no login.
+      operationId: sampanEnableSecondFactor
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                code:
+                  maxLength: 64
+                  type: string
+                password:
+                  maxLength: 1024
+                  type: string
+                principal:
+                  maxLength: 1024
+                  type: string
+                secret:
+                  pattern: ^[A-Z2-7]{32}$
+                  type: string
+                token:
+                  properties:
+                    description:
+                      maxLength: 255
+                      type:
+                        - string
+                        - "null"
+                    expires_in_days:
+                      maximum: 36500
+                      minimum: 1
+                      type:
+                        - integer
+                        - "null"
+                    name:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    projects:
+                      items:
+                        maxLength: 255
+                        type: string
+                      maxItems: 100
+                      minItems: 1
+                      type:
+                        - array
+                        - "null"
+                    read_only:
+                      type:
+                        - boolean
+                        - "null"
+                  required:
+                    - name
+                  type: object
+              required:
+                - principal
+                - password
+                - secret
+                - code
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  recovery_codes:
+                    items:
+                      type: string
+                    type: array
+                  token:
+                    properties:
+                      created_at:
+                        format: date-time
+                        type: string
+                      description:
+                        type: string
+                      expires_at:
+                        format: date-time
+                        type:
+                          - string
+                          - "null"
+                      id:
+                        type: integer
+                      last_used_at:
+                        format: date-time
+                        type:
+                          - string
+                          - "null"
+                      name:
+                        type: string
+                      projects:
+                        anyOf:
+                          - items:
+                              type: string
+                            type: array
+                          - type: "null"
+                      read_only:
+                        type: boolean
+                      secret:
+                        type: string
+                    required:
+                      - id
+                      - name
+                      - read_only
+                      - projects
+                      - created_at
+                      - expires_at
+                      - secret
+                    type: object
+                required:
+                  - recovery_codes
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/second-factor/key:
+    post:
+      description: Requires no login.
+      operationId: sampanCreateAuthenticatorKey
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                code:
+                  maxLength: 64
+                  type: string
+                password:
+                  maxLength: 1024
+                  type: string
+                principal:
+                  maxLength: 1024
+                  type: string
+              required:
+                - principal
+                - password
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  qr:
+                    items:
+                      type: string
+                    type: array
+                  secret:
+                    type: string
+                  uri:
+                    type: string
+                required:
+                  - secret
+                  - uri
+                  - qr
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/second-factor/recovery-codes:
+    post:
+      description: Requires no login.
+      operationId: sampanReplaceRecoveryCodes
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                code:
+                  maxLength: 64
+                  type: string
+                password:
+                  maxLength: 1024
+                  type: string
+                principal:
+                  maxLength: 1024
+                  type: string
+              required:
+                - principal
+                - password
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  recovery_codes:
+                    items:
+                      type: string
+                    type: array
+                  token:
+                    properties:
+                      created_at:
+                        format: date-time
+                        type: string
+                      description:
+                        type: string
+                      expires_at:
+                        format: date-time
+                        type:
+                          - string
+                          - "null"
+                      id:
+                        type: integer
+                      last_used_at:
+                        format: date-time
+                        type:
+                          - string
+                          - "null"
+                      name:
+                        type: string
+                      projects:
+                        anyOf:
+                          - items:
+                              type: string
+                            type: array
+                          - type: "null"
+                      read_only:
+                        type: boolean
+                      secret:
+                        type: string
+                    required:
+                      - id
+                      - name
+                      - read_only
+                      - projects
+                      - created_at
+                      - expires_at
+                      - secret
+                    type: object
+                required:
+                  - recovery_codes
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
+  /c/second-factor/token:
+    post:
+      description: Requires no login.
+      operationId: sampanLoginForAccessToken
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                code:
+                  maxLength: 64
+                  type: string
+                password:
+                  maxLength: 1024
+                  type: string
+                principal:
+                  maxLength: 1024
+                  type: string
+                token:
+                  properties:
+                    description:
+                      maxLength: 255
+                      type:
+                        - string
+                        - "null"
+                    expires_in_days:
+                      maximum: 36500
+                      minimum: 1
+                      type:
+                        - integer
+                        - "null"
+                    name:
+                      maxLength: 64
+                      minLength: 1
+                      type: string
+                    projects:
+                      items:
+                        maxLength: 255
+                        type: string
+                      maxItems: 100
+                      minItems: 1
+                      type:
+                        - array
+                        - "null"
+                    read_only:
+                      type:
+                        - boolean
+                        - "null"
+                  required:
+                    - name
+                  type: object
+              required:
+                - principal
+                - password
+                - token
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  created_at:
+                    format: date-time
+                    type: string
+                  description:
+                    type: string
+                  expires_at:
+                    format: date-time
+                    type:
+                      - string
+                      - "null"
+                  id:
+                    type: integer
+                  last_used_at:
+                    format: date-time
+                    type:
+                      - string
+                      - "null"
+                  name:
+                    type: string
+                  projects:
+                    anyOf:
+                      - items:
+                          type: string
+                        type: array
+                      - type: "null"
+                  read_only:
+                    type: boolean
+                  secret:
+                    type: string
+                required:
+                  - id
+                  - name
+                  - read_only
+                  - projects
+                  - created_at
+                  - expires_at
+                  - secret
+                type: object
           description: Success.
         default:
           content:
