@@ -22,7 +22,7 @@ export function addRebuild(store: Command, terminal: Terminal): void {
     .summary("bring back images after the metadata was lost")
     .description(
       "Bring back projects, repositories, manifests and tags from the journal in the blob store. " +
-        "Stop all registries first. Existing metadata is only added to, and no blob is deleted. " +
+        "Stop all registries first. No metadata or blob is deleted. " +
         "To resume an interrupted rebuild, run it again. The exit code is 1 if content is missing.",
     )
     .option("--dry-run", "show what would come back, and change nothing")

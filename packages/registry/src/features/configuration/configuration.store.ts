@@ -9,6 +9,7 @@ import { exclusionItems, putExclusions } from "../../events/exclusions.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { switchForwarding } from "../audit/forwarding.store.ts";
@@ -61,6 +62,11 @@ export async function readExtraItem<Name extends keyof Configuration>(
   const extra = await findSetting<Partial<Configuration>>(reader, extraSetting);
   const configuration: Configuration = { ...defaultConfiguration, ...extra };
   return configuration[name];
+}
+
+/** A damaged record counts as off, as it does for requests, which then fail. */
+export async function allowsAnonymous(reader: Reader): Promise<boolean> {
+  return (await readExtraItem(reader, "anonymous_access").catch(ignoreUnreadable)) ?? false;
 }
 
 /** Always writes the first record, so that concurrent changes conflict. */

@@ -14,6 +14,7 @@ import { eventKey, outboxRange, outlineKey, readKey, referencesRange } from "../
 import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
+import { listPublicProjects } from "../projects/projects.store.ts";
 import { keyOf, type StoredEntry, type Subject } from "./entries.core.ts";
 import { decodeNote, notesRange } from "./notes.store.ts";
 import { pageSubjects, readEntries } from "./records.store.ts";
@@ -43,7 +44,9 @@ export interface Changes {
 export async function findChanges(read: Read, withOutbox: boolean): Promise<Changes> {
   const subjects: Subject[] = [];
   const times = new Map<string, number>();
+  let hasAccessChanged = false;
   function add(event: OutboxEvent): void {
+    hasAccessChanged ||= changesAnonymousAccess(event);
     for (const subject of subjectsOf(event)) {
       subjects.push(subject);
       const keys = [keyOf(subject)];
@@ -77,6 +80,10 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
     }
     if (events >= eventsMax) break;
   }
+  if (hasAccessChanged) {
+    for (const project of await read(listPublicProjects))
+      subjects.push({ type: "project", project });
+  }
   const noted = notes.flatMap(({ value }) => readable(value, decodeNote) ?? []);
   for (const note of noted) {
     for await (const subject of withManifests(read, note)) subjects.push(subject);
@@ -93,6 +100,11 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
     hasPurge,
     hasMore,
   };
+}
+
+function changesAnonymousAccess(event: OutboxEvent): boolean {
+  if (event.type !== "managed" || event.resource !== "configuration") return false;
+  return event.name.split(",").includes("anonymous_access");
 }
 
 function isPurgeByUser(event: OutboxEvent): boolean {

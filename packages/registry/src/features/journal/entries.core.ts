@@ -2,12 +2,15 @@
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
+import type { Visibility } from "../../schema/project-visibility.ts";
 
 export interface ProjectEntry {
   readonly type: "project";
   readonly project: ProjectName;
   readonly kind: "ordinary" | "proxy-cache" | "virtual";
   readonly hasLocalName?: boolean;
+  /** Who could pull. A rebuild uses it only to restrict a project of older metadata. */
+  readonly visibility?: Visibility;
   readonly createdMs: number;
 }
 

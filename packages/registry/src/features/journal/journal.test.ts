@@ -13,6 +13,7 @@ import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
 import { lowerPushTime } from "../../content/manifests/push-times.ts";
 import { createTag } from "../../content/tags/tag-creation.ts";
+import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { createSequencer } from "../../events/sequencer.ts";
@@ -31,6 +32,8 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { changeProject } from "../projects/projects.store.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
 import { createJournalFeature } from "./index.ts";
 import { listJournal, openJournal } from "./reader.ts";
@@ -417,3 +420,20 @@ scenario(
     await scene.assertCurrent();
   },
 );
+
+scenario("a project's entry follows its visibility and anonymous_access", async (scene) => {
+  const name = "library" as ProjectName;
+  async function visibility() {
+    await scene.pass(1);
+    await scene.catchUp();
+    const projects = (await scene.entries()).filter((entry) => entry.type === "project");
+    return projects.find(({ project }) => project === name)?.visibility;
+  }
+  await scene.push("a");
+  value(await changeProject(scene.calm, { ...by, name, public: true }));
+  assert.equal(await visibility(), "public");
+  value(await changeConfiguration(scene.calm, { ...by, change: { anonymous_access: false } }));
+  assert.equal(await visibility(), "internal");
+  value(await changeProject(scene.calm, { ...by, name, public: false }));
+  assert.equal(await visibility(), "private");
+});

@@ -24,8 +24,9 @@ import {
 import { ignoreUnreadable, readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
+import { allowsAnonymous } from "../configuration/configuration.store.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
-import { decodeProject } from "../projects/projects.store.ts";
+import { decodeProject, effectiveVisibility } from "../projects/projects.store.ts";
 import { findLocalName } from "../routing/local-names.store.ts";
 import type { ManifestEntry, StoredEntry, Subject } from "./entries.core.ts";
 
@@ -110,14 +111,20 @@ async function entryOf(
   }
   switch (of.type) {
     case "project": {
-      const { registryId, virtualOf, createdMs } = decodeProject(value);
-      if (registryId !== undefined) return { ...of, kind: "proxy-cache", createdMs };
+      const project = decodeProject(value);
+      const { registryId, virtualOf, createdMs } = project;
+      const visibility = effectiveVisibility(
+        project,
+        project.public && (await allowsAnonymous(reader)),
+      );
+      if (registryId !== undefined) return { ...of, kind: "proxy-cache", createdMs, visibility };
       const hasLocalName = (await findLocalName(reader, of.project)) !== null;
       return {
         ...of,
         kind: virtualOf === undefined ? "ordinary" : "virtual",
         createdMs,
         hasLocalName,
+        visibility,
       };
     }
     case "blob": {

@@ -12,6 +12,7 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
+import type { Visibility } from "../../schema/project-visibility.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { newMemberId, putMember } from "../members/members.store.ts";
@@ -312,6 +313,25 @@ const projectSequence = idSequences.project;
 
 function putProject(transaction: Transaction, record: ProjectRecord): void {
   transaction.put(projectKey(record.name), encodeJson(projectVersion, record));
+}
+
+/** Returns who can pull. Without anonymous access, a public project is in effect internal. */
+export function effectiveVisibility(project: Project, allowsAnonymous: boolean): Visibility {
+  if (project.public) return allowsAnonymous ? "public" : "internal";
+  return project.internal ? "internal" : "private";
+}
+
+/** Makes a project internal or private, in the caller's transaction. */
+export function restrictProject(
+  transaction: Transaction,
+  outbox: Outbox,
+  { internal: _, ...project }: Project,
+  isInternal: boolean,
+): void {
+  const changed = { ...project, public: false, ...(isInternal && { internal: true }) };
+  putProject(transaction, changed);
+  putIsPublic(transaction, changed);
+  outbox.add({ type: "project.updated", project: project.name, public: false });
 }
 
 /** Updates the index that `listPublicProjects` reads. */

@@ -3,6 +3,7 @@
 // its images go to a new project, so that the members of the other cannot read them.
 
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
+import { type Visibility, visibilities } from "../../schema/project-visibility.ts";
 import type { JournalEntry, ProjectEntry, Subject } from "../journal/entries.core.ts";
 
 /** The creation time of a project whose entry was in a lost file. */
@@ -51,6 +52,12 @@ export class Owners {
     const entry = this.#entries.get(name)?.findLast((each) => each?.createdMs === createdMs);
     const project = pass === 0 ? name : displacedName(name, createdMs);
     return { type: "project", kind: "ordinary", ...entry, project, createdMs };
+  }
+
+  /** The latest timeline is not enough: it may have inherited the visibility of older metadata. */
+  narrowestVisibility({ project, createdMs }: ProjectEntry): Visibility | undefined {
+    const own = this.#entries.get(project)?.filter((each) => each.createdMs === createdMs) ?? [];
+    return visibilities.find((visibility) => own.some((each) => each.visibility === visibility));
   }
 
   isInPass(entry: JournalEntry, timeline: number, pass: number): boolean {

@@ -8,6 +8,7 @@ import type {
   DeletionEntry,
   JournalEntry,
   ManifestEntry,
+  ProjectEntry,
   RepositoryEntry,
   Subject,
   TagEntry,
@@ -17,7 +18,7 @@ import { noteCount } from "../quotas/usage-count.store.ts";
 import { type BatchDeps, Batches, loadItem, pagesOf } from "./batches.ts";
 import type { Deletions } from "./deletions.store.ts";
 import { displacedInfix, type Owners, projectIn } from "./owners.core.ts";
-import { rebuildProject, rebuildRepositories } from "./projects.store.ts";
+import { narrowProject, rebuildProject, rebuildRepositories } from "./projects.store.ts";
 import { omit } from "./report.core.ts";
 
 const entriesTogether = 1_000;
@@ -136,6 +137,7 @@ export class Pass {
       parseProjectName(entry.project) === null
         ? "taken"
         : await target.write((transaction) => rebuildProject(transaction, entry, clock.now()));
+    if (state === "present" || state === "closed") await this.#narrow(entry);
     if (state === "routed") omit(report, "routed", name);
     if (state === "taken" && !target.isDryRun)
       omit(report, "refused", `all of ${name} (the name ${entry.project} is not available)`);
@@ -145,6 +147,17 @@ export class Pass {
     if (entry.project !== name) omit(report, "renamed", `${name} is now ${entry.project}`);
     this.#projects.set(name, entry.project);
     return entry.project;
+  }
+
+  /** Runs before any image is added, so that older metadata never publishes a private one. */
+  async #narrow(entry: ProjectEntry): Promise<void> {
+    const { owners, target, report, clock } = this.#deps;
+    const visibility = owners.narrowestVisibility(entry);
+    if (visibility === undefined) return;
+    const isNarrowed = await target.write((transaction) =>
+      narrowProject(transaction, entry.project, visibility, clock.now()),
+    );
+    if (isNarrowed) omit(report, "restricted", `${entry.project} is now ${visibility}`);
   }
 
   /** Returns the entry with the repository that gets it, or null if it does not come back. */

@@ -7,9 +7,18 @@ import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { repositoriesRange, repositoryKey } from "../../meta/keys.ts";
 import { live } from "../../meta/record-state.ts";
+import { type Visibility, visibilities } from "../../schema/project-visibility.ts";
+import { allowsAnonymous } from "../configuration/configuration.store.ts";
 import type { ProjectEntry, RepositoryEntry } from "../journal/entries.core.ts";
 import { projectKey } from "../projects/project-keys.store.ts";
-import { addProject, findProject, insertProject, putIsPublic } from "../projects/projects.store.ts";
+import {
+  addProject,
+  effectiveVisibility,
+  findProject,
+  insertProject,
+  putIsPublic,
+  restrictProject,
+} from "../projects/projects.store.ts";
 import { setLocalName, sharedProject } from "../routing/local-names.store.ts";
 
 export const rebuildActor = "sampan-rebuild";
@@ -44,6 +53,22 @@ export async function rebuildProject(
   });
   await setLocalName(transaction, name, entry.hasLocalName === true ? "ordinary" : null);
   return "added";
+}
+
+/** Restricts a project that the metadata opens more widely than this. Returns true if it did. */
+export async function narrowProject(
+  transaction: Transaction,
+  name: ProjectName,
+  visibility: Visibility,
+  nowMs: number,
+): Promise<boolean> {
+  const stored = await findProject(transaction, name);
+  if (stored === null) return false;
+  const current = effectiveVisibility(stored, await allowsAnonymous(transaction));
+  if (visibilities.indexOf(current) <= visibilities.indexOf(visibility)) return false;
+  const outbox = createOutbox(transaction, { actor: rebuildActor, occurredMs: nowMs });
+  restrictProject(transaction, outbox, { ...stored, updatedMs: nowMs }, visibility === "internal");
+  return true;
 }
 
 /** Makes the unused `library` of a new installation the journal's. Returns true if it did. */

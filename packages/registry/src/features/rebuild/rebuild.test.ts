@@ -28,7 +28,7 @@ import {
 import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
 import { type JournalEntry, keyOf, type ManifestEntry } from "../journal/entries.core.ts";
 import { encodeFile, indexName, partName, runName, timelineName } from "../journal/format.ts";
-import { createProject, findProject } from "../projects/projects.store.ts";
+import { createProject, effectiveVisibility, findProject } from "../projects/projects.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { findQuota } from "../quotas/quotas.store.ts";
 import { findLocalName } from "../routing/local-names.store.ts";
@@ -316,3 +316,32 @@ scenario("lost deletions are listed after registries have run on the older metad
     ]);
   }
 });
+
+for (const [stored, lost, expected] of [
+  ["public", "private", "private"],
+  ["public", "internal", "internal"],
+  ["internal", "private", "private"],
+  ["private", "public", "private"],
+  ["public", "public", "public"],
+] as const) {
+  scenario(
+    `a project that is ${stored}, and was ${lost} at the loss, becomes ${expected}`,
+    async (s) => {
+      const flags = { public: stored === "public", internal: stored === "internal" };
+      value(await createProject(s.calm, { ...creation, ...flags }));
+      s.add({ ...project, visibility: lost });
+      await s.addImage(one, ["v1"]);
+      await s.save();
+      // A registry has run on the older metadata.
+      s.add({ ...project, visibility: stored });
+      await s.save();
+      const preview = await s.preview();
+      assert.deepEqual(await s.rebuild(), preview);
+      const names = stored === expected ? undefined : [`team is now ${expected}`];
+      assert.deepEqual(preview.omissions.restricted?.names, names);
+      const found = await s.read((reader) => findProject(reader, team));
+      assert.equal(found && effectiveVisibility(found, true), expected);
+      assert.equal(await s.tagged("v1"), one.digest);
+    },
+  );
+}

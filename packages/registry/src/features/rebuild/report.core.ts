@@ -11,6 +11,7 @@ export const omissionReasons = {
   "not-deleted": "deleted tags and manifests that the metadata still has",
   routed: "proxy caches and virtual projects that you must create again",
   renamed: "projects that were renamed, because another project has their name",
+  restricted: "projects that were more open than before the loss",
 } as const;
 
 export type OmissionReason = keyof typeof omissionReasons;
