@@ -64,7 +64,7 @@ type RobotRecord = Robot & { readonly birthTs: string };
 
 const projectIdOf = (project: RobotProject | null): number => project?.id ?? 0;
 
-function encodeRobot(record: RobotRecord): Uint8Array {
+export function encodeRobot(record: RobotRecord): Uint8Array {
   return encodeJson(record.grants.some(isLimited) ? limitedVersion : robotVersion, record);
 }
 

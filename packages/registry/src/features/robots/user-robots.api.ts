@@ -1,16 +1,19 @@
 // The robots that a user created, whose secrets the user may still have. The routes also accept the ID
 // of a deleted user, so a client can end the user's access first and then miss no new robot.
 
-import type { Reader } from "@sampan/kv/txn";
+import type { Key, Reader } from "@sampan/kv/txn";
 import { actorOf } from "../../auth/auth.ts";
+import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
 import { type ApiUserRobot, arrayOf, userRobotSchema } from "../../schema/index.ts";
+import { disableKeptRobot, scanKeptRobots } from "../trash/projects/robots.store.ts";
 import { type UserParams, userParams } from "../users/users.api.ts";
 import { robotFailed } from "./robots.api.ts";
 import { changeRobot, nameInSystem, type Robot, scanRobots } from "./robots.store.ts";
 
 const path = "/api/v2.0/users/:user/robots";
+const passesMax = 5;
 const schema = { params: userParams, reply: arrayOf(userRobotSchema) };
 
 // The robots may be in any project, so these routes need permissions that only administrators have.
@@ -33,16 +36,24 @@ export const userRobotRoutes: readonly Route[] = [
   },
 ];
 
+/** A robot of a project in the recycle bin has `keptKey`. */
+type FoundRobot = Robot & { readonly keptKey?: Key };
+
 /** Includes the robots that those robots created. A robot has a higher ID than its creator. */
-async function findCreatedBy(reader: Reader, userId: number): Promise<Robot[]> {
-  const found = new Map<number, Robot>();
-  for await (const robot of scanRobots(reader)) {
-    const { type, id } = robot.creator;
-    const isTheirs =
-      type === "user" ? id === userId : robot.originUserId === userId || found.has(id);
-    if (isTheirs) found.set(robot.id, robot);
+async function findCreatedBy(reader: Reader, userId: number): Promise<FoundRobot[]> {
+  const found: FoundRobot[] = [];
+  const ids = new Set<number>();
+  for (const scan of [scanRobots, scanKeptRobots]) {
+    for await (const robot of scan(reader)) {
+      const { type, id } = robot.creator;
+      const isTheirs =
+        type === "user" ? id === userId : robot.originUserId === userId || ids.has(id);
+      if (!isTheirs) continue;
+      found.push(robot);
+      ids.add(robot.id);
+    }
   }
-  return [...found.values()];
+  return found;
 }
 
 async function list(context: Context, { params }: ApiRequest<UserParams>): Promise<ApiReply> {
@@ -51,15 +62,22 @@ async function list(context: Context, { params }: ApiRequest<UserParams>): Promi
 
 /** Returns the robots that it disabled. After a failure, the same request disables the rest. */
 async function disable(context: Context, request: ApiRequest<UserParams>): Promise<ApiReply> {
-  const robots = await read(context, (reader) => findCreatedBy(reader, request.params.user));
   const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
   const disabled: Robot[] = [];
-  for (const { id } of robots.filter((robot) => !robot.disabled)) {
-    const changed = await changeRobot(context.store, { id, disabled: true, ...by });
-    if (changed.ok) disabled.push(changed.value);
-    else if (changed.error.code !== "robot-unknown") return robotFailed(changed.error);
+  // During a pass, a robot can create another, or move into or out of the recycle bin.
+  for (let pass = 0; pass < passesMax; pass += 1) {
+    const robots = await read(context, (reader) => findCreatedBy(reader, request.params.user));
+    const enabled = robots.filter((robot) => !robot.disabled);
+    if (enabled.length === 0) return robotsReply(context, disabled);
+    for (const { id, keptKey } of enabled) {
+      const changed = keptKey
+        ? await disableKeptRobot(context.store, keptKey, by)
+        : await changeRobot(context.store, { id, disabled: true, ...by });
+      if (changed.ok) disabled.push(changed.value);
+      else if (changed.error.code !== "robot-unknown") return robotFailed(changed.error);
+    }
   }
-  return robotsReply(context, disabled);
+  return failed("conflict", "the user's robots changed while they were being disabled; try again");
 }
 
 async function robotsReply(context: Context, robots: readonly Robot[]): Promise<ApiReply> {

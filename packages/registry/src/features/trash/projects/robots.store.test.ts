@@ -55,3 +55,20 @@ checkApi("a restored project has the robots that it had at its deletion", async 
   const kept = under(featurePrefix("trash", 39));
   deepEqual(await withSnapshot(store, (reader) => reader.scan(kept, { limit: 1 })), []);
 });
+
+checkApi(
+  "disabling a user's robots includes those in the recycle bin",
+  async ({ must, ask, ended }) => {
+    const { project_id: id } = await must("GET /projects/team");
+    const { user_id: user } = await must("GET /users/current");
+    const ci = await must("POST /robots", robotOf("ci"));
+    await must("DELETE /projects/team");
+    const listed = (disabled: boolean) => [{ id: ci.id, name: ci.name, disabled }];
+    deepEqual(await must(`GET /users/${user}/robots`), listed(false));
+    deepEqual(await must(`POST /users/${user}/robots/disable`), listed(true));
+    await ended((await must(`POST /trash/projects/${id}/restore`, {})).job);
+    equal((await must(`GET /robots/${ci.id}`)).disable, true);
+    const login = basic(ci.name, ci.secret);
+    equal((await ask("GET /projects/team/repositories", undefined, login)).status, 401);
+  },
+);

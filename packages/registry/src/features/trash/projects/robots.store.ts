@@ -1,18 +1,26 @@
 // Keeps the robots of a deleted project out of reach of logins, and brings them back with the project.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import {
   admissionKeys,
   type ProjectUnknown,
   refusalIn,
 } from "../../../content/project-admission.ts";
+import { createOutbox } from "../../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { isUnreadable } from "../../../meta/record-bytes.ts";
+import { isUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
-import { type RemovedRobot, restoreRobot } from "../../robots/robots.store.ts";
-import { decodeRecord, putRecord } from "../entries/records.store.ts";
-import { keptRobotKey, keptRobotsRange } from "../restore/keys.store.ts";
+import {
+  decodeRobot,
+  encodeRobot,
+  nameInSystem,
+  type RemovedRobot,
+  type Robot,
+  restoreRobot,
+} from "../../robots/robots.store.ts";
+import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
+import { allKeptRobotsRange, keptRobotKey, keptRobotsRange } from "../restore/keys.store.ts";
 
 /** The stored values in base64, so that a damaged one does not stop the deletion. */
 interface KeptRobot {
@@ -24,6 +32,46 @@ export function keepRobot(transaction: Transaction, projectId: number, robot: Re
   const text = (value: Uint8Array) => Buffer.from(value).toString("base64");
   const kept: KeptRobot = { record: text(robot.record), rules: robot.rules && text(robot.rules) };
   putRecord(transaction, keptRobotKey(projectId, robot.id), kept);
+}
+
+const robotIn = ({ record }: KeptRobot): Robot => decodeRobot(Buffer.from(record, "base64"));
+
+/** Yields the robots that a restore could bring back. */
+export async function* scanKeptRobots(
+  reader: Reader,
+): AsyncGenerator<Robot & { readonly keptKey: Key }> {
+  for await (const { key, value } of rowsIn(reader, allKeptRobotsRange())) {
+    const robot = readable(value, (bytes) => robotIn(decodeRecord<KeptRobot>(bytes)));
+    if (robot !== null) yield { ...robot, keptKey: key };
+  }
+}
+
+export function disableKeptRobot(
+  store: Store,
+  key: Key,
+  { actor, nowMs }: { readonly actor: string; readonly nowMs: number },
+): Promise<Result<Robot, { readonly code: "robot-unknown" } | CommitFailure>> {
+  return runTransaction<Robot, { readonly code: "robot-unknown" }>(store, async (transaction) => {
+    const kept = await findRecord<KeptRobot>(transaction, key);
+    if (kept === null) return err({ code: "robot-unknown" });
+    const before = robotIn(kept);
+    if (before.disabled) return ok(before);
+    const robot = { ...before, disabled: true, updatedMs: nowMs };
+    putRecord(transaction, key, {
+      ...kept,
+      record: Buffer.from(encodeRobot(robot)).toString("base64"),
+    });
+    createOutbox(transaction, { actor, occurredMs: nowMs }).add({
+      type: "managed",
+      resource: "robot",
+      operation: "update",
+      name: nameInSystem(robot),
+      details: "disabled in the recycle bin",
+      // Another project may have the name by now.
+      project: null,
+    });
+    return ok(robot);
+  });
 }
 
 /**

@@ -32,3 +32,4 @@ export const settingsRange = (projectId: number): Range => under(inProject(33, p
 export const keptRobotKey = (projectId: number, id: number): Key =>
   bytes(inProject(39, projectId) + u32Segment(id));
 export const keptRobotsRange = (projectId: number): Range => under(inProject(39, projectId));
+export const allKeptRobotsRange = (): Range => under(featurePrefix("trash", 39));
