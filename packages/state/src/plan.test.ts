@@ -280,3 +280,17 @@ test("a shared name stays shared, and a project with images cannot get one", asy
   const facts = { caller: null, projectsWithImages: ["shop"] };
   match((await plan(shop(), shared, { facts })).problems[0]?.message ?? "", /is empty/);
 });
+
+test("pruning warns before it lifts a restriction of access", async () => {
+  const open = "settings: {token_expiration: 5}";
+  for (const [setting, expected] of [
+    ["anonymous_access: false", /no login/],
+    ["public_project_restriction: adminonly", /make projects public/],
+    ["second_factor_required: all", /second factor/],
+  ] as const) {
+    const closed = `settings: {${setting}}`;
+    match((await plan(closed, open, { prune: true })).changes[0]?.warning ?? "", expected);
+    equal((await plan(closed, open)).changes[0]?.warning, undefined);
+    equal((await plan(open, closed, { prune: true })).changes[0]?.warning, undefined);
+  }
+});

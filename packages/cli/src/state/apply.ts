@@ -64,7 +64,7 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
 
   if (!options.json) printPlan(call, { ...plan, notes });
   if (prune && !dryRun && changes.some(({ warning }) => warning !== undefined)) {
-    await confirm(call, "The plan weakens rules that protect images from deletion.");
+    await confirm(call, "The plan weakens rules that protect images.");
   }
   const { applied, error } = await carryOut(
     call,

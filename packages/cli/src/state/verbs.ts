@@ -23,7 +23,7 @@ export const applyVerb = verb<ApplyOptions>({
     },
     { flags: "--dry-run", means: "only show the plan" },
     { flags: "--prune", means: "remove what the file's sections do not list; never images" },
-    { flags: "--yes", means: "let --prune weaken retention or immutability without asking" },
+    { flags: "--yes", means: "let --prune weaken protections without asking" },
     { flags: "--rotate-secrets", means: "also set the secrets of existing objects" },
   ],
   notes: `The exit code is 2 if the file has an error; nothing is changed then.

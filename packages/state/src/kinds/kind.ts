@@ -133,7 +133,7 @@ export interface Kind<T = unknown> {
   keep?(value: T, planning: Planning<T>): string | null;
   /** Returns an effect of saving the object that its author may not expect. */
   notice?(value: T, planning: Planning<T>): string | undefined;
-  /** Returns how the change exposes images to deletion, or null. A deletion has no `after`. */
+  /** Returns how the change weakens the protection of images, or null. A deletion has no `after`. */
   warn?(before: T, after: T | undefined): string | null;
 
   read(scope: Scope): Promise<Stored<T>[]>;

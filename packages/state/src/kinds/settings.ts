@@ -62,6 +62,21 @@ export function warnOfTrashPeriod(before: WithPeriod, after?: WithPeriod): strin
   return mayShorten ? "entries that are older than the new period leave the recycle bin" : null;
 }
 
+/** Their defaults are open, so pruning with a document that omits one would lift it unnoticed. */
+const restrictions = [
+  ["anonymous_access", "public projects will need no login"],
+  ["public_project_restriction", "project administrators will be able to make projects public"],
+  ["second_factor_required", "no user will have to set up a second factor"],
+] as const;
+
+function warnOfSettings(before: Settings, after: Settings = {}): string | null {
+  const lifted = restrictions.flatMap(([name, warning]) => {
+    const open = defaultConfiguration[name];
+    return (before[name] ?? open) !== open && (after[name] ?? open) === open ? [warning] : [];
+  });
+  return [...lifted, warnOfTrashPeriod(before, after)].filter(Boolean).join("; ") || null;
+}
+
 export const settings: Kind<Settings> = {
   name: "settings",
   at: ["settings"],
@@ -70,7 +85,7 @@ export const settings: Kind<Settings> = {
     secrets.map(({ name, account, url }) => [name, [account, url]]),
   ),
   implied: () => ({}),
-  warn: warnOfTrashPeriod,
+  warn: warnOfSettings,
   merge(wanted, { before }) {
     const after = { ...wanted };
     for (const { name, account, url } of secrets) {
