@@ -50,6 +50,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/\b(roll(s|ed|ing)? back|downgrade)\b/g, "rollback"],
   [/\bgarbage collect\w*/g, "gc"],
   [/\bsingle sign-on\b/g, "sso"],
+  [/\b(2fa|mfa|(two|multi).?factor( authentication)?)\b/g, "second factor"],
   [/\bforgot(ten)?\b/g, "lost"],
   [/\b(enospc|no space left on device)\b/g, "disk full"],
   [/\b(eaddrinuse|address already in use|in use by another program)\b/g, "port in use"],

@@ -51,12 +51,16 @@ interface Manual {
 }
 
 const folders = ["guides", "reference"];
+/** This page is SECURITY.md, which stays at the root, where code hosts look for it. */
+const securityPage = "security";
 
 function findManual(): Manual {
   // Installed, this file is in dist/node_modules/sampan/dist below the root of the package.
   const root = cloneDirectory() ?? fileURLToPath(new URL("../../../../", import.meta.url));
   const directory = join(root, "docs");
-  if (![...folders, "README.md"].every((name) => existsSync(join(directory, name)))) {
+  if (
+    ![...folders, "README.md", "../SECURITY.md"].every((name) => existsSync(join(directory, name)))
+  ) {
     throw new CommandFailure(`the manual is not installed: ${directory} is incomplete`);
   }
   const pages = folders.flatMap((folder) =>
@@ -64,13 +68,13 @@ function findManual(): Manual {
       .filter((file) => file.endsWith(".md"))
       .map((file) => `${folder}/${basename(file, ".md")}`),
   );
-  return { directory, pages };
+  return { directory, pages: [...pages, securityPage] };
 }
 
 /** Returns the pages in the index, which leaves out pointers to moved pages. */
 function indexedPages(manual: Manual): string[] {
   const links = read(manual, "README").matchAll(/\]\(([\w/-]+)\.md\)/g);
-  return [...new Set([...links].map(([, page = ""]) => page))].filter((page) =>
+  return [...new Set([...links].map(([, page = ""]) => page)), securityPage].filter((page) =>
     manual.pages.includes(page),
   );
 }
@@ -137,5 +141,8 @@ async function search(manual: Manual, query: string, program: string): Promise<s
 }
 
 function read({ directory }: Manual, page: string): string {
-  return readFileSync(join(directory, `${page}.md`), "utf8");
+  return readFileSync(
+    join(directory, page === securityPage ? "../SECURITY.md" : `${page}.md`),
+    "utf8",
+  );
 }
