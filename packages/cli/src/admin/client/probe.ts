@@ -34,8 +34,11 @@ export function startProbing(): Probe {
 export async function rejectsUpload(url: string, bytes: number): Promise<boolean> {
   const stop = new AbortController();
   const stopped = new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
-  const timer = setTimeout(() => stop.abort(), sizeTimeoutMs);
+  let timer = setTimeout(() => stop.abort(), probeTimeoutMs);
   async function* open(): AsyncGenerator<Uint8Array> {
+    // On a busy machine, loading the HTTP client can take longer than the wait for a response.
+    clearTimeout(timer);
+    timer = setTimeout(() => stop.abort(), sizeTimeoutMs);
     const isWhole = bytes <= wholeBodyBytesMax;
     yield new Uint8Array(isWhole ? bytes : 1);
     if (!isWhole) await stopped;
