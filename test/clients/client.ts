@@ -71,6 +71,8 @@ export interface Check {
 
 /** The fixture of one client. Its directory and daemons are removed when the client is done. */
 export interface Bench extends Workspace {
+  /** True with `--short`. */
+  readonly isShortRun?: boolean;
   readonly registry: RegistryUnderTest;
   readonly images: ImageSet;
 }

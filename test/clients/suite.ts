@@ -143,7 +143,7 @@ async function runClient(client: Client, given: Run): Promise<void> {
   const isShortened = options.short && client !== options.clients[0];
   const largeMB = isShortened ? Math.min(way.largeMB, shortRunLargeMB) : way.largeMB;
   const images = createImageSet(given.seed, largeMB);
-  const bench: Bench = { registry, images, folder, atEnd: ends.add };
+  const bench: Bench = { registry, images, folder, atEnd: ends.add, isShortRun: options.short };
   const subject = `${way.words}${client.name}`;
   let checks: readonly Check[] = [];
   const prepared = await timed(`${subject} is prepared`, async () => {

@@ -31,13 +31,13 @@ export const portal: Client = {
   prepare,
 };
 
-async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
+async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<readonly Check[]> {
   const demo = await startDemo({ folder, atEnd, advisories: [advisoryWithMarkup] });
   const browser = await launchBrowser();
   atEnd(() => browser.close());
   // The tours come first, while the data is unchanged.
   const checks = [
-    ...tours,
+    ...tours(isShortRun),
     ...flows,
     retentionFlow,
     routingFlow,

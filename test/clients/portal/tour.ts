@@ -24,7 +24,8 @@ const runAxe = `axe.run({ resultTypes: ["violations"] }).then(({ violations }) =
 const nextFrames =
   "new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))";
 
-export const tours: readonly TabCheck[] = [
+/** A short run opens every page, but audits only those that are listed for both colour schemes. */
+export const tours = (isShortRun: boolean): readonly TabCheck[] => [
   {
     name: "has an accessible sign-in page that fits a phone",
     user: null,
@@ -37,12 +38,12 @@ export const tours: readonly TabCheck[] = [
   {
     name: "has accessible project and account pages that fit a phone",
     user: "project-admin",
-    run: async (tab, { site }) => tour(tab, await projectStops(site)),
+    run: async (tab, { site }) => tour(tab, await projectStops(site), isShortRun),
   },
   {
     name: "has accessible administration pages that fit a phone",
     user: "admin",
-    run: async (tab, { site }) => tour(tab, await administrationStops(site)),
+    run: async (tab, { site }) => tour(tab, await administrationStops(site), isShortRun),
   },
 ];
 
@@ -84,7 +85,7 @@ async function projectStops(site: DemoSite): Promise<Stop[]> {
     [`${chart}?tab=values`, "shop.example.com"],
     [`${model}?tab=card`, "text-generation"],
     [`${model}?tab=files`, "adapter_model.safetensors"],
-    ["/account", "Change password"],
+    ["/account", "Change password", both],
     ["/account/tokens", "No access tokens"],
   ];
 }
@@ -103,10 +104,10 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/users", "developer@example.com"],
     ["/admin/groups", "No groups"],
     ["/admin/roles", "Limited guest"],
-    ["/admin/access", "Project visibility"],
+    ["/admin/access", "Project visibility", both],
     ["/admin/authentication", "Login provider"],
     ["/admin/robots", "deployer"],
-    ["/admin/keys", "Sealing key"],
+    ["/admin/keys", "Sealing key", both],
     ["/admin/registries", "Healthy"],
     ["/admin/replication", "shop-to-second-site"],
     [policy, "Executions"],
@@ -131,7 +132,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
   ];
 }
 
-async function tour(tab: Tab, stops: readonly Stop[]): Promise<void> {
+async function tour(tab: Tab, stops: readonly Stop[], isShortRun = false): Promise<void> {
   const { page } = tab;
   const findings: string[] = [];
   const axeFile = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
@@ -160,6 +161,8 @@ async function tour(tab: Tab, stops: readonly Stop[]): Promise<void> {
       await navigate(page, path);
     }
     await page.getByRole("main").getByText(shows).filter({ visible: true }).first().waitFor();
+    await tab.settle();
+    if (isShortRun && schemes !== both) continue;
     await audit(path, "light");
     if (schemes === both) {
       await useScheme("dark");

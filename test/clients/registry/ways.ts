@@ -98,7 +98,7 @@ const externalUrl: Way = {
   name: "external-url",
   words: "through an untrusted nginx, ",
   clients: ["skopeo", "crane", "oras"],
-  shortRunClients: ["crane"],
+  shortRunClients: ["skopeo"],
   start: (folder) =>
     startBehindProxy(folder, {
       SAMPAN_TRUSTED_PROXIES: "none",

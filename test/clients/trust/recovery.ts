@@ -33,6 +33,8 @@ const onDisk: Client = {
   needsRoot: false,
   onlyWay: "http",
   mayBeMissing: true,
+  // CI has the recovery simulation and the tests of `store rebuild`.
+  notInShortRun: true,
   prepare: (bench) => prepare(bench, {}),
 };
 
@@ -40,7 +42,6 @@ const onMinio: Client = {
   ...onDisk,
   name: "recovery-minio",
   needs: [...onDisk.needs, ...minioNeeds],
-  notInShortRun: true,
   prepare: async (bench) =>
     prepare(bench, { ...blobSettings(await startMinio(bench)), SAMPAN_S3_ENCRYPTION: "sse-s3" }),
 };
