@@ -1,5 +1,5 @@
 import { deepEqual, rejects } from "node:assert/strict";
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { NodeId } from "../wire/messages.ts";
@@ -33,6 +33,24 @@ test("an eviction on any supernode applies on all, and so does its undoing", asy
   deepEqual([...(await readEvicted(directory))], []);
   await evicted.connect(a.address);
   await agent("new-key", { address, token });
+
+  await rm(join(evicted.directory, "node.crt"));
+  await agent("evicted", { address: a.address, token: otherToken });
+  await evictNode(directory, node);
+  await turn(2);
+  await rejects(agent("third-key", { address, token: otherToken }), /the join token is revoked/);
+});
+
+test("a supernode that loses its files readmits no node on the others", async (context) => {
+  const { supernode, turn } = await createRotatingCluster(context);
+  const [a, b] = [await supernode("a"), await supernode("b")];
+  const node = "a".repeat(32) as NodeId;
+  await evictNode(a.directory, node);
+  await turn(2);
+  await b.cluster.evictions.save();
+  for (const name of ["nodes.json", `${node}.evicted`]) await rm(join(b.directory, name));
+  await turn(2);
+  for (const { directory } of [a, b]) deepEqual([...(await readEvicted(directory))], [node]);
 });
 
 test("an eviction outlasts a record from a fast clock, and a damaged nodes.json", async (context) => {

@@ -2,6 +2,8 @@
 // any supernode. That one gives the change a version, by which the others merge it into their files.
 // An eviction also revokes the token with which the node joined, or it could return with a new key.
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { type Env, errorMessage } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import { tryParseJson } from "@sampan/env/parse";
@@ -44,6 +46,7 @@ export class EvictionList {
   #nodes: ReadonlySet<NodeId> = new Set();
   #revision = 0;
   #isSaved = true;
+  #hasFile: boolean;
   #hasWarned = false;
 
   constructor(env: Env, directory: string, { records, joins }: SavedNodes) {
@@ -51,6 +54,7 @@ export class EvictionList {
     this.#directory = directory;
     this.#records = new Map(records.map((record) => [record.node, record]));
     this.#joins = new Map(joins);
+    this.#hasFile = records.length > 0;
   }
 
   get nodes(): ReadonlySet<NodeId> {
@@ -92,8 +96,10 @@ export class EvictionList {
       for (const record of records) {
         const own = this.#records.get(record.node);
         const latest = own === undefined || rankOf(record) > rankOf(own) ? record : own;
-        const token = latest.token || own?.token || record.token;
-        if (latest === own && token === own.token) continue;
+        // A node that was readmitted may have joined with another token since.
+        const token =
+          [latest, own, record].find((each) => each?.isEvicted && each.token)?.token ?? "";
+        if (latest === own && (!own.isEvicted || token === own.token)) continue;
         await (latest.isEvicted ? evictNode : readmitNode)(this.#directory, record.node);
         this.#set({ ...latest, token });
         const nodes = new Set(this.#nodes).add(record.node);
@@ -110,6 +116,7 @@ export class EvictionList {
     const saved: SavedNodes = { records: [...this.#records.values()], joins: [...this.#joins] };
     try {
       await replaceFiles(this.#directory, { [fileName]: JSON.stringify(saved) });
+      this.#hasFile = true;
     } catch (error) {
       this.#isSaved = false;
       if (!this.#hasWarned)
@@ -124,9 +131,15 @@ export class EvictionList {
       const last = this.#records.get(node);
       const isEvicted = this.#nodes.has(node);
       if (isEvicted === last?.isEvicted) continue;
+      // An emptied directory must not readmit the node on all supernodes. They will send its record again.
+      if (!isEvicted && this.#hasFile && !existsSync(join(this.#directory, fileName))) {
+        this.#records.delete(node);
+        this.#revision += 1;
+        continue;
+      }
       // The clock orders only changes that were made without knowledge of each other.
       const version = Math.max((last?.version ?? 0) + 1, Math.floor(this.#env.clock.now()));
-      this.#set({ node, version, isEvicted, token: last?.token ?? "" });
+      this.#set({ node, version, isEvicted, token: "" });
     }
   }
 
