@@ -72,7 +72,10 @@ export class ClusterSync {
     deps.cluster.ring.onChange = () => {
       this.#stageStartMs = env.clock.monotonic();
       this.#lateSupernodes = [];
-      // After a revocation, this is the last message on each link.
+      // Mounted keys go with join keys, with which an evicted machine may have returned as another node.
+      // A revocation then closes the links first, so each agent must show the new join keys or a token.
+      if (deps.cluster.ring.isReadOnly) deps.review();
+      // After any other revocation, this is the last message on each link.
       for (const link of this.#agents.keys()) this.#update(link);
       deps.review();
     };

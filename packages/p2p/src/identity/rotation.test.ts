@@ -163,6 +163,27 @@ test("supernodes follow mounted keys, even if one restarts during the rotation",
   equal(node.identity().authority, await readFile(join(keys, "authority.crt"), "utf8"));
 });
 
+test("revoking mounted keys locks out a connected node with the old join keys", async (context) => {
+  const { agent, env, keys, root, supernode, turn } = await createRotatingCluster(context);
+  const { address, cluster } = await supernode("a", { isMounted: true });
+  const leaked = join(root, "leaked");
+  await cp(keys, leaked, { recursive: true });
+  const member = await agent("member", { address, token: null, joinKeys: keys });
+  const stranger = await agent("stranger", { address, token: null, joinKeys: leaked });
+  const links = [await member.connect(address), await stranger.connect(address)];
+  let closed = 0;
+  const ends = links.map((link) => link.closed.then(() => closed++));
+  await rotateClusterKeys(env, keys, false);
+  await cluster.ring.reload();
+  await turn(2);
+  deepEqual([cluster.ring.inUse.state.stage, closed], ["done", 0]);
+  await rotateClusterKeys(env, keys, true);
+  await cluster.ring.reload();
+  await Promise.all(ends);
+  await member.connect(address);
+  await rejects(stranger.connect(address), /keys were revoked/);
+});
+
 test("a supernode and an agent keep their keys if a write stops between two files", async (context) => {
   const { agent, env, supernode, turn } = await createRotatingCluster(context);
   const { address, cluster, directory, sync, token } = await supernode("a");
