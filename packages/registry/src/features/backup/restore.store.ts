@@ -13,12 +13,14 @@ import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { putEpoch } from "../../meta/epoch.ts";
 import { formatKey, keyPrefixes, under } from "../../meta/keys.ts";
 import { type Attempt, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { findSetting, putSetting } from "../../meta/settings.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { replaceOriginalTokenKey } from "../keys/open-keys.store.ts";
 import { putSuspect, suspectAt } from "../storage/suspects.store.ts";
 import { restoringFormat } from "../system/installation.store.ts";
+import { listOlderRegistries } from "../system/releases.store.ts";
 import { restartTrashPeriods } from "../trash/period/period.store.ts";
 import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
 
@@ -103,6 +105,9 @@ export function finishRestore(
     putSetting(transaction, restoredSetting, { backup: marker.backup });
     const nowMs = env.clock.now();
     await restartTrashPeriods(transaction, nowMs);
+    // The next epoch would keep a revoked key for the sake of the backup's registries, which do not run here.
+    if ((await listOlderRegistries(transaction).catch(ignoreUnreadable))?.length !== 0)
+      await replaceOriginalTokenKey(env, transaction).catch(ignoreUnreadable);
     const evidence = `the metadata was restored from the backup ${marker.backup}`;
     const loss = marker.keepsBlobs ? { noticedMs: nowMs, evidence } : null;
     // The first registry to start then runs the steps that begin an epoch.

@@ -15,9 +15,11 @@ import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { value } from "../../meta/testing/meta-world.ts";
 import type { ApiKey } from "../../schema/keys.ts";
+import { finishRestore } from "../backup/restore.store.ts";
 import { counterKey } from "../pulls/pull-keys.store.ts";
+import { restoringFormat } from "../system/installation.store.ts";
 import { replaceRevivedKey } from "./lost-revocations.ts";
-import { readKeys } from "./open-keys.store.ts";
+import { ensureKey, readKeys } from "./open-keys.store.ts";
 import { createRotationJob } from "./rotation.job.ts";
 import { rotate as rotateKey } from "./rotation.ts";
 import { openSecret, sealSecret } from "./sealed-secrets.ts";
@@ -245,3 +247,30 @@ check("a master key protects an existing store, and can be rotated or given up",
   equal(await openRecord(store), null);
   equal(await openSecret(store, { sealed: await seal(api), address }), "späte Öffnung");
 });
+
+check("a master key hides a webhook's URL that is the only secret", async (api) => {
+  const { store, call } = api;
+  const targets = [{ type: "http", address: "https://chat.example/T0PSECRET" }];
+  const body = { name: "chat", enabled: false, event_types: ["PUSH_ARTIFACT"], targets };
+  const hooks = "/api/v2.0/projects/library/webhook/policies";
+  equal((await call(`POST ${hooks}`, { body })).status, 201);
+  Object.assign(store, { masterKeys: createMasterKeys(async () => ["first"]) });
+  await newJob(api).step(signal);
+  await finish(api);
+  deepEqual(await states(api, "sealing"), ["active"]);
+  ok(!(await dump(store)).includes("T0PSECRET"));
+  match((await call(`GET ${hooks}/1`)).text, /T0PSECRET/);
+});
+
+test("a restore replaces the token key of an older release's backup", () =>
+  withAuth(async ({ env, store }) => {
+    const before = value(await ensureKey(env, store, "token"));
+    await addRegistry(store, {});
+    const marker = { backup: "b", installation: "i", instance: "n", directory: "d", blobsDone: 0 };
+    const record = Uint8Array.of(restoringFormat, ...encodeJson(1, marker));
+    await store.transact(async (transaction) => transaction.put(formatKey(), record));
+    await finishRestore(env, store, marker, Uint8Array.of(3));
+    const [after] = await readKeys(store, "token");
+    ok(after?.isOriginal, "the older release can still read it");
+    notEqual(after.id, before.id);
+  }));

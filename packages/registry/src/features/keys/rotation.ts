@@ -11,6 +11,7 @@ import type { KeyKind } from "../../schema/keys.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { type CounterRecord, listCounters } from "../pulls/counters.store.ts";
 import { excludeOlderReleases } from "../system/releases.store.ts";
+import { mayHaveAddresses } from "../webhooks/hidden-addresses.ts";
 import {
   generateKey,
   type OpenKey,
@@ -106,6 +107,16 @@ export function rotate(
       if (kept.length >= keysMax[oldKeys]) {
         const message = `${kept.length} ${kind} keys are still in use; wait for the earlier rotations`;
         return err({ code: "too-many", message });
+      }
+      // Records are resealed only while a key retires, and webhook URLs may be the only secrets.
+      if (
+        isMaster &&
+        kind === "sealing" &&
+        kept.length === 0 &&
+        (await mayHaveAddresses(transaction))
+      ) {
+        const retirement = { sinceMs: nowMs, forMs: sealingOverlapMs, isRevoked: false };
+        kept.push({ ...generateKey(env, kind), retirement });
       }
       rings.set(kind, [key, ...kept]);
     }

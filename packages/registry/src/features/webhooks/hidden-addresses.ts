@@ -2,9 +2,9 @@
 // and `address` holds a stand-in with the same host, which serves for comparisons and rate limits.
 
 import { type Env, ok, type Result } from "@sampan/env";
-import type { Entry, Store } from "@sampan/kv/txn";
+import type { Entry, Reader, Store } from "@sampan/kv/txn";
 import { u8Segment } from "../../meta/key-segments.ts";
-import { featureBytes, keyPrefixes } from "../../meta/keys.ts";
+import { featureBytes, keyPrefixes, under } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -47,6 +47,13 @@ export async function revealAddress(store: Store, target: Target): Promise<Targe
   if (sealed === undefined) return target;
   const text = await openSecret(store, { sealed, address: purposeOf(target.address) });
   return text === null ? null : { ...target, ...JSON.parse(text) };
+}
+
+/** Returns false if no record exists that `hideStoredAddresses` could convert. */
+export async function mayHaveAddresses(reader: Reader): Promise<boolean> {
+  for (const prefix of [policiesPrefix, deliveriesPrefix, trashPrefix])
+    if ((await reader.scan(under(prefix), { limit: 1 })).length > 0) return true;
+  return false;
 }
 
 /** Converts a policy, its copy in the recycle bin or a delivery. Returns any other value unchanged. */
