@@ -33,7 +33,13 @@ function roleOf(certificate: string): string | undefined {
 test("a cluster's files are for its owner alone, and nothing else lies beside them", async (context) => {
   const { directory } = await clusterFor(context);
   const names = await readdir(directory);
-  assert.deepEqual(names.sort(), ["authority.crt", "authority.key", "join.key", "signing.key"]);
+  assert.deepEqual(names.sort(), [
+    "authority.crt",
+    "authority.key",
+    "defaults-version",
+    "join.key",
+    "signing.key",
+  ]);
   for (const name of names) {
     const { mode } = await stat(join(directory, name));
     assert.equal(mode & 0o777, 0o600, name);

@@ -63,10 +63,9 @@ export async function openCluster(
 ): Promise<OpenCluster> {
   let files = await readCluster(directory);
   if (files === null) {
-    const drawn = await drawKeyFiles(env);
-    const made = await createDirectory(env, directory, drawn);
+    const made = await createClusterKeys(env, directory);
     if (made) env.log.info("created a new P2P cluster", { directory });
-    files = made ? drawn : await readCluster(directory);
+    files = await readCluster(directory);
   }
   if (files === null)
     throw new IoError("incomplete", `cannot create a cluster in ${directory}: it is not empty`);

@@ -427,7 +427,7 @@ export const settings = {
     description:
       "Private hosts and networks that nodes may read through the supernode. The hosts in `sources`, " +
       "`upstreams` and `plainHttp` need not be listed. `auto` adds no others, unless the supernode " +
-      "listens on loopback, or its data directory or cluster keys are from before 0.5.0: then it is `any`.",
+      "listens on loopback, or its cluster is from before 0.5.0: then it is `any`.",
   }),
   upstreams: setting(upstreams, {
     default: "none",

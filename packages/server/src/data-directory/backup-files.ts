@@ -9,7 +9,7 @@ import { errorCode, errorMessage, IoError } from "@sampan/env";
 import type { DataDirectory } from "./data-directory.ts";
 
 /** Excludes the temporary files of a write in progress. */
-const namePattern = /^[\w-]+\.(?:key|crt|evicted|json)$/;
+const namePattern = /^(?:[\w-]+\.(?:key|crt|evicted|json)|defaults-version)$/;
 const readsMax = 10;
 
 export async function readBackupFiles({

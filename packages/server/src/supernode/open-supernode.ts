@@ -80,7 +80,7 @@ export async function openSupernode(
   const agentPulls = await openAgentPulls(env.log, directory.pieces);
   closers.add("last pulls of agents", () => agentPulls.flush());
   const originLimit = createOriginLimit(env.clock, config.originLimit);
-  const isUpgraded = await isUpgradedCluster(directory.path, config.clusterKeys);
+  const isUpgraded = await isUpgradedCluster(directory, config.clusterKeys);
   const guard = createSourceGuard(env, { config, isUpgraded, listen: parts.listen });
   const registries = createRegistrySource(env, {
     registries: config.sources,

@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
-import { createClusterKeys, newKeysMark } from "@sampan/p2p/identity";
+import { createClusterKeys, newKeysMark, openCluster } from "@sampan/p2p/identity";
 import { readFlags, resolveConfig, type SettingName } from "../config/config.ts";
+import { readBackupFiles } from "../data-directory/backup-files.ts";
 import { writeFormat } from "../data-directory/data-directory.ts";
 import { createSwarmMonitor } from "../roles/swarm-monitor.ts";
 import { createSourceGuard, isUpgradedCluster, type SourceGuard } from "./source-guard.ts";
@@ -86,14 +87,22 @@ test("a cluster is an upgraded one if its data directory or its keys are old", a
   const path = await mkdtemp(join(tmpdir(), "sampan-sources-"));
   context.after(() => rm(path, { recursive: true }));
   const keys = join(path, "keys");
+  const data = { path, cluster: join(path, "cluster") };
   await createClusterKeys(env, keys);
+  await openCluster(env, data.cluster);
   for (const version of ["0.4.0", "0.5.0", "0.10.0"]) {
     await writeFormat({ holds: "data", path, version });
-    equal(await isUpgradedCluster(path, keys), version === "0.4.0");
+    equal(await isUpgradedCluster(data, keys), version === "0.4.0");
   }
   await rm(join(keys, newKeysMark));
   deepEqual(
-    [await isUpgradedCluster(path, keys), await isUpgradedCluster(path, null)],
+    [await isUpgradedCluster(data, keys), await isUpgradedCluster(data, null)],
     [true, false],
   );
+
+  // A restore, or a copy for another supernode, puts the keys into a new data directory.
+  ok((await readBackupFiles(data)).some((file) => file.path === `cluster/${newKeysMark}`));
+  await rm(join(data.cluster, newKeysMark));
+  await openCluster(env, data.cluster);
+  ok(await isUpgradedCluster(data, null));
 });

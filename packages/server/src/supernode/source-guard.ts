@@ -10,7 +10,7 @@ import { newKeysMark } from "@sampan/p2p/identity";
 import { isForbiddenAddress, isListed, isLoopbackName } from "@sampan/p2p/source";
 import { createAddressGuard } from "@sampan/registry/address-guard";
 import { type Address, type Config, isLoopback } from "../config/config.ts";
-import { readCreator } from "../data-directory/data-directory.ts";
+import { type DataDirectory, readCreator } from "../data-directory/data-directory.ts";
 
 export interface SourceGuardOptions {
   readonly config: Pick<Config, "sources" | "privateSources" | "upstreams" | "plainHttp">;
@@ -43,12 +43,16 @@ loopback.addSubnet("0.0.0.0", 8, "ipv4");
 loopback.addSubnet("::", 127, "ipv6");
 
 /**
- * Returns true for a cluster of a release that read every private host. A pod's data directory may be new at
- * each start, so its keys count too.
+ * Returns true for a cluster of a release that read every private host. The keys show that, also after a
+ * restore or on an added supernode. A deployment tool may replace mounted keys, so with those the data
+ * directory counts too.
  */
-export async function isUpgradedCluster(data: string, keys: string | null): Promise<boolean> {
-  if (keys !== null && !existsSync(join(keys, newKeysMark))) return true;
-  return /^0\.[1-4]\./.test(await readCreator(data));
+export async function isUpgradedCluster(
+  data: Pick<DataDirectory, "path" | "cluster">,
+  keys: string | null,
+): Promise<boolean> {
+  if (!existsSync(join(keys ?? data.cluster, newKeysMark))) return true;
+  return keys !== null && /^0\.[1-4]\./.test(await readCreator(data.path));
 }
 
 export function createSourceGuard(
