@@ -3,7 +3,7 @@
 // its images go to a new project, so that the members of the other cannot read them.
 
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { type Visibility, visibilities } from "../../schema/project-visibility.ts";
+import type { Visibility } from "../../schema/project-visibility.ts";
 import type { JournalEntry, ProjectEntry, Subject } from "../journal/entries.core.ts";
 
 /** The creation time of a project whose entry was in a lost file. */
@@ -55,9 +55,10 @@ export class Owners {
   }
 
   /** The latest timeline is not enough: it may have inherited the visibility of older metadata. */
-  narrowestVisibility({ project, createdMs }: ProjectEntry): Visibility | undefined {
+  restrictionOf({ project, createdMs }: ProjectEntry): Visibility | undefined {
     const own = this.#entries.get(project)?.filter((each) => each.createdMs === createdMs) ?? [];
-    return visibilities.find((visibility) => own.some((each) => each.visibility === visibility));
+    const narrowestFirst = ["private", "internal"] as const;
+    return narrowestFirst.find((visibility) => own.some((each) => each.visibility === visibility));
   }
 
   isInPass(entry: JournalEntry, timeline: number, pass: number): boolean {

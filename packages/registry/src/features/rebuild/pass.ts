@@ -152,7 +152,7 @@ export class Pass {
   /** Runs before any image is added, so that older metadata never publishes a private one. */
   async #narrow(entry: ProjectEntry): Promise<void> {
     const { owners, target, report, clock } = this.#deps;
-    const visibility = owners.narrowestVisibility(entry);
+    const visibility = owners.restrictionOf(entry);
     if (visibility === undefined) return;
     const isNarrowed = await target.write((transaction) =>
       narrowProject(transaction, entry.project, visibility, clock.now()),
