@@ -9,6 +9,7 @@ import { filterOf } from "../../core/repository-limit.ts";
 import { authorize } from "../../management/authorization.ts";
 import type { Context } from "../../management/route.ts";
 import { type Api, admin, check } from "../../management/testing/api-world.ts";
+import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { type ApiAccessRow, accessCsvLine } from "../../schema/index.ts";
 import { accessTokenKey } from "../logins/login-keys.store.ts";
@@ -283,6 +284,14 @@ check(
     for (const robot of [first, third, others]) {
       equal((await api.auth.identify({ ...robot, clientAddress: null })).ok, robot === others);
     }
+    await send(api, `PATCH /robots/${others.id}`, {});
+    const updates = await auditEntries(api, "resource_type=robot,operation=update");
+    deepEqual(
+      updates.map((entry) => entry.operation_description),
+      ["first (disabled)", "third (disabled)", "others (new secret)"].map(
+        (end) => `update robot: team+${end}`,
+      ),
+    );
   },
 );
 

@@ -222,8 +222,19 @@ export async function updateRobot(
   if (record === null) return err({ code: "robot-unknown" });
   const changed = { ...record, ...change, updatedMs: nowMs };
   transaction.put(robotKey(id), encodeRobot(changed));
-  addEvent(transaction, changed, { operation: "update", actor, nowMs });
+  addEvent(transaction, changed, {
+    operation: "update",
+    actor,
+    nowMs,
+    ...detailsOf(record, changed),
+  });
   return ok(robotIn(changed));
+}
+
+/** Names the changes that end a robot's login, which the audit log cannot tell from the request. */
+function detailsOf(before: Robot, after: Robot): { details?: string } {
+  if (after.secretHash !== before.secretHash) return { details: "new secret" };
+  return after.disabled && !before.disabled ? { details: "disabled" } : {};
 }
 
 /** Stores another hash of the same secret, unless the secret has changed. This is not an event. */
@@ -351,11 +362,21 @@ export async function restoreRobot(
 function addEvent(
   transaction: Transaction,
   robot: Robot,
-  what: By & { readonly operation: "create" | "update" | "delete" },
+  {
+    operation,
+    details,
+    ...by
+  }: By & { readonly operation: "create" | "update" | "delete"; readonly details?: string },
 ): void {
-  const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
-  const { operation } = what;
+  const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
   const project = robot.project?.name ?? null;
   const name = nameInSystem(robot);
-  outbox.add({ type: "managed", resource: "robot", operation, name, project });
+  outbox.add({
+    type: "managed",
+    resource: "robot",
+    operation,
+    name,
+    project,
+    ...(details === undefined ? {} : { details }),
+  });
 }
