@@ -46,7 +46,7 @@ export function restoreReport(
           `  sampan store rebuild ${flags.join(" ")}`,
         ]
       : []),
-    "Start the registry, adding the original's other settings:",
+    "Start the registry, adding the original's other settings and any --master-key-file:",
     `  sampan up ${flags.join(" ")}`,
     "If the original runs on this machine, also choose other ports with --listen,",
     "--admin-listen and --supernode-listen.",
