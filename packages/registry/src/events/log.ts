@@ -134,11 +134,17 @@ export async function readLink(reader: Reader, seq: number): Promise<ChainLink |
   return { seq, hash: decodeEntry(eventKey(seq), value).hash };
 }
 
+/** `checked` counts the intact events. Numbers that were purged or skipped do not count. */
 export type ChainCheck =
   /** Continue from `last`, unless `done` shows that the end of the log was reached. */
-  | { readonly type: "intact"; readonly last: ChainLink; readonly done: boolean }
+  | {
+      readonly type: "intact";
+      readonly last: ChainLink;
+      readonly done: boolean;
+      readonly checked: number;
+    }
   /** The event with this sequence number is missing, altered or inconsistent with the head. */
-  | { readonly type: "broken"; readonly seq: number };
+  | { readonly type: "broken"; readonly seq: number; readonly checked: number };
 
 /** Verifies up to `limit` events after `from`. At the end of the log it also checks the head. */
 export async function verifyEvents(
@@ -148,17 +154,21 @@ export async function verifyEvents(
 ): Promise<ChainCheck> {
   const entries = await reader.scan(eventsRange(from.seq), { limit });
   let last = from;
+  let checked = 0;
   for (const { key, value } of entries) {
     const stored = decodeEntry(key, value);
     if (stored.seq > last.seq + 1) last = await passGap(reader, last);
     const expected = nextLink(last, stored.payload);
     const intact = stored.seq === expected.seq && Buffer.compare(stored.hash, expected.hash) === 0;
-    if (!intact) return { type: "broken", seq: expected.seq };
+    if (!intact) return { type: "broken", seq: expected.seq, checked };
     last = expected;
+    checked += 1;
   }
-  if (entries.length === limit) return { type: "intact", last, done: false };
+  if (entries.length === limit) return { type: "intact", last, done: false, checked };
   last = await passGap(reader, last);
   const head = await readHead(reader);
   const ends = head.seq === last.seq && Buffer.compare(head.hash, last.hash) === 0;
-  return ends ? { type: "intact", last, done: true } : { type: "broken", seq: last.seq + 1 };
+  return ends
+    ? { type: "intact", last, done: true, checked }
+    : { type: "broken", seq: last.seq + 1, checked };
 }

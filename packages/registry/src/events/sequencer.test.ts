@@ -345,7 +345,7 @@ test("an altered, missing or cut event breaks the chain", () =>
     const check = async (seq: number, change: (transaction: Transaction) => void) => {
       await meta.calm.transact(async (transaction) => change(transaction));
       const checked = await meta.read((reader) => verifyEvents(reader, chainStart, 100));
-      assert.deepEqual(checked, { type: "broken", seq });
+      assert.deepEqual(checked, { type: "broken", seq, checked: seq - 1 });
       await meta.calm.transact(async (transaction) => {
         for (const { key, value: bytes } of original) transaction.put(key, bytes);
         transaction.delete(eventKey(original.length + 1));
@@ -364,5 +364,5 @@ test("an altered, missing or cut event breaks the chain", () =>
     assert.equal(head.seq, 5);
     await meta.calm.transact(async (transaction) => transaction.delete(eventHeadKey()));
     const checked = await meta.read((reader) => verifyEvents(reader, chainStart, 100));
-    assert.deepEqual(checked, { type: "broken", seq: 6 });
+    assert.deepEqual(checked, { type: "broken", seq: 6, checked: 5 });
   }));

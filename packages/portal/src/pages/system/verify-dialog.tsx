@@ -61,9 +61,11 @@ async function verifyChain(
   onProgress: (checked: number) => void,
 ): Promise<ApiAuditCheck> {
   let after = 0;
+  let checked = 0;
   for (;;) {
     const check = await getJson<ApiAuditCheck>("/audit/verify", { query: { after }, signal });
-    onProgress(after + check.checked);
+    checked += check.checked;
+    onProgress(checked);
     if (check.done || check.last === null) return check;
     after = check.last.seq;
   }

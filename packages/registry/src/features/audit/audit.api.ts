@@ -567,11 +567,11 @@ async function verify(
     if (from === null) return null;
     const check = await verifyEvents(reader, from, verifiedMax);
     if (check.type === "broken") {
-      return { checked: check.seq - 1 - after, last: null, done: true, broken: check.seq };
+      return { checked: check.checked, last: null, done: true, broken: check.seq };
     }
     const { seq, hash } = check.last;
     const last = { seq, hash: Buffer.from(hash).toString("hex") };
-    return { checked: seq - after, last, done: check.done, broken: null };
+    return { checked: check.checked, last, done: check.done, broken: null };
   });
   if (body === null)
     return failed("not-found", `cannot continue the verification: event ${after} not found`);

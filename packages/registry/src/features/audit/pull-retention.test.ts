@@ -29,7 +29,10 @@ async function pull(api: Api, count: number): Promise<void> {
 async function pullsAfter(api: Api, days: number): Promise<number> {
   api.pass(days * dayMs);
   await sweepPulls(api.env, api.store, new AbortController().signal);
-  equal((await api.call("GET /api/v2.0/audit/verify")).json.broken, null);
+  const entries = await auditEntries(api, "");
+  const { broken, checked } = (await api.call("GET /api/v2.0/audit/verify")).json;
+  equal(broken, null);
+  equal(checked, entries.length);
   return (await auditEntries(api, "operation=pull")).length;
 }
 
