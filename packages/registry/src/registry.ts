@@ -122,8 +122,8 @@ import { createRenewingRegistry, type Instance, type Registry } from "./renewal.
 
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
 export type { ReferenceClock } from "./features/clocks/index.ts";
-export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
+export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
 export {
   checkMasterKey,
   createMasterKeys,

@@ -2,8 +2,8 @@
 // an earlier CA can authenticate today's supernodes.
 
 import { type KeyObject, sign, verify, X509Certificate } from "node:crypto";
-import type { Endorsement } from "./key-messages.ts";
 import { fingerprintOf } from "../identity/certificate.ts";
+import type { Endorsement } from "./key-messages.ts";
 
 export function endorse(old: X509Certificate, key: KeyObject, next: X509Certificate): Endorsement {
   const signature = sign("sha256", contentOf(next), key).toString("base64");

@@ -9,8 +9,8 @@ import {
   isIssuedBy,
   readCertificate,
 } from "../identity/certificate.ts";
-import { leadsTo } from "./endorsements.ts";
 import { dateFault } from "../identity/validity.ts";
+import { leadsTo } from "./endorsements.ts";
 import { negotiatingProtocol } from "./features.ts";
 import type { MessageOf } from "./messages.ts";
 import { request } from "./request.ts";

@@ -12,8 +12,8 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
-import type { Visibility } from "../../schema/project-visibility.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
+import type { Visibility } from "../../schema/project-visibility.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { newMemberId, putMember } from "../members/members.store.ts";
 import { linkUpstream } from "../proxy-cache/upstream-links.store.ts";
@@ -322,13 +322,16 @@ export function effectiveVisibility(project: Project, allowsAnonymous: boolean):
 }
 
 /** Makes a project internal or private, in the caller's transaction. */
-export function restrictProject(
+export async function restrictProject(
   transaction: Transaction,
   outbox: Outbox,
-  { internal: _, ...project }: Project,
+  { name, updatedMs }: Pick<Project, "name" | "updatedMs">,
   isInternal: boolean,
-): void {
-  const changed = { ...project, public: false, ...(isInternal && { internal: true }) };
+): Promise<void> {
+  const record = await findRecord(transaction, name);
+  if (record === null) return;
+  const { internal: _, ...project } = record;
+  const changed = { ...project, updatedMs, public: false, ...(isInternal && { internal: true }) };
   putProject(transaction, changed);
   putIsPublic(transaction, changed);
   outbox.add({ type: "project.updated", project: project.name, public: false });

@@ -67,7 +67,7 @@ export async function narrowProject(
   const current = effectiveVisibility(stored, await allowsAnonymous(transaction));
   if (visibilities.indexOf(current) <= visibilities.indexOf(visibility)) return false;
   const outbox = createOutbox(transaction, { actor: rebuildActor, occurredMs: nowMs });
-  restrictProject(transaction, outbox, { ...stored, updatedMs: nowMs }, visibility === "internal");
+  await restrictProject(transaction, outbox, { name, updatedMs: nowMs }, visibility === "internal");
   return true;
 }
 

@@ -68,6 +68,15 @@ export function encodeRobot(record: RobotRecord): Uint8Array {
   return encodeJson(record.grants.some(isLimited) ? limitedVersion : robotVersion, record);
 }
 
+/** Returns the stored value of a robot with the robot disabled. */
+export function disableEncodedRobot(value: Uint8Array, updatedMs: number): Uint8Array {
+  return encodeRobot({
+    ...decodeJson<RobotRecord>(value, limitedVersion),
+    disabled: true,
+    updatedMs,
+  });
+}
+
 function robotIn({ birthTs: _, ...robot }: RobotRecord): Robot {
   return robot;
 }

@@ -10,9 +10,9 @@ import { type ApiReply, type ApiRequest, type Context, read } from "../../manage
 import { isoTime } from "../../management/time.ts";
 import type { ApiLoginRequest } from "../../schema/index.ts";
 import { findUserById, type User } from "../users/users.store.ts";
+import { type FactorFailure, spendCode } from "./factors.ts";
 import { readRequirement } from "./requirement.store.ts";
 import { missingStep } from "./second-factor.core.ts";
-import { type FactorFailure, spendCode } from "./factors.ts";
 
 export type LoginRequest = ApiRequest<unknown, unknown, ApiLoginRequest>;
 

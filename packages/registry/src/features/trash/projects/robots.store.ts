@@ -13,7 +13,7 @@ import { isUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import {
   decodeRobot,
-  encodeRobot,
+  disableEncodedRobot,
   nameInSystem,
   type RemovedRobot,
   type Robot,
@@ -57,10 +57,8 @@ export function disableKeptRobot(
     const before = robotIn(kept);
     if (before.disabled) return ok(before);
     const robot = { ...before, disabled: true, updatedMs: nowMs };
-    putRecord(transaction, key, {
-      ...kept,
-      record: Buffer.from(encodeRobot(robot)).toString("base64"),
-    });
+    const value = disableEncodedRobot(Buffer.from(kept.record, "base64"), nowMs);
+    putRecord(transaction, key, { ...kept, record: Buffer.from(value).toString("base64") });
     createOutbox(transaction, { actor, occurredMs: nowMs }).add({
       type: "managed",
       resource: "robot",
