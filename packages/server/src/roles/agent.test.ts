@@ -9,7 +9,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { parseDigest, parseRepositoryName } from "@sampan/oci/model";
 import { bytesSource, createRemote } from "@sampan/oci/remote";
@@ -33,6 +33,9 @@ const logged: string[] = [];
 const stream = { write: (line: string) => void logged.push(line) };
 const env = createNodeEnv({ service: "test", log: { level: "warn", format: "json", stream } });
 const free = "127.0.0.1:0";
+// A test's own hook would remove its files while its servers still write to them.
+const temporary = await mkdtemp(join(tmpdir(), "sampan-agent-"));
+after(() => rm(temporary, { recursive: true }));
 
 interface World {
   readonly directory: string;
@@ -68,11 +71,8 @@ async function start<Ready>(
 }
 
 async function createWorld(context: TestContext): Promise<World> {
-  const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
-  const world = await startWorld(context, directory, { listen: free });
-  // Hooks run in order, and the supernode writes to the directory until it has stopped.
-  context.after(() => rm(directory, { recursive: true }));
-  return world;
+  const directory = await mkdtemp(join(temporary, "agent-"));
+  return startWorld(context, directory, { listen: free });
 }
 
 /** At the same addresses, with what it had. */
@@ -418,8 +418,7 @@ async function getFile(
 test("a supernode reads only its own registry and the listed private hosts", async (context) => {
   const content = Buffer.from(env.random.bytes(100_000));
   const [listed, unlisted] = [await serveFile(context, content), await serveFile(context, content)];
-  const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
-  context.after(() => rm(directory, { recursive: true }));
+  const directory = await mkdtemp(join(temporary, "agent-"));
   const world = await startWorld(context, directory, { listen: free, privateSources: listed.host });
   const agent = await startAgent(context, world, "a");
   deepEqual(await getFile(agent, `http://${listed.host}/a.bin`, true), content);
@@ -496,8 +495,7 @@ const findingsOf = ({ ready }: Started<AgentReady>) =>
   `http://127.0.0.1:${ready.adminListen?.port}/findings`;
 
 test("an old CA and an old agent are reported until they are replaced", async (context) => {
-  const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
-  context.after(() => rm(directory, { recursive: true }));
+  const directory = await mkdtemp(join(temporary, "agent-"));
   await createClusterKeys(env, join(directory, "old"));
   const request = "req -x509 -config /dev/null -subj /CN=old -key authority.key -out authority.crt";
   const options = "-days 5 -addext basicConstraints=CA:TRUE";
@@ -525,8 +523,7 @@ test("an old CA and an old agent are reported until they are replaced", async (c
 });
 
 test("a registry reports a remote supernode that hangs or has a full cache", async (context) => {
-  const directory = await mkdtemp(join(tmpdir(), "sampan-agent-"));
-  context.after(() => rm(directory, { recursive: true }));
+  const directory = await mkdtemp(join(temporary, "agent-"));
   const hung = createServer().listen(0, "127.0.0.1");
   await once(hung, "listening");
   context.after(() => hung.close());
