@@ -105,6 +105,7 @@ const supernodeSettings = {
   clusterKeys: settings.clusterKeys,
   preheatListen: settings.preheatListen,
   preheatTokenFile: settings.preheatTokenFile,
+  preheatManagesKeys: settings.preheatManagesKeys,
   tlsCertificate: { ...settings.tlsCertificate, description: "Certificate of the preheat port." },
   tlsKey: settings.tlsKey,
   adminListen: settings.adminListen,

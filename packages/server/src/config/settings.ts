@@ -470,6 +470,12 @@ export const settings = {
     absent: "none",
     description: "File that contains the preheat token. A change takes effect at once.",
   }),
+  preheatManagesKeys: setting(toggle, {
+    default: "false",
+    description:
+      "Let holders of the preheat token rotate and revoke the swarm's CA. `sampan keys` needs " +
+      "this for a supernode that is not part of the registry's process.",
+  }),
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {
     default: "30s",
     description:

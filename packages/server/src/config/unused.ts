@@ -39,6 +39,7 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
         : [],
       "preheatListen is off",
     ),
+    ...unused(config.preheatListen === null ? ["preheatManagesKeys"] : [], "preheatListen is off"),
     ...unused(config.adminListen === null ? ["harborMetrics"] : [], "adminListen is off"),
     ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a shared store"),
     ...unused(

@@ -32,7 +32,11 @@ function harborJob(changes: object = {}): object {
 }
 
 /** Opens the ports in front of a preheater that records requests and has one scripted job. */
-async function open(context: TestContext, tokenFile = `\ufeff${token}\r\n`) {
+async function open(
+  context: TestContext,
+  tokenFile = `\ufeff${token}\r\n`,
+  preheatManagesKeys = false,
+) {
   const env = createNodeEnv({ service: "test", log: { level: "error", format: "pretty" } });
   const dataDirectory = await mkdtemp(join(tmpdir(), "sampan-preheat-"));
   const closers = new Closers(env.log);
@@ -78,7 +82,13 @@ async function open(context: TestContext, tokenFile = `\ufeff${token}\r\n`) {
   const keys = { rotate: async () => ({ ok: false, error: "the keys are read-only" }) as const };
   await openJobPorts(
     env,
-    { config: resolved.value.config, dataDirectory, keys, preheater, report: () => ({}) },
+    {
+      config: { ...resolved.value.config, preheatManagesKeys },
+      dataDirectory,
+      keys,
+      preheater,
+      report: () => ({}),
+    },
     closers,
   );
   const call = async (method: string, path: string, body?: unknown, bearer = token) => {
@@ -205,8 +215,13 @@ test("the preheat port does not open without a usable token", async (context) =>
   await assert.rejects(open(context, "\n"), /cannot use the preheat token in .*token: it /);
 });
 
-test("a rotation of the CA needs the token and an explicit choice", async (context) => {
+test("by default, the preheat token cannot change the CA", async (context) => {
   const { call } = await open(context);
+  assert.equal((await call("POST", "/ca/rotate", { revoke: true })).status, 403);
+});
+
+test("a rotation of the CA needs the token and an explicit choice", async (context) => {
+  const { call } = await open(context, token, true);
   assert.equal((await call("POST", "/ca/rotate", { revoke: true }, "")).status, 401);
   assert.equal((await call("GET", "/ca/rotate")).status, 405);
   assert.equal((await call("POST", "/ca/rotate", { revoke: "no" })).status, 422);

@@ -17,7 +17,8 @@ import { formatJob, formatLegacyJob } from "./job-response.ts";
 export interface JobApiDeps {
   readonly preheater: Preheater;
   readonly token: string;
-  readonly keys: Pick<ClusterSync, "rotate">;
+  /** Null if the token gives no right to change the keys. */
+  readonly keys: Pick<ClusterSync, "rotate"> | null;
   readonly report: () => object;
 }
 
@@ -96,11 +97,15 @@ async function route(
   return failure(started.error.type === "busy" ? 429 : 422, started.error.message);
 }
 
-async function rotateCa(
-  keys: Pick<ClusterSync, "rotate">,
-  request: IncomingMessage,
-): Promise<Reply> {
+async function rotateCa(keys: JobApiDeps["keys"], request: IncomingMessage): Promise<Reply> {
   if (request.method !== "POST") return wrongMethod("POST");
+  if (keys === null) {
+    return failure(
+      403,
+      "the supernode runs without --preheat-manages-keys; run `sampan supernode keys DIR --rotate` " +
+        "on its key files instead: see `sampan docs rotating the CA`",
+    );
+  }
   const body = await readJson(request);
   if (!body.ok) return body.error;
   const revoke = (body.value as { revoke?: unknown } | null)?.revoke;

@@ -29,7 +29,9 @@ const drainMs = 1_000;
 
 /** Registers its resources with `closers`. Throws an IoError if `preheatListen` cannot be served. */
 export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closers): Promise<void> {
-  const { config, dataDirectory, keys, preheater, report } = deps;
+  const { config, dataDirectory, preheater, report } = deps;
+  // Harbor and build jobs hold the preheat token too, and a revocation locks nodes out.
+  const keys = config.preheatManagesKeys ? deps.keys : null;
   const handlerFor = (readToken: () => Promise<string>): RequestListener => {
     return (request, response) => {
       Promise.all([import("./job-api.ts"), readToken()])
