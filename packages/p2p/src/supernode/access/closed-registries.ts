@@ -52,11 +52,14 @@ export function watchClosedRegistries(
     return answer;
   }
 
-  const source: Source = {
-    ...inner,
+  const observed: Partial<Source> = {
     find: async (wanted, signal) => observe(wanted, await inner.find(wanted, signal)),
     manifest: async (wanted, signal) => observe(wanted, await inner.manifest(wanted, signal)),
   };
+  // Unlike a copy, this follows a method that the caller replaces later.
+  const source = new Proxy(inner, {
+    get: (_, name: keyof Source) => observed[name] ?? inner[name],
+  });
 
   return {
     source,
