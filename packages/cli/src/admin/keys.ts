@@ -23,7 +23,7 @@ export const keysNoun: Noun = {
       description:
         "Replace a key without downtime. The rotation finishes in the background, also after a " +
         "restart. Requires an administrator.",
-      notes: "For `master`, first add the new key as the first line of every --master-key-file.",
+      notes: "For `master`, first put the new key at the top of every --master-key-file.",
       options: [{ flags: "--revoke", means: "end the old key at once, after a leak" }, yesOption],
       examples: ["sampan keys rotate sealing", "sampan keys rotate token --revoke --yes"],
       run: rotateKey,
