@@ -221,7 +221,11 @@ check("a group's role counts wherever a user's own role does", async (api) => {
   locationOf(await createRobot());
   const logged = await auditEntries(api, "resource_type=member");
   deepEqual([logged.at(-1)?.operation, logged.at(-1)?.resource], ["update", "team/group:dev"]);
-  deepEqual((await get("/auditlog-exts?q=resource_type=member")).json.toReversed(), logged);
+  // A project's administrator sees no addresses or credentials.
+  deepEqual(
+    (await get("/auditlog-exts?q=resource_type=member")).json.toReversed(),
+    logged.map(({ client_address: _address, credential: _credential, ...entry }) => entry),
+  );
 
   const { entity_id: devId } = (await call(`GET ${ofDev}`)).json;
   for (const path of [own, ofOps, `${groups}/${devId}`])
