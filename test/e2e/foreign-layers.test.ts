@@ -101,7 +101,7 @@ interface Skopeo {
 
 async function createSkopeo(t: TestContext, host: string): Promise<Skopeo> {
   const folder = await mkdtemp(join(tmpdir(), "sampan-foreign-"));
-  t.after(() => rm(folder, { recursive: true, force: true }));
+  t.after(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
   const registries = join(folder, "registries.conf");
   await writeFile(registries, `[[registry]]\nlocation = "${host}"\ninsecure = true\n`);
   const environment = {

@@ -20,7 +20,7 @@ async function setUp(t: TestContext) {
   const directory = await mkdtemp(join(tmpdir(), "sampan-hub-"));
   const hub = await new Hub().start();
   t.after(() => hub.stop());
-  t.after(() => rm(directory, { recursive: true }));
+  t.after(() => rm(directory, { recursive: true, maxRetries: 5 }));
   const HF_TOKEN_PATH = join(directory, "token");
   const environment = {
     HF_ENDPOINT: `${hub.url}/`,

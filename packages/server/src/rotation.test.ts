@@ -21,7 +21,7 @@ const env = createNodeEnv({ service: "test", log: quiet });
 
 function mountSecret<Name extends string>(t: TestContext, first: Record<Name, string>) {
   const directory = mkdtempSync(join(tmpdir(), "sampan-rotation-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+  t.after(() => rmSync(directory, { recursive: true, maxRetries: 5 }));
   const update = (files: Record<Name, string>): void => {
     const version = mkdtempSync(join(directory, "..v"));
     for (const name of Object.keys(files) as Name[])

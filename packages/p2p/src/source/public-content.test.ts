@@ -118,7 +118,7 @@ test("the oldest records are evicted beyond the limits on count and size", () =>
 
 test("records and deletions survive a restart, and damaged files are dropped", async (context) => {
   const cache = await mkdtemp(join(tmpdir(), "sampan-public-"));
-  context.after(() => rm(cache, { recursive: true }));
+  context.after(() => rm(cache, { recursive: true, maxRetries: 5 }));
   const open = async (options: { maxAgeMs: number | null; tagMaxAgeMs: number }) => {
     const files = await openPublicRecords(env.log, cache);
     return { files, records: new PublicContent(env.clock, files, options) };

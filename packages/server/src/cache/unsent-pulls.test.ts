@@ -8,7 +8,7 @@ import { openUnsentPulls } from "./unsent-pulls.ts";
 
 test("unsent pulls are loaded at the next start, and a damaged file gives a warning", async (context) => {
   const cache = await mkdtemp(join(tmpdir(), "unsent-pulls-"));
-  context.after(() => rm(cache, { recursive: true }));
+  context.after(() => rm(cache, { recursive: true, maxRetries: 5 }));
   const warnings: string[] = [];
   const log = {
     ...createSimulatedWorld(1).env.log,

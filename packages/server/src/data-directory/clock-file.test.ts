@@ -24,7 +24,7 @@ async function runAt(directory: string, nowMs: number): Promise<[ageMs: number, 
 for (const content of [null, "{", '{"seenMs":1,"leaps":[null],"corrections":[]}']) {
   test(`leaps between runs are noticed, starting with the file ${content}`, async (t) => {
     const directory = await mkdtemp(join(tmpdir(), "sampan-clock-"));
-    t.after(() => rm(directory, { recursive: true }));
+    t.after(() => rm(directory, { recursive: true, maxRetries: 5 }));
     await writeFile(join(directory, "FORMAT"), "");
     await utimes(join(directory, "FORMAT"), new Date(start), new Date(start));
     if (content !== null) await writeFile(join(directory, "CLOCK"), content);

@@ -10,7 +10,7 @@ import { redactedWarnings } from "./registry-bundle.ts";
 
 test("a bundle has the latest warnings, without the value of any secret setting", async (context) => {
   const directory = await mkdtemp(join(tmpdir(), "sampan-bundle-"));
-  context.after(() => rm(directory, { recursive: true }));
+  context.after(() => rm(directory, { recursive: true, maxRetries: 5 }));
   const s3SecretKeyFile = join(directory, "key");
   await writeFile(s3SecretKeyFile, "planted-file\n");
   const names = settingNames.filter((name) => settings[name].kind.name === "secret");

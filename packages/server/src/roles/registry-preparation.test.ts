@@ -18,7 +18,7 @@ const formatKey = Buffer.from("Sv");
 /** A data directory with records of format 1. Every function opens and closes it, like a process. */
 async function oldDataDirectory(context: TestContext) {
   const path = await mkdtemp(join(tmpdir(), "sampan-migration-"));
-  context.after(() => rm(path, { recursive: true }));
+  context.after(() => rm(path, { recursive: true, maxRetries: 5 }));
   const lines: string[] = [];
   const stream = { write: (line: string) => void lines.push(line) };
   const env = createNodeEnv({ service: "test", log: { level: "info", format: "json", stream } });

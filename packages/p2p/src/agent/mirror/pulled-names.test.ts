@@ -132,7 +132,7 @@ test("the default registry's challenge is passed on if nothing suggests another"
 
 test("the registry and a hash of the login outlast a restart and a damaged file", async (context) => {
   const cache = await mkdtemp(join(tmpdir(), "pulled-names-"));
-  context.after(() => rm(cache, { recursive: true }));
+  context.after(() => rm(cache, { recursive: true, maxRetries: 5 }));
   const { at, source } = registries("quay.example");
   at("quay.example").close("app", login);
   const store = await openPulledNames(log, cache);

@@ -72,7 +72,7 @@ test("a node without a ticket for the layer can neither change nor read its reco
 
 test("records survive a restart, and a damaged file is deleted", async (context) => {
   const cache = await mkdtemp(join(tmpdir(), "sampan-starts-"));
-  context.after(() => rm(cache, { recursive: true }));
+  context.after(() => rm(cache, { recursive: true, maxRetries: 5 }));
   const reopen = async () =>
     new StartRecords(env, { verifier, startFiles: await openStartFiles(env.log, cache) });
   const startFiles = await openStartFiles(env.log, cache);

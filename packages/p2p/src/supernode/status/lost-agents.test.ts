@@ -9,7 +9,7 @@ import { LostAgents, openAgentPulls } from "./lost-agents.ts";
 
 test("a restarted supernode keeps its name, and reports an agent that is not back", async (context) => {
   const cache = await mkdtemp(join(tmpdir(), "sampan-agents-"));
-  context.after(() => rm(cache, { recursive: true }));
+  context.after(() => rm(cache, { recursive: true, maxRetries: 5 }));
   const { clock, log } = createSimulatedWorld(1).env;
   const store = await openAgentPulls(log, cache);
   new LostAgents(clock, "first", store).pulled({ node: "a" as NodeId });
