@@ -26,7 +26,8 @@ const alicePassword = "Alice-password-1";
 const basic = (login: string): string => `Basic ${Buffer.from(login).toString("base64")}`;
 const admin = basic(`admin:${adminPassword}`);
 const remoteLogin = "mirror:Remote-secret-1";
-const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
+const isSoak = process.env["SAMPAN_SOAK"] === "1" && process.env["SAMPAN_TEST_POSTGRES"] === "1";
+const skip = !isSoak && "needs npm run soak -- postgres";
 
 /** What the installation must still have after each move. */
 interface Holdings {
