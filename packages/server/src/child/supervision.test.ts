@@ -31,6 +31,14 @@ test("a child lives while it sends messages, and is killed once it is frozen", a
   assert.equal(await ended, "killed by SIGKILL");
 });
 
+test("a child has five minutes for its first message", async (t) => {
+  const { faults, pass } = start(t);
+  await pass(299_000);
+  assert.deepEqual(faults, []);
+  await pass(2_000);
+  assert.deepEqual(faults, ["does not respond"]);
+});
+
 test("messages do not extend the time that a child has to stop", async (t) => {
   const { faults, watchdog, pass, beat, ended } = start(t);
   watchdog.expectExit(1_000);

@@ -11,7 +11,9 @@ const restartBackoff = { firstMs: 250, maxMs: 30_000 };
 export const heartbeatMs = 500;
 /** A child that has sent nothing for this long is killed. */
 const silenceMsMax = 60_000;
-/** The end of that wait has its own timer, so that a paused main process reads its messages first. */
+/** A child cannot send while it loads its code, which takes long with little CPU time. */
+const startMsMax = 300_000;
+/** The end of a wait has its own timer, so that a paused main process reads its messages first. */
 const lastChanceMs = 5_000;
 
 export interface Supervised {
@@ -55,15 +57,15 @@ export function startWatchdog(
       report(fault);
       child.kill("SIGKILL");
     });
-  const killIfSilent = () =>
-    clock.timer(silenceMsMax - lastChanceMs, () => {
+  const killIfSilent = (waitMs: number) =>
+    clock.timer(waitMs - lastChanceMs, () => {
       deadline = killAfter(lastChanceMs, "does not respond");
     });
-  let deadline = killIfSilent();
+  let deadline = killIfSilent(startMsMax);
   child.on("message", () => {
     if (!isWatching) return;
     deadline.cancel();
-    deadline = killIfSilent();
+    deadline = killIfSilent(silenceMsMax);
   });
   void endOf(child).then(() => {
     isWatching = false;
