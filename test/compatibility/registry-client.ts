@@ -139,8 +139,13 @@ export async function collectGarbage(send: Send): Promise<void> {
 
 /** Runs the store check and verifies the audit log's hash chain. */
 export async function assertUndamaged(send: Send, auditEntries: number): Promise<void> {
-  const check = (await send("POST", "system/store/check")).json();
-  assertContains(check, { findings: [], next: null }, "store check");
+  // A page ends after five seconds, so a busy machine needs several.
+  for (let query = ""; ; ) {
+    const check = (await send("POST", `system/store/check${query}`)).json();
+    assertContains(check, { findings: [] }, "store check");
+    if (check.next === null) break;
+    query = `?after=${encodeURIComponent(check.next)}`;
+  }
   const chain = (await send("GET", "audit/verify")).json();
   assertContains(chain, { done: true, broken: null }, "audit chain");
   assert.ok(chain.checked >= auditEntries);
