@@ -30,6 +30,8 @@ import { type KeyPair, writeJoin, writeRejoin } from "./node-key.ts";
 import { createVerifier } from "./signing.ts";
 import { dateFault, isRenewalDue } from "./validity.ts";
 
+export { identityOf } from "./credentials.ts";
+
 export interface JoinOptions {
   /** `host:port` of a supernode. */
   readonly address: string;
