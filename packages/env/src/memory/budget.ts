@@ -1,0 +1,189 @@
+// The memory that a process may spend on transfers and jobs (ADR 0060).
+//
+// Each use has a queue of its own, and a use that holds nothing is always granted its next request. So
+// no deadlock is possible as long as an operation waits for each use at most once at a time, in the order
+// `job`, `download` or `upload`, `part`. For the same reason, a request that is larger than the whole
+// budget runs alone among its use instead of waiting forever.
+
+import type { Clock, Env, Timer } from "../env.ts";
+import { IoError } from "../errors.ts";
+
+const MiB = 1024 * 1024;
+
+/** A `part` is the buffer of an upload to S3 that cannot go to disk. A `job` is a scan or a conversion. */
+export const memoryUses = ["download", "upload", "part", "job"] as const;
+export type MemoryUse = (typeof memoryUses)[number];
+
+/** The share of the budget that no other use can take. */
+const reservedShares: Record<MemoryUse, number> = {
+  download: 1 / 4,
+  upload: 1 / 8,
+  part: 0,
+  job: 0,
+};
+/** Optional memory is granted only while no more than this share is in use. */
+const optionalShare = 1 / 2;
+/** A queue that has not moved for this long is refused. Stalled clients are disconnected sooner. */
+export const standstillMsMax = 120_000;
+/** The length of each queue. */
+export const waitingMax = 4_096;
+/** The budget of a process that has planned none, such as a command or a test. */
+const defaultBytes = 1024 * MiB;
+
+export interface MemoryGrant {
+  /** Returns the memory to the budget. Further calls do nothing. */
+  release(): void;
+}
+
+export class MemorySpentError extends IoError {
+  constructor() {
+    super("unavailable", "the server has no memory left for transfers; try again");
+  }
+}
+
+interface Waiter {
+  readonly bytes: number;
+  readonly settle: (outcome: MemoryGrant | MemorySpentError) => void;
+}
+
+class Account {
+  bytes = 0;
+  refusals = 0;
+  readonly queue = new Set<Waiter>();
+  standstill: Timer | null = null;
+}
+
+export interface MemoryUsage {
+  readonly bytes: number;
+  readonly waiting: number;
+  readonly refusals: number;
+}
+
+export class MemoryBudget {
+  readonly bytes: number;
+  /** The most that a pool may keep of the buffers that it has returned to the budget. */
+  readonly idleBytesMax: number;
+  readonly #clock: Clock;
+  readonly #accounts = {
+    download: new Account(),
+    upload: new Account(),
+    part: new Account(),
+    job: new Account(),
+    optional: new Account(),
+  };
+  #usedBytes = 0;
+
+  constructor(clock: Clock, bytes: number) {
+    this.#clock = clock;
+    this.bytes = bytes;
+    this.idleBytesMax = Math.min(bytes / 16, 32 * MiB);
+  }
+
+  /**
+   * Waits for the memory, first come first served. Some clients do not retry, so this rejects with
+   * `MemorySpentError` only if the queue is full or stands still. A job waits however long it takes.
+   */
+  async take(use: MemoryUse, bytes: number, signal?: AbortSignal): Promise<MemoryGrant> {
+    signal?.throwIfAborted();
+    const account = this.#accounts[use];
+    if (account.queue.size === 0 && this.#fits(use, bytes)) return this.#grant(account, bytes);
+    if (account.queue.size >= waitingMax) {
+      account.refusals += 1;
+      throw new MemorySpentError();
+    }
+    return await new Promise((resolve, reject) => {
+      const leave = (): void => {
+        account.queue.delete(waiter);
+        reject(signal?.reason);
+        this.#serve(use);
+      };
+      const settle: Waiter["settle"] = (outcome) => {
+        account.queue.delete(waiter);
+        signal?.removeEventListener("abort", leave);
+        if (outcome instanceof MemorySpentError) reject(outcome);
+        else resolve(outcome);
+      };
+      const waiter = { bytes, settle };
+      account.queue.add(waiter);
+      signal?.addEventListener("abort", leave, { once: true });
+      this.#serve(use);
+    });
+  }
+
+  /** Takes memory that only makes the caller faster. Returns null if the budget has none to spare. */
+  tryTake(bytes: number): MemoryGrant | null {
+    if (this.#usedBytes + bytes > this.bytes * optionalShare) return null;
+    return this.#grant(this.#accounts.optional, bytes);
+  }
+
+  /** Takes memory at once, even beyond the budget. Another limit must bound the total of such calls. */
+  charge(use: MemoryUse, bytes: number): MemoryGrant {
+    return this.#grant(this.#accounts[use], bytes);
+  }
+
+  usage(use: MemoryUse | "optional"): MemoryUsage {
+    const { bytes, queue, refusals } = this.#accounts[use];
+    return { bytes, waiting: queue.size, refusals };
+  }
+
+  #fits(use: MemoryUse, bytes: number): boolean {
+    if (this.#accounts[use].bytes === 0 || bytes <= this.#unusedReserve(use)) return true;
+    let freeBytes = this.bytes - this.#usedBytes;
+    for (const other of memoryUses) if (other !== use) freeBytes -= this.#unusedReserve(other);
+    return bytes <= freeBytes;
+  }
+
+  #unusedReserve(use: MemoryUse): number {
+    return Math.max(0, this.bytes * reservedShares[use] - this.#accounts[use].bytes);
+  }
+
+  #grant(account: Account, bytes: number): MemoryGrant {
+    account.bytes += bytes;
+    this.#usedBytes += bytes;
+    let isHeld = true;
+    return {
+      release: () => {
+        if (!isHeld) return;
+        isHeld = false;
+        account.bytes -= bytes;
+        this.#usedBytes -= bytes;
+        for (const use of memoryUses) if (this.#accounts[use].queue.size > 0) this.#serve(use);
+      },
+    };
+  }
+
+  /** Grants what fits, and restarts the queue's timer if it has moved. */
+  #serve(use: MemoryUse): void {
+    const account = this.#accounts[use];
+    const { queue } = account;
+    const waiting = queue.size;
+    for (const { bytes, settle } of queue) {
+      if (!this.#fits(use, bytes)) break;
+      settle(this.#grant(account, bytes));
+    }
+    if (queue.size < waiting || queue.size === 0) {
+      account.standstill?.cancel();
+      account.standstill = null;
+    }
+    if (queue.size === 0 || use === "job") return;
+    account.standstill ??= this.#clock.timer(standstillMsMax, () => {
+      account.standstill = null;
+      account.refusals += queue.size;
+      for (const { settle } of queue) settle(new MemorySpentError());
+    });
+  }
+}
+
+const budgets = new WeakMap<Clock, MemoryBudget>();
+
+/** Returns the budget of the process. All copies of an Env share it, as they share the clock. */
+export function memoryBudget(env: Pick<Env, "clock">): MemoryBudget {
+  return budgets.get(env.clock) ?? setMemoryBudget(env, defaultBytes);
+}
+
+/** Call it before creating the parts that take memory. */
+export function setMemoryBudget({ clock }: Pick<Env, "clock">, bytes: number): MemoryBudget {
+  const budget = new MemoryBudget(clock, bytes);
+  budgets.set(clock, budget);
+  return budget;
+}
