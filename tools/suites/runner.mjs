@@ -116,15 +116,15 @@ async function runJob(job, isLive, { signal, write }) {
 }
 
 /**
- * Returns the first lines that name a failure, or else the end of the output.
+ * Returns the first lines that name a failure, each with its error, or else the end of the output.
  *
  * @param {string} output
  * @returns {string[]}
  */
 function failureLines(output) {
-  const named = [...new Set(output.match(/^ *(FAIL|not ok).*/gm))].slice(0, 4);
+  const named = [...new Set(output.match(/^ *(FAIL|not ok).*(\n {4}\S.*)?/gm))].slice(0, 4);
   const lines = named.length > 0 ? named : output.trimEnd().split("\n").slice(-4);
-  return lines.map((line) => line.trim().slice(0, 200));
+  return lines.map((line) => line.trim().replace(/\n +/, ": ").slice(0, 400));
 }
 
 /**
