@@ -43,7 +43,9 @@ test("a supernode uses given keys unchanged, and a node joins with two of them",
 
   const [node = ""] = /[0-9a-f]{32}/.exec(joined.out) ?? [];
   equal((await run(["swarm", "evict", node], { environment })).code, 0);
-  const stored = (await readdir(join(data, "cluster"))).filter((name) => name !== "nodes.json");
+  const stored = (await readdir(join(data, "cluster"))).filter(
+    (name) => !name.startsWith("nodes.json"),
+  );
   deepEqual(stored, [`${node}.evicted`]);
   deepEqual(await readdir(keys), names);
   await Promise.all([server.stop(), other.stop()]);

@@ -95,7 +95,10 @@ test("a revocation keeps connected agents and locks out other holders of the old
   notEqual(stale.sync.status().id, a.sync.status().id);
   await rejects(present.connect(stale.address), { code: "untrusted" });
   match(a.sync.status().waitingFor.join(), /needs a copy of the new key files/);
-  await cp(a.directory, stale.directory, { recursive: true });
+  await cp(a.directory, stale.directory, {
+    recursive: true,
+    filter: (path) => !path.endsWith(".new"),
+  });
   await stale.cluster.ring.reload();
   await (await agent("absent", { address, token: a.token() })).connect(stale.address);
 });

@@ -294,6 +294,8 @@ test("an agent that joined at one supernode knows a second with the same keys", 
   const second = join(world.directory, "second");
   await cp(join(world.directory, "registry", "cluster"), join(second, "cluster"), {
     recursive: true,
+    // The supernode may be recording the join, in a file that it then renames.
+    filter: (path) => !path.endsWith(".new"),
   });
   const flags = { supernodeListen: free, adminListen: "off", supernodes: world.supernode.address };
   const resolved = resolveConfig([readFlags(flags)]);

@@ -224,6 +224,8 @@ async function rehearse(
     // If the running agent has not joined yet, the rehearsal joins by itself.
     await cp(joinPath(role.data.path, "cluster"), joinPath(path, "cluster"), {
       recursive: true,
+      // A file that the running agent renames meanwhile would end the copy.
+      filter: (file) => !file.endsWith(".new"),
     }).catch(() => undefined);
     const join = role.join ?? { addresses: await readSupernodeList(role.data.path), token: null };
     const joined = await joinHere(
