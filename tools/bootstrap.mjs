@@ -179,6 +179,7 @@ async function build() {
   if (first) say("building");
   await Promise.all([
     quiet(process.execPath, [join(root, "packages", "rocksdb", "build.mjs")]),
+    quiet(process.execPath, [join(root, "packages", "env", "build.mjs")]),
     quiet(process.execPath, [bin("tsc"), "-b"]),
     buildPortal(),
   ]);

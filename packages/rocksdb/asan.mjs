@@ -1,4 +1,4 @@
-// Runs the package's tests on an addon that is compiled with the address, leak and
+// Runs the tests of the RocksDB and sendfile addons, compiled with the address, leak and
 // undefined-behaviour sanitizers. Node and librocksdb are not: what they do with memory is seen
 // only where it is malloc's or ours.
 //
@@ -9,6 +9,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { buildAddon as buildSendfileAddon } from "../env/build.mjs";
 import { buildAddon } from "./build.mjs";
 
 const runner = fileURLToPath(new URL("../../tools/dist/test.js", import.meta.url));
@@ -23,13 +24,14 @@ writeFileSync(suppressions, `${leaksOfOthers.join("\n")}\n`);
 const named = process.argv.slice(2);
 const result = spawnSync(
   process.execPath,
-  [runner, "--isolate", ...(named.length > 0 ? named : ["packages/rocksdb/"])],
+  [runner, "--isolate", ...(named.length > 0 ? named : ["packages/rocksdb/", "sendfile"])],
   {
     stdio: "inherit",
     env: {
       ...process.env,
       LD_PRELOAD: sanitizerLibrary(),
       SAMPAN_ROCKSDB_ADDON: path,
+      SAMPAN_SENDFILE_ADDON: buildSendfileAddon({ sanitize: true, directory: work }),
       ASAN_OPTIONS: "detect_leaks=1:detect_stack_use_after_return=1:check_initialization_order=1",
       LSAN_OPTIONS: `suppressions=${suppressions}:print_suppressions=0`,
       UBSAN_OPTIONS: "halt_on_error=1:print_stacktrace=1",

@@ -108,8 +108,16 @@ export function installedPackages(prefix: string): CondaPackage[] {
 }
 
 /** Returns the path of the addon, which loads RocksDB from the toolchain. */
-export function compileAddon(root: string, { prefix }: Toolchain): string {
-  const source = join(root, "packages", "rocksdb");
+export function compileAddon(root: string, toolchain: Toolchain): string {
+  return join(runBuild(join(root, "packages", "rocksdb"), toolchain), "sampan_rocksdb.node");
+}
+
+export function compileSendfileAddon(root: string, toolchain: Toolchain): string {
+  return join(runBuild(join(root, "packages", "env"), toolchain), "sampan_sendfile.node");
+}
+
+/** Runs a workspace's build.mjs, and returns the directory of its output. */
+function runBuild(source: string, { prefix }: Toolchain): string {
   const directory = join(source, "build", `release-${shortHash(prefix)}`);
   const environment = {
     PATH: [join(prefix, "bin"), process.env["PATH"]].join(delimiter),
@@ -118,7 +126,7 @@ export function compileAddon(root: string, { prefix }: Toolchain): string {
     LD_RUN_PATH: join(prefix, "lib"),
   };
   run(process.execPath, [join(source, "build.mjs"), "--directory", directory], { environment });
-  return join(directory, "sampan_rocksdb.node");
+  return directory;
 }
 
 function install(prefix: string): void {

@@ -1,17 +1,22 @@
-// Compiles the RocksDB addon when the package is installed, so that the first start need not.
-// A failure does not fail the install: agents, supernodes and client commands do not use the addon.
+// Compiles the addons when the package is installed. A failure does not fail the install: agents,
+// supernodes and client commands do not use RocksDB, and the sendfile addon is optional.
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bundled, isClone } from "./compiled.cjs";
 
-// In a clone, `npm run build` compiles the addon.
+// In a clone, `npm run build` compiles the addons.
 if (!isClone) {
+  await compile("env", "blobs will be sent without sendfile");
+  await compile("rocksdb", "the RocksDB addon will be built on first use");
+}
+
+async function compile(workspace, otherwise) {
   try {
-    const build = join(bundled, "@sampan", "rocksdb", "build.mjs");
+    const build = join(bundled, "@sampan", workspace, "build.mjs");
     const { buildAddon } = await import(pathToFileURL(build).href);
     await buildAddon();
   } catch (error) {
-    console.error(`sampan: the RocksDB addon will be built on first use: ${error.message}`);
+    console.error(`sampan: ${otherwise}: ${error.message}`);
   }
 }
