@@ -145,7 +145,6 @@ export function createDistributionServices(
     hash,
     edge: createHttpEdge(env, {
       distribution,
-      pool,
       originOf: deps.originOf,
       onFailure: (match, error) => noteFailedPull(context, match, error),
     }),

@@ -4,6 +4,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Env } from "@sampan/env";
+import { sentFileEvent } from "@sampan/env/sendfile";
 import { shownAddress } from "./client-address.ts";
 import { clientAddressOf } from "./forwarding.ts";
 import { pathOf } from "./target.ts";
@@ -93,5 +94,8 @@ function countBodyBytes(request: IncomingMessage, response: ServerResponse) {
   request.push = counting(request.push, "received");
   response.write = counting(response.write, "sent");
   response.end = counting(response.end, "sent");
+  response.on(sentFileEvent, (count: number) => {
+    bytes.sent += count;
+  });
   return bytes;
 }

@@ -4,17 +4,18 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { AssertionError, type Env, errorCode, errorMessage } from "@sampan/env";
 import { createChunkRelease } from "@sampan/env/chunk-release";
+import { memoryBudget } from "@sampan/env/memory";
 import { statusTextWith } from "@sampan/oci/model";
 import { isCrossSite } from "../../http/cross-site.ts";
 import type { OriginOf } from "../../http/origin.ts";
 import { overloadMessage, WriteAdmission } from "../../http/write-admission.ts";
-import type { BufferPool } from "../buffer-pool.ts";
 import type { Distribution } from "../distribution.ts";
 import type { Match } from "../matcher.ts";
 import type { Reply } from "../reply.ts";
 import { failureReply, storageUnavailableReply, tryAgainReply } from "../reply.ts";
-import { openBodyFile, sendFile, sendStream } from "./body-sender.ts";
+import { sendStream } from "./body-sender.ts";
 import { Exchange } from "./exchange.ts";
+import { FileResponses } from "./file-responses.ts";
 import { createRequestBatches } from "./request-batch.ts";
 import { createRequestMetrics } from "./request-metrics.ts";
 
@@ -41,14 +42,14 @@ export interface HttpEdge {
 
 export interface HttpEdgeDeps {
   readonly distribution: Distribution;
-  readonly pool: BufferPool;
   readonly originOf: OriginOf;
   /** Called if a body cannot be transferred. It must not reject. */
   readonly onFailure?: (match: Match, error: unknown) => Promise<void>;
 }
 
 export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
-  const { distribution, pool, originOf } = deps;
+  const { distribution, originOf } = deps;
+  const files = new FileResponses(memoryBudget(env));
   const metrics = createRequestMetrics(env.metrics);
   const chunks = createChunkRelease();
   const joinBatch = createRequestBatches();
@@ -72,7 +73,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       else if (isCrossSite(exchange.method, request.headers, originOf)) reply = crossSiteReply();
       else reply = await distribution.answer(match, exchange);
       status = reply.status;
-      await send(env, { request, response, exchange, reply }, pool);
+      await send(env, { request, response, exchange, reply }, files);
       metrics.sent(reply);
     } catch (error) {
       if (error instanceof AssertionError) throw error;
@@ -154,7 +155,7 @@ interface Answer {
   readonly reply: Reply;
 }
 
-async function send(env: Env, answer: Answer, pool: BufferPool): Promise<void> {
+async function send(env: Env, answer: Answer, files: FileResponses): Promise<void> {
   const { request, response, exchange, reply } = answer;
   const { body } = reply;
   if (exchange.holdsBack) response.shouldKeepAlive = false;
@@ -169,9 +170,14 @@ async function send(env: Env, answer: Answer, pool: BufferPool): Promise<void> {
     response.writeHead(reply.status, reply.headers as string[]);
     sendBytes(response, body.bytes);
   } else if (body.type === "file") {
-    const file = await openBodyFile(body);
-    response.writeHead(reply.status, reply.headers as string[]);
-    await sendFile(response, { file, body }, pool);
+    // A wait for memory must not count as a stalled client.
+    exchange.waitsForClient = false;
+    await files.send(response, body, {
+      admitted: () => {
+        exchange.waitsForClient = true;
+      },
+      opened: () => response.writeHead(reply.status, reply.headers as string[]),
+    });
     response.end();
   } else {
     // A blob store that hangs must not count as a stalled client.

@@ -11,7 +11,6 @@ import {
   WriteAdmission,
   writesMax,
 } from "../../http/write-admission.ts";
-import { BufferPool } from "../buffer-pool.ts";
 import type { Distribution } from "../distribution.ts";
 import { createHttpEdge } from "./edge.ts";
 
@@ -54,7 +53,7 @@ test("in a storm of pushes, another push gets 503 and a pull is served", async (
       return { status: 200, headers: [], body: null };
     },
   };
-  const edge = createHttpEdge(env, { distribution, pool: new BufferPool(), originOf: () => "" });
+  const edge = createHttpEdge(env, { distribution, originOf: () => "" });
   const server = createServer((incoming, response) => edge.handle(incoming, response, false));
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());

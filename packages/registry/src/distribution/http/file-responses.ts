@@ -1,0 +1,142 @@
+// Sends a blob's file to a client (ADR 0059): by `sendfile` over plain HTTP, and through one small buffer
+// over TLS. What those cannot send is copied by ordinary reads, which also report any damage. Hot path.
+
+import { type FileHandle, open } from "node:fs/promises";
+import type { ServerResponse } from "node:http";
+import { errorCode, errorMessage, IoError } from "@sampan/env";
+import type { MemoryBudget } from "@sampan/env/memory";
+import { CachedReader, FileSender, pacingBytes, sendfileBytesMin } from "@sampan/env/sendfile";
+import type { BlobBody } from "../../blobs/blobs.ts";
+import { sendPart } from "./body-sender.ts";
+import { SendBuffers } from "./send-buffers.ts";
+
+/** node:tls holds as much again for the encrypted copy. */
+const tlsBufferBytes = 128 * 1024;
+/** Larger reads cost less CPU time, so the first few copies get them. */
+const copying = { largeBytes: 1024 * 1024, largeStreamsMax: 8, bytes: 256 * 1024 };
+
+type FileBody = BlobBody & { readonly type: "file" };
+
+interface Steps {
+  /** Called when the response has its memory. */
+  admitted(): void;
+  /** Writes the headers. Until then, a failure can still set the status. */
+  opened(): void;
+}
+
+interface Transfer {
+  readonly response: ServerResponse;
+  readonly body: FileBody;
+  readonly file: FileHandle;
+  readonly buffer: Buffer;
+  /** The offset of the next byte to take from the file. */
+  position: number;
+}
+
+export class FileResponses {
+  readonly #buffers: SendBuffers;
+  #copies = 0;
+
+  constructor(budget: MemoryBudget) {
+    this.#buffers = new SendBuffers(budget);
+  }
+
+  /** Throws IoError `aborted` if the client disconnects. */
+  async send(response: ServerResponse, body: FileBody, steps: Steps): Promise<void> {
+    const bytes = body.end - body.start;
+    const isSmall = bytes <= sendfileBytesMin;
+    const sender = isSmall ? null : FileSender.of(response);
+    const partBytes = sender === null ? tlsBufferBytes : pacingBytes;
+    const buffer = await this.#buffers.take(isSmall ? bytes : partBytes);
+    let file: FileHandle | null = null;
+    try {
+      steps.admitted();
+      file = await openFile(body);
+      steps.opened();
+      const transfer = { response, body, file, buffer: buffer.bytes, position: body.start };
+      if (sender !== null) await sendUncopied(transfer, sender);
+      else if (!isSmall) await sendFromCache(transfer);
+      await this.#copyRest(transfer);
+    } finally {
+      buffer.release();
+      await file?.close();
+    }
+  }
+
+  async #copyRest(transfer: Transfer): Promise<void> {
+    const { body, buffer, response } = transfer;
+    const left = body.end - transfer.position;
+    const partBytes = this.#copies < copying.largeStreamsMax ? copying.largeBytes : copying.bytes;
+    const pair = left > buffer.length ? this.#buffers.tryTake(2 * Math.min(left, partBytes)) : null;
+    if (pair === null) {
+      while (transfer.position < body.end) await sendPart(response, await read(transfer, buffer));
+      return;
+    }
+    this.#copies += 1;
+    try {
+      await copyOverlapped(transfer, pair.bytes);
+    } finally {
+      this.#copies -= 1;
+      pair.release();
+    }
+  }
+}
+
+async function openFile(body: FileBody): Promise<FileHandle> {
+  try {
+    return await open(body.path);
+  } catch (error) {
+    const code = errorCode(error) === "ENOENT" ? "corrupt" : "io";
+    throw new IoError(code, `cannot open a blob file: ${errorMessage(error)}`, error);
+  }
+}
+
+/** Leaves the last byte to an ordinary write, or the client could leave before its bytes are counted. */
+async function sendUncopied(transfer: Transfer, sender: FileSender): Promise<void> {
+  const { body, buffer, file, response } = transfer;
+  while (transfer.position < body.end && sender.isUsable) {
+    await sendPart(response, await read(transfer, buffer));
+    transfer.position += await sender.send(file.fd, transfer.position, body.end - 1);
+  }
+}
+
+async function sendFromCache(transfer: Transfer): Promise<void> {
+  const { body, buffer, file, response } = transfer;
+  const reader = CachedReader.of(file.fd);
+  while (reader !== null && transfer.position < body.end) {
+    const count = await reader.read(buffer, transfer.position, body.end);
+    if (count === 0) return;
+    transfer.position += count;
+    await sendPart(response, buffer.subarray(0, count));
+  }
+}
+
+/** Fills one half of `memory` while the other is sent. */
+async function copyOverlapped(transfer: Transfer, memory: Buffer): Promise<void> {
+  let [into, other] = [memory.subarray(0, memory.length / 2), memory.subarray(memory.length / 2)];
+  let sent = Promise.resolve();
+  try {
+    while (transfer.position < transfer.body.end) {
+      const part = await read(transfer, into);
+      await sent;
+      sent = sendPart(transfer.response, part);
+      // This prevents an unhandled rejection during the next read.
+      sent.catch(() => undefined);
+      [into, other] = [other, into];
+    }
+  } finally {
+    // Even after a failed read, the memory is in use until the write ends.
+    await sent.catch(() => undefined);
+  }
+  await sent;
+}
+
+async function read(transfer: Transfer, into: Buffer): Promise<Buffer> {
+  const { body, file, position } = transfer;
+  const left = body.end - position;
+  const { bytesRead } = await file.read(into, 0, Math.min(into.length, left), position);
+  if (bytesRead === 0)
+    throw new IoError("corrupt", `${body.path} is truncated: ${left} bytes are missing`);
+  transfer.position += bytesRead;
+  return into.subarray(0, bytesRead);
+}
