@@ -44,6 +44,10 @@ export class Handle implements HeldBlob {
     return this.#blob.file;
   }
 
+  get corruptions(): HeldBlob["corruptions"] {
+    return this.#blob.corruptions;
+  }
+
   get notes(): readonly string[] {
     return this.#blob.notes ?? [];
   }

@@ -74,6 +74,8 @@ export interface HeldBlob {
    * Every descriptor stays open until `release`.
    */
   readonly file: DataFile | null;
+  /** How often each piece has been found corrupt since the blob was opened. */
+  readonly corruptions?: ReadonlyMap<PieceIndex, number> | undefined;
   /** Checks pieces as `read` does, for a caller that reads `file` itself. */
   check(pieces: PieceRun): Promise<void>;
   /** Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts. */

@@ -21,6 +21,7 @@ export class StoredBlob {
   readonly bytes: number;
   readonly have: PieceSet;
   readonly notes: string[];
+  readonly corruptions: Map<PieceIndex, number> = new Map();
   proved: boolean;
   readonly #log: Log;
   readonly #space: Space;
@@ -264,6 +265,7 @@ export class StoredBlob {
     this.#stamp = null;
     this.#unchecked.delete(piece);
     this.have.delete(piece);
+    this.corruptions.set(piece, (this.corruptions.get(piece) ?? 0) + 1);
     this.proved = false;
     this.#digestCheck = this.#newDigestCheck();
     this.#log.warn("a cached piece is corrupt; it will be downloaded again", {

@@ -2,7 +2,6 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, IoError, ok, type Result, withAnySignal } from "@sampan/env";
-import { unlessAborted } from "@sampan/env/async";
 import {
   type ByteRange,
   computeDigest,
@@ -24,6 +23,7 @@ import type { Access } from "../access/access.ts";
 import type { Permission } from "../access/permissions.ts";
 import type { Starts } from "../starts/starts.ts";
 import { type BodyDeps, RefusedRead, readBody } from "./body.ts";
+import { BodyWriter } from "./body-writer.ts";
 import type { EarlyHeaders } from "./early-headers.ts";
 import { sendFailure, sendRefusal } from "./replies.ts";
 
@@ -147,8 +147,16 @@ async function respond(
     return;
   }
   const isOpenEnded = isOfWholePull(request, rangeHeader);
+  const writer = new BodyWriter(response, signal);
+  // The parts of a multipart body are read ahead, so they cannot go straight to the client.
+  const asked = {
+    wanted,
+    permission,
+    isOpenEnded,
+    writer: parsed.type === "multipart" ? null : writer,
+  };
   const read = (range: ByteRange): AsyncIterable<Uint8Array> =>
-    readBody(env, deps, { wanted, permission, range, isOpenEnded }, signal);
+    readBody(env, deps, { ...asked, range }, signal);
   const headers = headersOf(digest);
   let body: AsyncIterable<Uint8Array> | null = null;
   if (parsed.type === "multipart") {
@@ -173,7 +181,7 @@ async function respond(
       parsed.type === "multipart" ? parsed.ranges : parsed.type === "partial" ? [parsed.range] : [];
     const watched = { headers: request.headers, wanted, permission };
     const ended = deps.starts.watch({ ...watched, ranges: isOpenEnded ? [] : ranges });
-    await sendBody(incoming, writeHead, body).finally(ended);
+    await writer.write(body, writeHead).finally(ended);
   }
   response.end();
 }
@@ -223,27 +231,4 @@ function headersOf(digest: Digest): Record<string, string | number> {
     "docker-content-digest": digest,
     etag: `"${digest}"`,
   };
-}
-
-/** Delays the headers until the first chunk, so an early failure can still set the status. */
-async function sendBody(
-  { response, signal }: MirrorRequest,
-  writeHead: () => void,
-  body: AsyncIterable<Uint8Array>,
-): Promise<void> {
-  let sent: Promise<void> = Promise.resolve();
-  for await (const chunk of body) {
-    writeHead();
-    await sent;
-    sent = unlessAborted(write(response, chunk), signal);
-    // Awaited later. This prevents an unhandled rejection if the body fails first.
-    sent.catch(() => undefined);
-  }
-  await sent;
-}
-
-function write(response: ServerResponse, chunk: Uint8Array): Promise<void> {
-  return new Promise((resolve) => {
-    response.write(chunk, () => resolve());
-  });
 }

@@ -9,6 +9,7 @@
 import { createHash } from "node:crypto";
 import { assert, type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
+import { pacingBytes, sendfileBytesMin } from "@sampan/env/sendfile";
 import {
   type ByteRange,
   createDigester,
@@ -33,6 +34,7 @@ import type { Segments } from "../downloads/segments.ts";
 import { type Passage, passUntilProved } from "../ranges/pass-through.ts";
 import type { RawLayer } from "../ranges/piece-lists.ts";
 import { lazyRun, type RangeRead, runOf, verifyCached } from "../ranges/range-reads.ts";
+import type { BodyWriter } from "./body-writer.ts";
 
 export interface BodyDeps {
   readonly downloads: Pick<
@@ -50,6 +52,8 @@ type ReadRaw = RawLayer["read"];
 export interface BodyRequest extends RangeRead {
   readonly wanted: BlobRequest;
   readonly permission: Permission;
+  /** The consumer of the chunks, if stored bytes may be sent through it instead of being yielded. */
+  readonly writer: BodyWriter | null;
 }
 
 /** The registry has refused to send a blob that it had authorized, as after a token has expired. */
@@ -118,6 +122,7 @@ export async function* readBody(
     return;
   } catch (error) {
     if (signal.aborted || !(error instanceof IoError)) throw error;
+    position += request.writer?.storedBytes ?? 0;
     const hasSegments = permission.ticket !== null || permission.isInSegments;
     if (error.code === "disk-full" && position === range.start && hasSegments) {
       const all = checkIfClosed(env, deps, { request, read: segments, mayPass: true }, signal);
@@ -415,23 +420,33 @@ async function* readStored(
       await requireServable(env, deps, { download, request, range }, signal);
     }
     const isLarge = rangeBytes >= large.rangeBytesMin && download.readers <= large.readersMax;
-    const bufferBytes = isLarge ? large.chunkBytes : Math.min(chunkBytes, rangeBytes);
-    let into = Buffer.allocUnsafe(bufferBytes);
-    let other = Buffer.allocUnsafe(bufferBytes);
+    const copyBytes = isLarge ? large.chunkBytes : Math.min(chunkBytes, rangeBytes);
+    // The client of a closed range checks nothing, so it gets copies, which cannot change once verified.
+    const writer = isPart || rangeBytes <= sendfileBytesMin ? null : request.writer;
+    const { held } = download.membership;
+    const authorize = (part: ByteRange): Promise<void> =>
+      requireServable(env, deps, { download, request, range: part }, signal);
+    let [into, other] = [Buffer.alloc(0), Buffer.alloc(0)];
     for (let start = range.start; start < range.end; ) {
+      const sendsFile = writer?.canSendStored(held) === true;
+      const bufferBytes = sendsFile ? pacingBytes : copyBytes;
+      if (into.length !== bufferBytes) into = Buffer.allocUnsafe(bufferBytes);
       const chunk = await download.read(
         { start, end: range.end },
         { into, stallMs: patienceMs() },
         signal,
       );
-      const part = { start, end: start + chunk.length };
-      await requireServable(env, deps, { download, request, range: part }, signal);
+      await authorize({ start, end: start + chunk.length });
       start += chunk.length;
       if (start === range.end && isWhole(request)) {
         await unlessAborted(requireVerified(download.membership), signal);
       }
+      if (start === range.end) await writer?.requireIntact(held);
       yield chunk;
       [into, other] = [other, into];
+      // The last byte is left for a chunk, which waits for the digest.
+      if (sendsFile)
+        start += await writer.sendStored(held, { start, end: range.end - 1 }, authorize);
     }
   } finally {
     downloads.close(download);
