@@ -55,7 +55,7 @@ if (name === "prepare") {
 } else if (name === "release") {
   // A release brings its own compiler and RocksDB.
   await install();
-  await Promise.all([quiet(process.execPath, [bin("tsc"), "-b", "tools"]), buildPortal()]);
+  await Promise.all([compile(["tools"]), buildPortal()]);
   process.exitCode = await commands.release(args);
 } else {
   // tools/suites builds once for all of its suites.
@@ -116,7 +116,7 @@ async function prepare() {
   if (npmCommand === "pack" || !existsSync(bin("tsc"))) await install();
   say("building the package");
   // Types are checked by every other command. An install only needs the output.
-  await quiet(process.execPath, [bin("tsc"), "-b", "packages/cli", "--noCheck"]);
+  await compile(["packages/cli", "--noCheck"]);
   await buildPortal();
   try {
     stagePackage(root);
@@ -180,9 +180,14 @@ async function build() {
   await Promise.all([
     quiet(process.execPath, [join(root, "packages", "rocksdb", "build.mjs")]),
     quiet(process.execPath, [join(root, "packages", "env", "build.mjs")]),
-    quiet(process.execPath, [bin("tsc"), "-b"]),
+    compile([]),
     buildPortal(),
   ]);
+}
+
+async function compile(tscArgs) {
+  await quiet(process.execPath, [bin("tsc"), "-b", ...tscArgs]);
+  await quiet(process.execPath, [join(root, "tools", "bundle", "main.mjs")]);
 }
 
 function buildPortal() {

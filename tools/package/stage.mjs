@@ -3,7 +3,8 @@
 //   dist/node_modules/NAME/   the command line and every workspace that it depends on, without tests
 //   dist/kv/client.js, …      the package's exports, which cannot point into node_modules directly
 //
-// Libraries are not bundled: npm installs the `dependencies` of the root package.json.
+// The commands run the bundle (tools/bundle). These files serve the exports and the smaller workers, and
+// npm installs their libraries: the `dependencies` of the root package.json.
 
 import {
   cpSync,

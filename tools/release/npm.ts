@@ -11,6 +11,7 @@ const unusedFile = /\.(d\.[cm]?ts|[cm]?[jt]s\.map|bare)$|\/node_modules\/.*\/\.g
 
 /** Returns the path of the package. The clone must be built. */
 export function packNpm(root: string, output: string, version: string): string {
+  run(process.execPath, [join(root, "tools", "bundle", "main.mjs")]);
   stagePackage(root);
   npm(root, ["pack", "--pack-destination", output]);
   return join(output, `sampan-${version}.tgz`);

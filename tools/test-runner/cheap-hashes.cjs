@@ -4,3 +4,9 @@
 "use strict";
 
 require("../../packages/registry/dist/auth/passwords/scrypt-costs.js").useCheapHashesForTests();
+
+// The bundle has its own copy of the module.
+const bundled = `${__dirname}/../../packages/cli/build/bundle/scrypt-costs.js`;
+if (/\/cli\/(bin|build)\//.test(process.argv[1]) && require("node:fs").existsSync(bundled)) {
+  require(bundled).useCheapHashesForTests();
+}

@@ -17,14 +17,24 @@ if (version[0] < 20 || (version[0] === 20 && version[1] < 19)) {
 if (!process.env.UV_THREADPOOL_SIZE) process.env.UV_THREADPOOL_SIZE = "16";
 
 const { pathToFileURL } = require("node:url");
-const { compiledFile } = require("./compiled.cjs");
+const { bundleDirectory, compiledFile, isBundleCurrent, isClone } = require("./compiled.cjs");
 const { needsSupervisor, supervise } = require("./supervisor.cjs");
 
 try {
   if (needsSupervisor(process.pid, process.argv.slice(2))) {
     supervise([...process.execArgv, ...process.argv.slice(1)]);
+  } else if (!hasImportHook() && isBundleCurrent()) {
+    const program = `${bundleDirectory}/process.js`;
+    if (!isClone) require("./compile-cache.cjs").useCompileCache(program, process.argv.slice(2));
+    require(program);
   } else import(pathToFileURL(compiledFile("process.js")).href);
 } catch (error) {
   process.stderr.write(`sampan: ${error.message}\n`);
   process.exit(1);
+}
+
+/** A hook, such as a test's or a monitoring agent's, can change only modules that load from their files. */
+function hasImportHook() {
+  const options = [...process.execArgv, process.env.NODE_OPTIONS].join(" ");
+  return /(^|\s)--(import|(experimental-)?loader)\b/.test(options);
 }

@@ -9,7 +9,7 @@ const verbAliases: ReadonlyMap<string, string> = new Map([
   ["remove", "rm"],
 ]);
 
-const nounAliases: ReadonlyMap<string, string> = new Map([
+export const nounAliases: ReadonlyMap<string, string> = new Map([
   ["repository", "repo"],
   ["artifact", "image"],
 ]);

@@ -17,9 +17,17 @@ test("a command that is loaded alone has the same subcommands, flags and help", 
   const whole = createProgram(terminal);
   for (const [word, load] of loneCommands) {
     const [alone, expected] = [buildProgram(await load(), terminal), whole].map((program) =>
-      program.commands.find((command) => command.name() === word.replace(/^--/, "")),
+      program.commands.find((command) => command.name() === word),
     );
     ok(alone && expected, word);
     deepEqual(describe(alone), describe(expected), word);
   }
+});
+
+test("only the command that lists the others loads them all", () => {
+  const names = createProgram(terminal).commands.map((command) => command.name());
+  deepEqual(
+    names.filter((name) => !loneCommands.has(name)),
+    ["completion"],
+  );
 });

@@ -1,14 +1,14 @@
-// Chooses how much of the command line a process loads. A frequent command loads only its own code,
+// Chooses how much of the command line a process loads. A command loads only its own code,
 // which halves its start. Node never unloads a module, so this also saves a server's memory.
 
 import type { Noun, Verb } from "./admin/client/verb.ts";
+import { nounAliases } from "./aliases.ts";
 import { type AddCommands, runProgram } from "./program.ts";
 import type { Terminal } from "./terminal.ts";
 import { addVersion } from "./version.ts";
 
 /** Any other first argument loads all of main.ts. */
 export const loneCommands = new Map<string, () => Promise<AddCommands>>([
-  ["--version", async () => addVersion],
   ["version", async () => addVersion],
   ["up", async () => (await import("./host/up.ts")).addUp],
   ["serve", async () => (await import("./host/serve.ts")).addServe],
@@ -18,6 +18,7 @@ export const loneCommands = new Map<string, () => Promise<AddCommands>>([
   ["preheat", async () => (await import("./host/preheat.ts")).addPreheat],
   ["kv", async () => (await import("./host/kv.ts")).addKv],
   ["login", async () => (await import("./admin/session.ts")).addSession],
+  ["logout", async () => (await import("./admin/session.ts")).addSession],
   ["whoami", async () => (await import("./admin/session.ts")).addSession],
   ["doctor", async () => (await import("./doctor/doctor.ts")).addDoctor],
   ["get", async () => (await import("./get/get.ts")).addGet],
@@ -45,14 +46,73 @@ export const loneCommands = new Map<string, () => Promise<AddCommands>>([
   ],
   ["advisories", async () => noun((await import("./admin/advisories.ts")).advisoriesNoun)],
   ["import", async () => noun((await import("./state/import.ts")).importNoun)],
+  ["access", async () => noun((await import("./admin/access.ts")).accessNoun)],
+  ["allowlist", async () => noun((await import("./admin/allowlist.ts")).allowlistNoun)],
+  [
+    "artifact",
+    async () =>
+      noun(
+        (await import("./admin/artifact.ts")).artifactNoun,
+        (await import("./artifact/copy-options.ts")).addCopy,
+        (await import("./artifact/signing-options.ts")).addSignAndVerify,
+      ),
+  ],
+  ["clock", async () => noun((await import("./admin/clock.ts")).clockNoun)],
+  ["group", async () => noun((await import("./admin/group.ts")).groupNoun)],
+  ["keys", async () => noun((await import("./admin/keys.ts")).keysNoun)],
+  ["label", async () => noun((await import("./admin/label.ts")).labelNoun)],
+  ["ldap", async () => noun((await import("./admin/ldap.ts")).ldapNoun)],
+  ["oidc", async () => noun((await import("./admin/oidc.ts")).oidcNoun)],
+  [
+    "preheat-instance",
+    async () => noun((await import("./admin/preheat/instance.ts")).preheatInstanceNoun),
+  ],
+  [
+    "preheat-policy",
+    async () => noun((await import("./admin/preheat/policy.ts")).preheatPolicyNoun),
+  ],
+  ["role", async () => noun((await import("./admin/role.ts")).roleNoun)],
+  ["sbom", async () => noun((await import("./admin/sbom.ts")).sbomNoun)],
+  ["scanner", async () => noun((await import("./admin/scanner.ts")).scannerNoun)],
+  ["second-factor", async () => noun((await import("./admin/second-factor.ts")).secondFactorNoun)],
+  [
+    "trust",
+    async () =>
+      noun(
+        (await import("./admin/signing/trust.ts")).trustNoun,
+        (await import("./artifact/keygen.ts")).addKeygen,
+      ),
+  ],
+  [
+    "store",
+    async () =>
+      noun(
+        (await import("./admin/store.ts")).storeNoun,
+        (await import("./host/rebuild.ts")).addRebuild,
+      ),
+  ],
+  ["policy", async () => noun((await import("./admin/system-policy.ts")).policyNoun)],
+  [
+    "user",
+    async () =>
+      noun(
+        (await import("./admin/user.ts")).userNoun,
+        (await import("./host/reset-password.ts")).addResetPassword,
+      ),
+  ],
+  ["vex", async () => noun((await import("./admin/vex.ts")).vexNoun)],
+  ["search", async () => verb((await import("./admin/search.ts")).searchVerb)],
   ["status", async () => verb((await import("./admin/status.ts")).statusVerb)],
   ["apply", async () => verb((await import("./state/verbs.ts")).applyVerb)],
   ["export", async () => verb((await import("./state/verbs.ts")).exportVerb)],
 ]);
 
-async function noun(definition: Noun): Promise<AddCommands> {
+async function noun(definition: Noun, ...subcommands: AddCommands[]): Promise<AddCommands> {
   const { addNoun } = await import("./admin/client/verb.ts");
-  return (program, terminal) => addNoun(program, terminal, definition);
+  return (program, terminal) => {
+    const command = addNoun(program, terminal, definition);
+    for (const add of subcommands) add(command, terminal);
+  };
 }
 
 async function verb(definition: Verb): Promise<AddCommands> {
@@ -60,9 +120,14 @@ async function verb(definition: Verb): Promise<AddCommands> {
   return (program, terminal) => addVerb(program, terminal, definition);
 }
 
+function commandName(word: string): string {
+  if (word === "--version" || word === "-V") return "version";
+  return [...nounAliases].find(([, alias]) => alias === word)?.[0] ?? word;
+}
+
 /** Runs `sampan` with these arguments, as `main` does, and returns the exit code. */
 export async function runSampan(argv: readonly string[], terminal: Terminal): Promise<number> {
-  const load = loneCommands.get(argv[0] ?? "");
+  const load = loneCommands.get(commandName(argv[0] ?? ""));
   if (load === undefined) return await (await import("./main.ts")).main(argv, terminal);
   return await runProgram(await load(), argv, terminal);
 }

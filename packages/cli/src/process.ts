@@ -1,4 +1,4 @@
-// Runs the command line in the real process: streams, prompts and signals. bin/sampan.cjs imports
+// Runs the command line in the real process: streams, prompts and signals. bin/sampan.cjs loads
 // this file, also for bin/dfget.cjs.
 
 import { setMaxListeners } from "node:events";
@@ -39,12 +39,16 @@ const isDfget = basename(process.argv[1] ?? "") === "dfget.cjs";
 if (isDfget || words[0] === "get") process.title = isDfget ? "dfget" : "sampan get";
 
 keepNextTickFast();
-const run = isDfget ? (await import("./get/get.ts")).dfgetMain : runSampan;
-const code = await run(words, createTerminal());
-// Flush before exiting: a pipe buffers only 64 KiB until its reader catches up.
-await Promise.all([process.stdout, process.stderr].map(written));
-// Do not wait for idle workers and keepalive connections.
-process.exit(code);
+void runAndExit();
+
+async function runAndExit(): Promise<void> {
+  const run = isDfget ? (await import("./get/get.ts")).dfgetMain : runSampan;
+  const code = await run(words, createTerminal());
+  // Flush before exiting: a pipe buffers only 64 KiB until its reader catches up.
+  await Promise.all([process.stdout, process.stderr].map(written));
+  // Do not wait for idle workers and keepalive connections.
+  process.exit(code);
+}
 
 function written(stream: NodeJS.WriteStream): Promise<void> {
   return new Promise((resolve) => stream.write("", () => resolve()));

@@ -82,8 +82,10 @@ export function createManagement(
     requestIdHeader: "x-request-id",
     genReqId: () => env.random.uuid(),
     exposeHeadRoutes: false,
-    // Without this, Fastify loads fast-json-stringify, which no route uses.
-    schemaController: { compilersFactory: { buildSerializer: noSerializer } },
+    // Without this, Fastify loads Ajv at once, and fast-json-stringify, which no route uses.
+    schemaController: {
+      compilersFactory: { buildValidator: noValidator, buildSerializer: noSerializer },
+    },
     schemaErrorFormatter: (errors, part) => new Error(validationText(errors, part)),
     // Called for a path that is rejected before routing.
     frameworkErrors: (_error, _request, reply) => {
@@ -124,6 +126,10 @@ export function createManagement(
     routing: (request, response) => app.routing(request, response),
     close: () => app.close(),
   };
+}
+
+function noValidator(): never {
+  throw new Error("`compileLazily` compiles every request schema");
 }
 
 function noSerializer(): never {

@@ -4,14 +4,28 @@
 import createRouter from "find-my-way";
 import type { Route } from "./route.ts";
 
+interface RouterOptions {
+  readonly maxParamLength: number;
+  readonly ignoreTrailingSlash: boolean;
+}
+
 /** Takes the options of Fastify's router, so that both read a URL the same way. */
 export function createAllowedMethods(
   routes: readonly Route[],
-  options: { readonly maxParamLength: number; readonly ignoreTrailingSlash: boolean },
+  options: RouterOptions,
 ): (url: string) => readonly string[] | null {
+  // The first request builds the router, so the start does not wait for it.
+  let router: ReturnType<typeof buildRouter> | undefined;
+  return (url) => {
+    router ??= buildRouter(routes, options);
+    return router.find("GET", url)?.store ?? null;
+  };
+}
+
+function buildRouter(routes: readonly Route[], options: RouterOptions) {
   const methods = new Map<string, string[]>();
   for (const { path, method } of routes) methods.set(path, [...(methods.get(path) ?? []), method]);
   const router = createRouter(options);
   for (const [path, allowed] of methods) router.on("GET", path, () => {}, allowed);
-  return (url) => router.find("GET", url)?.store ?? null;
+  return router;
 }

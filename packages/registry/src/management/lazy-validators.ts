@@ -1,17 +1,26 @@
 // Compiles the validator of a request schema when the first request needs it. Compiling all of them at
 // the start takes about half a second, and most processes serve only a few of the routes.
 
-import AjvCompiler from "@fastify/ajv-compiler";
+import { createRequire } from "node:module";
+import type AjvCompiler from "@fastify/ajv-compiler";
 import { separatorProblem } from "@sampan/env/parse";
 import type { FastifySchemaCompiler } from "fastify";
 
+const require = createRequire(import.meta.url);
+
 /** Fastify's own compiler, so types are coerced and defaults are applied as usual. */
-const compile = AjvCompiler()({}, { customOptions: {} });
-type Validator = ReturnType<typeof compile>;
+function loadCompiler() {
+  return (require("@fastify/ajv-compiler") as typeof AjvCompiler)()({}, { customOptions: {} });
+}
+
+type Compiler = ReturnType<typeof loadCompiler>;
+type Validator = ReturnType<Compiler>;
+let compile: Compiler | undefined;
 /** By the text of the schema, which many routes have in common. The route table bounds its size. */
 const validators = new Map<string, Validator>();
 
 function validatorFor(schema: object): Validator {
+  compile ??= loadCompiler();
   const text = JSON.stringify(schema);
   const validator = validators.get(text) ?? compile({ schema });
   validators.set(text, validator);

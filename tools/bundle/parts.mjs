@@ -1,0 +1,37 @@
+// What the bundle starts from, and how it treats libraries.
+
+/**
+ * The modules that are loaded by path, below packages/. A worker that is not listed runs from dist/.
+ *
+ * @type {Readonly<Record<string, string>>}
+ */
+export const entryPoints = {
+  process: "cli/dist/process.js",
+  "worker-process": "server/dist/workers/worker-process.js",
+  "sibling-process": "server/dist/kv/host/sibling-process.js",
+  "coprocessor-worker": "kv/dist/store/coprocessor/worker.js",
+  "transfer-worker": "p2p/dist/transfer/worker.js",
+  // For tools/test-runner/cheap-hashes.cjs.
+  "scrypt-costs": "registry/dist/auth/passwords/scrypt-costs.js",
+};
+
+/** A `require` loads these on first use. The bundler itself splits the code only at an `import()`. */
+export const lazyLibraries = [
+  "@fastify/ajv-compiler",
+  "@fastify/fast-json-stringify-compiler",
+  "pino",
+  "pino-pretty",
+  "prom-client",
+  "semver",
+];
+
+/** These load from node_modules. They find files or optional packages at run time, or are seldom used. */
+export const unbundledLibraries = [
+  /^@(aws-sdk|grpc|opentelemetry)\//,
+  /^(https-proxy-agent|light-my-request|node-sqlite3-wasm|pg|re2js)$/,
+];
+
+/** @param {string} name */
+export function libraryEntry(name) {
+  return `lib-${name.replace(/^@/, "").replace("/", "-")}`;
+}
