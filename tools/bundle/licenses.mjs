@@ -19,6 +19,9 @@ function section(folder) {
   const texts = readdirSync(folder)
     .filter((file) => /^(licen[cs]e|copying|copyright|notice)/i.test(file))
     .map(read);
-  if (texts.length === 0) texts.push(`By ${author?.name || author || "its contributors"}.`);
+  if (texts.length === 0) {
+    const holder = author?.name || author || "its contributors";
+    texts.push(`Copyright ${holder}. See https://spdx.org/licenses/${license}.html`);
+  }
   return `## ${name} - ${version} (${license})\n\n${texts.join("\n\n")}\n`;
 }

@@ -11,6 +11,8 @@ export const entryPoints = {
   "sibling-process": "server/dist/kv/host/sibling-process.js",
   "coprocessor-worker": "kv/dist/store/coprocessor/worker.js",
   "transfer-worker": "p2p/dist/transfer/worker.js",
+  "scan-worker": "scanner/dist/layers/worker.js",
+  "feed-worker": "scanner/dist/feed/convert-worker.js",
   // For tools/test-runner/cheap-hashes.cjs.
   "scrypt-costs": "registry/dist/auth/passwords/scrypt-costs.js",
 };
@@ -25,10 +27,13 @@ export const lazyLibraries = [
   "semver",
 ];
 
-/** These load from node_modules. They find files or optional packages at run time, or are seldom used. */
+/**
+ * These load from node_modules, as CommonJS. They find files or optional packages at run time, or are
+ * seldom used.
+ */
 export const unbundledLibraries = [
   /^@(aws-sdk|grpc|opentelemetry)\//,
-  /^(https-proxy-agent|light-my-request|node-sqlite3-wasm|pg|re2js)$/,
+  /^(light-my-request|node-sqlite3-wasm|pg|re2js)$/,
 ];
 
 /** @param {string} name */

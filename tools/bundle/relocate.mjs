@@ -20,6 +20,7 @@ export function relocate(code, path) {
   const [bare] = /^import "[^"]+"/m.exec(code) ?? [];
   if (bare) throw new Error(`cannot bundle ${bare} in ${path}; import a function and call it`);
   return code
+    .replace(/`([\w./-]+)\$\{extname\(import\.meta\.url\)\}`/g, '"$1.js"')
     .replace(/new URL\("([^"]+)", import\.meta\.url\)/g, (found, name) => {
       const target = posix.join(posix.dirname(path), name);
       const entry = Object.keys(entryPoints).find((each) => entryPoints[each] === target);

@@ -50,6 +50,13 @@ export async function checkContents({ archive, unpacked }: ReleaseUnderTest): Pr
   }
 }
 
+/** The compile cache is enabled only for the bundle. */
+export async function checkCompileCache(release: ReleaseUnderTest): Promise<void> {
+  const shell = await createShell(asInstallation(release), { NODE_DEBUG_NATIVE: "COMPILE_CACHE" });
+  await finish(shell, ["--version"]);
+  match(await finish(shell, ["--version"]), /\/bundle\/process\.js was accepted/);
+}
+
 /** The clone's addon uses the system's RocksDB. Each of the two creates a set of databases. */
 export async function checkDataExchange({ unpacked, folder }: ReleaseUnderTest): Promise<void> {
   const script = join(root, "packages", "rocksdb", "dist", "testing", "exchange-round.js");

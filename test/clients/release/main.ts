@@ -12,6 +12,7 @@ import { checkScan } from "../package/scan.ts";
 import { timed } from "../suite.ts";
 import {
   asInstallation,
+  checkCompileCache,
   checkContents,
   checkDataExchange,
   checkTls,
@@ -53,6 +54,7 @@ const checks: readonly Check[] = [
     needsRoot: true,
     run: async (release) => checkInRoot(release, await createRoot(release.folder)),
   },
+  { name: "archive: runs the bundle, from the compile cache", short: true, run: checkCompileCache },
   { name: "archive: serves with two workers", run: checkWorkers },
   { name: "archive: scans an image", run: (release) => checkScan(asInstallation(release)) },
   {

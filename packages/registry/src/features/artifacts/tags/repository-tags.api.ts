@@ -54,11 +54,17 @@ interface Row extends TimedTag {
 
 type Order = (a: Row, b: Row) => number;
 
+/** Created on first use, because it loads megabytes of ICU's tables. */
+let collator: Intl.Collator | undefined;
+
 /** Puts 1.9 before 1.10. */
-const versions = new Intl.Collator("en", { numeric: true });
+function compareVersions(a: string, b: string): number {
+  collator ??= new Intl.Collator("en", { numeric: true });
+  return collator.compare(a, b);
+}
 
 const orders = {
-  name: (a, b) => versions.compare(a.tag, b.tag),
+  name: (a, b) => compareVersions(a.tag, b.tag),
   push_time: (a, b) => a.pushedMs - b.pushedMs,
   pull_time: (a, b) => (a.pulledMs ?? 0) - (b.pulledMs ?? 0),
   size: (a, b) => (a.totalBytes ?? 0) - (b.totalBytes ?? 0),
@@ -89,7 +95,7 @@ async function list(
       key.field === "push_time" && filter.value.length === 0
         ? await pageTagsByIndex(
             { reader, index: deps.listIndex },
-            { ...page, repository, descending: key.descending, compareNames: versions.compare },
+            { ...page, repository, descending: key.descending, compareNames: compareVersions },
           )
         : null;
     const { items, total } =
