@@ -143,7 +143,9 @@ function handleSwarm(state: NodeState, swarm: SwarmState, event: OfSwarm): void 
       state.up.backoffUntil = 0;
       return;
     case "stored":
-      stored(state, swarm, event);
+      for (let at = 0; at < (event.count ?? 1); at++) {
+        stored(state, swarm, { piece: event.piece + at, from: event.from });
+      }
       return;
     case "lost":
       // The announcement is not withdrawn. A neighbour that takes the piece gets an abort.

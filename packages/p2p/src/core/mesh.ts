@@ -74,6 +74,8 @@ export type MeshEvent =
   | (About & {
       readonly type: "stored";
       readonly piece: PieceIndex;
+      /** The length of a run that was stored at once, and can therefore be offered as one. */
+      readonly count?: number;
       readonly from: PeerNumber | null;
     })
   /** A stored piece turned out to be corrupt and must be downloaded again. */

@@ -194,7 +194,7 @@ function offer(state: NodeState, to: Neighbour): void {
 
 function runPiecesFor(state: NodeState, { takesRuns, isOnDemand, swarm }: Neighbour): number {
   if (!takesRuns || isOnDemand || swarm.neighbours.length > smallSwarmMax) return 1;
-  return state.up.rate.runPieces(swarm.pieceBytes, state.now);
+  return state.up.rate.runPieces(swarm, state.now);
 }
 
 export function onRequest(state: NodeState, from: Neighbour, { first, count }: PieceRun): void {

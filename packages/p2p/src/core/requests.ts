@@ -56,11 +56,11 @@ export function runAround(
   piece: PieceIndex,
   offer: Offer,
 ): PieceRun {
-  const { wanted, pieceBytes } = from.swarm;
+  const { wanted } = from.swarm;
   // A sender aborts a whole run if it has lost one of its pieces.
   if (offer.count === 1 || from.failures > 0) return { first: piece, count: 1 };
   const trusted = earnedBy(from) + 1 - from.incoming;
-  const countMax = Math.min(offer.count, trusted, state.down.rate.runPieces(pieceBytes, state.now));
+  const countMax = Math.min(offer.count, trusted, state.down.rate.runPieces(from.swarm, state.now));
   const fits = (at: PieceIndex) =>
     at >= 0 && at < wanted.length && wanted.has(at) && from.have.has(at);
   let first = piece;

@@ -7,16 +7,24 @@
 import type { Ms, PieceRun } from "./mesh.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Offer } from "./swarm-state.ts";
+import type { Offer, SwarmState } from "./swarm-state.ts";
 
-/** Both limits are part of the protocol. A piece of more than half this size travels alone. */
-const runBytesMax = 1024 * 1024;
+/** This limit is part of the protocol. */
 export const runPiecesMax = 16;
+/** A node buffers a run for each neighbour, so they divide this size among them, down to a quarter. */
+const runBytesMax = 4 * 1024 * 1024;
+const sharesMax = 4;
 
 /** A run is at most what the node transfers in this time, so slow links keep single pieces. */
 const runMs = 50;
 /** Older transfers count less by a factor of e for each such period. */
 const periodMs = 500;
+
+/** Returns the number of pieces that a run may have on the fastest link, which is at least 1. */
+export function longestRun(pieceBytes: number, neighbours = 1): number {
+  const bytes = runBytesMax / Math.min(neighbours, sharesMax);
+  return Math.min(Math.max(Math.floor(bytes / pieceBytes), 1), runPiecesMax);
+}
 
 /** Returns the pieces that an offer names, which are none if the receiver may choose. */
 export function namedPieces({ piece, count }: Offer): PieceIndex[] {
@@ -51,9 +59,9 @@ export class RecentRate {
   }
 
   /** Returns the number of pieces that a run may have at this rate, which is at least 1. */
-  runPieces(pieceBytes: number, now: Ms): number {
-    const bytes = Math.min((this.#bytesAt(now) * runMs) / periodMs, runBytesMax);
-    return Math.min(Math.max(Math.floor(bytes / pieceBytes), 1), runPiecesMax);
+  runPieces({ pieceBytes, neighbours }: SwarmState, now: Ms): number {
+    const pieces = Math.floor((this.#bytesAt(now) * runMs) / periodMs / pieceBytes);
+    return Math.min(Math.max(pieces, 1), longestRun(pieceBytes, neighbours.length));
   }
 
   #bytesAt(now: Ms): number {

@@ -191,13 +191,13 @@ export interface Membership {
     options?: { readonly isAhead: boolean },
   ): Promise<void>;
   /**
-   * Stores a piece read from the source. A supernode signs its hash on request, and defers hashing
+   * Stores a piece or a run from the source. A supernode signs its hashes on request, and defers hashing
    * if the blob is already verified and only one node needs it. An agent shares the piece only
    * after a signed hash or the whole digest confirms it. Throws IoError `corrupt` if a signed hash
    * differs, or the piece store's error. The caller may reuse `content` once this settles.
    * A copy from another swarm is not counted as traffic again.
    */
-  fromSource(piece: PieceIndex, content: Uint8Array, isCopy?: boolean): Promise<void>;
+  fromSource(first: PieceIndex, content: Uint8Array, isCopy?: boolean): Promise<void>;
   /** Bytes received, by origin, and bytes sent. */
   readonly traffic: Readonly<Record<PieceOrigin | "sent", number>>;
   /** Adds bytes that have moved outside the exchange. */

@@ -1,6 +1,5 @@
 // This node's membership in one blob's swarm: the owner's API, the mesh's actions, and teardown.
 
-import { createHash } from "node:crypto";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type {
   MeshEvent,
@@ -10,9 +9,10 @@ import type {
   PieceSet,
   SwarmNumber,
 } from "../core/index.ts";
-import { piecesOf } from "../core/runs.ts";
+import { piecesOf, runsOf } from "../core/runs.ts";
 import type { Trust } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
+import { splitRun } from "../source/piece-cutter.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf, PeerAddress } from "../wire/messages.ts";
@@ -130,7 +130,8 @@ export class Swarm implements Membership, TransferHost {
       failed: (error) => this.#close(error),
       stored: (piece, from) => {
         this.#confirming.wake(piece);
-        this.#stored(piece, from);
+        this.digestVerifier.stored(piece);
+        this.#stored({ first: piece, count: 1 }, from);
       },
     });
   }
@@ -262,23 +263,29 @@ export class Swarm implements Membership, TransferHost {
     return stored;
   }
 
-  async fromSource(piece: PieceIndex, content: Uint8Array, isCopy = false): Promise<void> {
+  async fromSource(first: PieceIndex, content: Uint8Array, isCopy = false): Promise<void> {
     if (this.#hasLeft) throw leftError();
-    const hash = this.#isHashNeeded ? createHash("sha256").update(content).digest() : null;
-    const isAuthoritative = this.#deps.signer !== null || hash === null;
-    const matches = isAuthoritative ? true : this.verifier.matches(piece, hash);
-    if (matches === false) {
-      throw new IoError("corrupt", `piece ${piece} from upstream does not match its signed hash`);
+    const { held, verifier } = this;
+    const pieces = splitRun(held.bytes, first, content)
+      .map((one) => ({ ...one, ...verifier.checkSource(one, this.#isHashNeeded) }))
+      .filter(({ piece }) => !held.have.has(piece));
+    for (const { piece, isConfirmed } of pieces) if (!isConfirmed) verifier.withhold(piece);
+    // The store joins writes that begin together.
+    const writes = pieces.map((one) => held.write(one.piece, one.content, one.hash));
+    const results = await this.keepOpen(Promise.allSettled(writes));
+    const written = pieces.filter((_, at) => results[at]?.status === "fulfilled");
+    for (const one of written) {
+      if (!isCopy) this.count("source", one.content.byteLength);
+      this.digestVerifier.stored(one.piece, one);
     }
-    if (this.held.have.has(piece)) return;
-    if (matches === null) this.verifier.withhold(piece);
-    await this.keepOpen(this.held.write(piece, content, hash));
-    if (!isCopy) this.count("source", content.byteLength);
-    this.#stored(piece, null);
+    const indexes = written.map(({ piece }) => piece);
+    for (const run of runsOf(indexes)) this.#stored(run, null);
     // Signed hashes may have arrived during the write.
-    if (matches === null) this.#shareConfirmed();
-    if (this.verifier.withheld.has(piece)) this.hashes.ask([piece]);
-    this.hashes.answer(piece);
+    if (written.some(({ isConfirmed }) => !isConfirmed)) this.#shareConfirmed();
+    const withheld = indexes.filter((piece) => verifier.withheld.has(piece));
+    if (withheld.length > 0) this.hashes.ask(withheld);
+    for (const piece of indexes) this.hashes.answer(piece);
+    for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
   leave(): void {
@@ -451,14 +458,15 @@ export class Swarm implements Membership, TransferHost {
     }
   }
 
-  #stored(piece: PieceIndex, from: PeerNumber | null): void {
-    if (this.verifier.mayShare(piece)) this.#demands.finish(piece);
-    this.digestVerifier.stored(piece);
-    this.#deps.dispatch({ type: "stored", swarm: this.number, piece, from });
-    const wasUrgent = this.#readers.oldest === piece;
-    this.#readers.wake(piece);
-    const next = wasUrgent ? this.#readers.oldest : null;
-    if (next !== null) this.#prioritize(next);
+  #stored(run: PieceRun, from: PeerNumber | null): void {
+    const pieces = piecesOf(run);
+    for (const piece of pieces) if (this.verifier.mayShare(piece)) this.#demands.finish(piece);
+    const { first, count } = run;
+    this.#deps.dispatch({ type: "stored", swarm: this.number, piece: first, count, from });
+    const urgent = this.#readers.oldest;
+    for (const piece of pieces) this.#readers.wake(piece);
+    const next = this.#readers.oldest;
+    if (next !== null && next !== urgent) this.#prioritize(next);
   }
 
   /** The mesh prioritizes one reader at a time, oldest first. */

@@ -1,10 +1,12 @@
 // Tracks which stored pieces may be shared, and their signed hashes. An agent withholds a piece
 // from the source until a signed hash or the whole digest confirms it.
 
+import { hash as hashOf } from "node:crypto";
+import { IoError } from "@sampan/env";
 import { pieceCount } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "../core/index.ts";
 import type { Signer, Verifier } from "../identity/identity.ts";
-import type { HeldBlob } from "../pieces/piece-store.ts";
+import type { HeldBlob, PieceContent } from "../pieces/piece-store.ts";
 import { type HashBatch, hashBytes, SignedHashes } from "./signed-hashes.ts";
 
 /** Maximum piece hashes that a supernode signs in one batch. */
@@ -102,6 +104,17 @@ export class PieceVerifier {
   /** Returns null if the signed hash has not arrived. */
   matches(piece: PieceIndex, hash: Uint8Array): boolean | null {
     return this.#signed.matches(piece, hash);
+  }
+
+  /** Hashes a piece from the source, if needed. Throws IoError `corrupt` if its signed hash differs. */
+  checkSource(
+    { piece, content }: PieceContent,
+    isHashNeeded: boolean,
+  ): { readonly hash: Uint8Array | null; readonly isConfirmed: boolean } {
+    const hash = isHashNeeded ? hashOf("sha256", content, "buffer") : null;
+    const matches = this.#signer !== null || hash === null || this.matches(piece, hash);
+    if (matches !== false) return { hash, isConfirmed: matches === true };
+    throw new IoError("corrupt", `piece ${piece} from upstream does not match its signed hash`);
   }
 
   /** Returns false if the batch is forged. */

@@ -94,17 +94,17 @@ function busySeeder(takesRuns: boolean): { mesh: Mesh; offer: MeshAction | undef
 
 test("only a peer that understands runs is offered one", () => {
   const offer = { type: "offer", swarm: 1, peer: 1, piece: null };
-  assert.deepEqual(busySeeder(true).offer, { ...offer, count: 4 });
+  assert.deepEqual(busySeeder(true).offer, { ...offer, count: 6 });
   assert.deepEqual(busySeeder(false).offer, offer);
 });
 
 test("a request for more than was offered is aborted, piece by piece", () => {
-  const take = { type: "take", swarm: 1, peer: 1, piece: 100, count: 5 } as const;
+  const take = { type: "take", swarm: 1, peer: 1, piece: 100, count: 7 } as const;
   const actions = busySeeder(true).mesh.step(take, 0);
   assert.deepEqual(
     actions.flatMap((action) =>
       action.type === "abort" || action.type === "send" ? `${action.type} ${action.piece}` : [],
     ),
-    ["abort 100", "abort 101", "abort 102", "abort 103", "abort 104"],
+    Array.from({ length: 7 }, (_, at) => `abort ${100 + at}`),
   );
 });

@@ -35,6 +35,13 @@ export class DigestCheck {
     this.#hash = createHash(digestAlgorithm(source.digest));
   }
 
+  /** Hashes stored bytes from memory, if they come next. */
+  take(content: Uint8Array, position: number): void {
+    if (position !== this.#hashedBytes) return;
+    this.#hash.update(content);
+    this.#hashedBytes += content.byteLength;
+  }
+
   /** Hashes up to the first missing piece. A failed read is repeated by the next call. */
   advance(): void {
     void this.#enqueue();
@@ -74,8 +81,7 @@ export class DigestCheck {
       this.#buffer ??= Buffer.allocUnsafe(Math.min(sliceBytes, bytes));
       const slice = this.#buffer.subarray(0, end - start);
       await this.#source.read(slice, start);
-      this.#hash.update(slice);
-      this.#hashedBytes = end;
+      this.take(slice, start);
     }
     this.#buffer = null;
   }

@@ -3,7 +3,7 @@
 import { IoError } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
-import type { DataFile, HeldBlob } from "./piece-store.ts";
+import type { DataFile, HeldBlob, WrittenPiece } from "./piece-store.ts";
 
 type Target = Omit<HeldBlob, "release" | "forget" | "redirect">;
 
@@ -99,8 +99,8 @@ export class Handle implements HeldBlob {
     return right;
   }
 
-  advanceDigest(): void {
-    this.#blob.advanceDigest();
+  advanceDigest(written?: WrittenPiece): void {
+    this.#blob.advanceDigest(written);
   }
 
   async markVerified(): Promise<void> {

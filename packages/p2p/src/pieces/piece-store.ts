@@ -61,6 +61,16 @@ export interface DataFile {
   readonly path: string;
 }
 
+export interface PieceContent {
+  readonly piece: PieceIndex;
+  readonly content: Uint8Array;
+}
+
+/** The arguments of a `write` that has succeeded. */
+export interface WrittenPiece extends PieceContent {
+  readonly hash: Uint8Array | null;
+}
+
 /** A handle to a blob. One blob may have many handles. */
 export interface HeldBlob {
   readonly digest: Digest;
@@ -107,8 +117,11 @@ export interface HeldBlob {
    * false. A file has no digest, so it passes once it is complete.
    */
   prove(): Promise<boolean>;
-  /** Hashes the stored start of the blob in the background, which leaves less for `prove`. */
-  advanceDigest(): void;
+  /**
+   * Hashes the stored start of the blob in the background, which leaves less for `prove`. If `written`
+   * comes next, it is hashed during the call, and need not be read again.
+   */
+  advanceDigest(written?: WrittenPiece): void;
   /** Records that a complete blob's piece hashes are known to be those of its digest. */
   markVerified(): Promise<void>;
   /** What `addNote` has recorded, oldest first. A power failure may lose all. */

@@ -14,7 +14,7 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Space, Stamp } from "./backend.ts";
 import { DigestCheck } from "./digest-check.ts";
 import { checksumMark, isHash, isMarkOf, markBytes } from "./piece-mark.ts";
-import type { DataFile } from "./piece-store.ts";
+import type { DataFile, WrittenPiece } from "./piece-store.ts";
 
 export class StoredBlob {
   readonly digest: Digest;
@@ -127,8 +127,14 @@ export class StoredBlob {
     return this.#store(piece, mark, () => write(file.fd));
   }
 
-  advanceDigest(): void {
-    if (!this.proved) this.#digestCheck?.advance();
+  advanceDigest(written?: WrittenPiece): void {
+    if (this.proved) return;
+    // Another writer may have stored the piece first, with other content.
+    const mark = written && this.#mark(written.piece);
+    if (mark && written.hash !== null && Buffer.compare(mark, written.hash) === 0) {
+      this.#digestCheck?.take(written.content, pieceRange(this.bytes, written.piece).start);
+    }
+    this.#digestCheck?.advance();
   }
 
   markVerified(): Promise<void> {

@@ -1,8 +1,17 @@
-// Splits a byte stream into a blob's pieces. This is a hot path.
+// Splits a byte stream into a blob's pieces. Those of a fast stream can be gathered into runs, which are
+// then written, signed and offered together. This is a hot path.
 
-import { IoError } from "@sampan/env";
-import { pieceRange } from "@sampan/oci/model";
+import { type Env, IoError, type Timer } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
+import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { longestRun } from "../core/runs.ts";
+import type { PieceContent } from "../pieces/piece-store.ts";
+
+/** A run ends this long after the previous one, so the pieces of a slow stream never wait. */
+export const gatherMs = 25;
+/** If taking a run lasts longer, this node is the bottleneck. The next one gets as long, up to this. */
+const gatherMsMax = 200;
 
 export interface PieceRun {
   /** The size of the blob. */
@@ -11,33 +20,135 @@ export interface PieceRun {
   readonly count: number;
   /** Called with each chunk but the last, once it has been copied. */
   readonly onChunk?: (chunk: Uint8Array) => void;
+  /** Without it, pieces are taken one by one. */
+  readonly gather?: Gathering | undefined;
 }
 
-/** Passes the pieces to `take` in order. `chunks` must start at the first piece's first byte. */
+interface Gathering {
+  readonly env: Pick<Env, "clock">;
+  /** Returns true if the pieces before this one may wait for it. */
+  mayJoin(piece: PieceIndex): boolean;
+}
+
+/** `content` has whole pieces, and is valid until the call settles. */
+type Take = (first: PieceIndex, content: Uint8Array) => Promise<void>;
+
+/**
+ * Passes the pieces to `take` in order, one call at a time. `chunks` must start at the first piece's first
+ * byte. If they fail, the complete pieces are still taken.
+ */
 export async function cutIntoPieces(
   chunks: AsyncIterable<Uint8Array>,
   run: PieceRun,
-  take: (piece: PieceIndex, content: Uint8Array) => Promise<void>,
+  take: Take,
 ): Promise<void> {
-  const rangeOf = (piece: PieceIndex) => pieceRange(run.bytes, piece);
-  const pieceBytes = rangeOf(run.first).end - rangeOf(run.first).start;
-  const buffer = Buffer.allocUnsafe(pieceBytes);
-  let piece = run.first;
-  let filled = 0;
-  for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
-      const { start, end } = rangeOf(piece);
-      const part = chunk.subarray(at, at + (end - start) - filled);
-      buffer.set(part, filled);
-      at += part.length;
-      filled += part.length;
-      if (filled < end - start) continue;
-      await take(piece, buffer.subarray(0, filled));
-      piece++;
-      filled = 0;
-      if (piece === run.first + run.count) return;
+  const size = pieceBytes(run.bytes);
+  const runBytes = Math.min(run.count, longestRun(size)) * size;
+  const grant = run.gather && memoryBudget(run.gather.env).tryTake(runBytes);
+  const cutter = new Cutter(run, grant ? runBytes : size, take);
+  try {
+    for await (const chunk of chunks) {
+      if (await cutter.add(chunk)) return;
+      run.onChunk?.(chunk);
     }
-    run.onChunk?.(chunk);
+  } finally {
+    await cutter.flush().finally(() => grant?.release());
   }
-  throw new IoError("interrupted", `the upstream response ended in the middle of piece ${piece}`);
+  throw new IoError(
+    "interrupted",
+    `the upstream response ended in the middle of piece ${cutter.next}`,
+  );
+}
+
+/** Returns the pieces in the content of a run. */
+export function splitRun(
+  blobBytes: number,
+  first: PieceIndex,
+  content: Uint8Array,
+): PieceContent[] {
+  const size = pieceBytes(blobBytes);
+  return Array.from({ length: Math.ceil(content.length / size) }, (_, at) => {
+    return { piece: first + at, content: content.subarray(at * size, (at + 1) * size) };
+  });
+}
+
+class Cutter {
+  /** The piece that is arriving. */
+  next: PieceIndex;
+  readonly #run: PieceRun;
+  readonly #take: Take;
+  /** Holds the complete pieces from `#first`, and then the start of `next`. */
+  readonly #buffer: Buffer;
+  #first: PieceIndex;
+  #completeBytes = 0;
+  #filledBytes = 0;
+  /** The latest flush. The buffer is in use until it resolves, and a failure is final. */
+  #flushed = Promise.resolve();
+  /** Monotonic time at which the current run ends. */
+  #dueMs = Number.NEGATIVE_INFINITY;
+  #timer: Timer | null = null;
+
+  constructor(run: PieceRun, bufferBytes: number, take: Take) {
+    this.#run = run;
+    this.#take = take;
+    this.#buffer = Buffer.allocUnsafe(bufferBytes);
+    this.#first = run.first;
+    this.next = run.first;
+  }
+
+  /** Returns true once the last piece is complete. */
+  async add(chunk: Uint8Array): Promise<boolean> {
+    const { bytes, first, count } = this.#run;
+    await this.#flushed;
+    for (let at = 0; at < chunk.length; ) {
+      const { start, end } = pieceRange(bytes, this.next);
+      const pieceEnd = this.#completeBytes + end - start;
+      const part = chunk.subarray(at, at + pieceEnd - this.#filledBytes);
+      this.#buffer.set(part, this.#filledBytes);
+      at += part.length;
+      this.#filledBytes += part.length;
+      if (this.#filledBytes < pieceEnd) break;
+      this.#completeBytes = pieceEnd;
+      const isLast = ++this.next === first + count;
+      if (isLast || !this.#waitForNext()) await this.flush();
+      if (isLast) return true;
+    }
+    return false;
+  }
+
+  flush(): Promise<void> {
+    this.#timer?.cancel();
+    this.#timer = null;
+    if (this.#completeBytes > 0) this.#flushed = this.#takeComplete();
+    return this.#flushed;
+  }
+
+  /** Returns false if the complete pieces must be taken now. Otherwise a timer limits their wait. */
+  #waitForNext(): boolean {
+    const { gather, first } = this.#run;
+    // Runs double in length, so that a swarm gets its first pieces at once.
+    const isLongEnough = this.next - this.#first >= this.#first - first;
+    if (isLongEnough || this.#filledBytes === this.#buffer.length) return false;
+    if (!gather?.mayJoin(this.next)) return false;
+    const leftMs = this.#dueMs - this.#nowMs;
+    if (leftMs <= 0) return false;
+    // The next call of `add` or `flush` throws the error.
+    this.#timer ??= gather.env.clock.timer(leftMs, () => void this.flush().catch(() => undefined));
+    return true;
+  }
+
+  async #takeComplete(): Promise<void> {
+    const bytes = this.#completeBytes;
+    this.#completeBytes = 0;
+    const startMs = this.#nowMs;
+    await this.#take(this.#first, this.#buffer.subarray(0, bytes));
+    this.#buffer.copyWithin(0, bytes, this.#filledBytes);
+    this.#filledBytes -= bytes;
+    this.#first = this.next;
+    this.#dueMs = this.#nowMs + Math.min(Math.max(this.#nowMs - startMs, gatherMs), gatherMsMax);
+  }
+
+  get #nowMs(): number {
+    return this.#run.gather?.env.clock.monotonic() ?? 0;
+  }
 }

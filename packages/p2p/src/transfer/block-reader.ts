@@ -15,6 +15,7 @@ export class BlockReader {
   #buffer: Uint8Array | null = null;
   #block: Uint8Array = nothing;
   #blockStart = 0;
+  #lent: Promise<unknown> = Promise.resolve();
 
   constructor(
     held: Pick<HeldBlob, "read">,
@@ -32,17 +33,29 @@ export class BlockReader {
    * forward. Throws the store's errors, but only for this range.
    */
   async read(start: number, end: number): Promise<Uint8Array> {
-    if (start >= this.#blockStart + this.#block.length) await this.#fill(start, end);
+    if (!this.has(start)) await this.#fill(start, end);
     return this.#block.subarray(start - this.#blockStart, end - this.#blockStart);
   }
 
-  close(): void {
+  /** Keeps the bytes that were read valid until `sent` resolves, which earlier ones must do first. */
+  keepUntil(sent: Promise<unknown>): void {
+    this.#lent = sent;
+  }
+
+  /** Returns true if the block continues at this position. */
+  has(position: number): boolean {
+    return position < this.#blockStart + this.#block.length;
+  }
+
+  async close(): Promise<void> {
+    await this.#lent;
     if (this.#buffer !== null) this.#buffers.give(this.#buffer);
     this.#buffer = null;
     this.#block = nothing;
   }
 
   async #fill(start: number, end: number): Promise<void> {
+    await this.#lent;
     this.#buffer ??= this.#buffers.take(this.#blockBytes);
     const blockEnd = Math.min(start + this.#blockBytes, Math.max(end, this.#end));
     try {

@@ -6,7 +6,7 @@
 
 import type { Clock, Counter, Env } from "@sampan/env";
 import type { RateLimiter } from "@sampan/env/async";
-import { pieceRange } from "@sampan/oci/model";
+import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { Codec } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
@@ -51,7 +51,7 @@ export class Sender {
   readonly #clock: Clock;
   readonly #deps: SenderDeps;
   /** The last upload in the queue of each active link. */
-  readonly #queues = new Map<Link, Promise<number>>();
+  readonly #queues = new Map<Link, Promise<unknown>>();
   readonly #outcomes: Counter;
   readonly #saved: Counter;
 
@@ -77,25 +77,32 @@ export class Sender {
     const { link, blob } = last;
     const { start, end } = pieceRange(blob.held.bytes, last.piece);
     const sizeMax = this.#queues.size > fewMax ? blockBytes.many : blockBytes.few;
+    const each = pieceBytes(blob.held.bytes);
     // Runs have many lengths, and the pool reuses a buffer only for the same size.
-    const size = run.length > 1 ? sizeMax : Math.min(sizeMax, end - start);
+    const size = run.length > 1 ? Math.ceil(sizeMax / each) * each : Math.min(sizeMax, end - start);
     const reader = new BlockReader(blob.held, this.#deps.buffers, { blockBytes: size, end });
+    // Only a fast link carries runs, so a whole block delays its control messages little.
+    const joins = run.length > 1 && this.#deps.limit === null && each <= largeDataBytesMax;
     for (const upload of run) {
-      const begin = () => this.#send(upload, reader);
+      const begin = () => this.#send(upload, reader, joins);
       const sent = this.#queues.get(link)?.then(begin, begin) ?? begin();
       this.#queues.set(link, sent);
-      if (upload === last) {
-        const finish = (): void => {
-          reader.close();
-          if (this.#queues.get(link) === sent) this.#queues.delete(link);
-        };
-        sent.then(finish, finish);
-      }
+      if (upload === last) this.#closeAfter(sent, link, reader);
       onQueued(upload, sent);
     }
   }
 
-  async #send(upload: Upload, reader: BlockReader): Promise<number> {
+  /** The link's next run waits for this, because a stopped run may have left a block in flight. */
+  #closeAfter(sent: Promise<number>, link: Link, reader: BlockReader): void {
+    const close = async (): Promise<void> => {
+      await reader.close();
+      if (this.#queues.get(link) === closed) this.#queues.delete(link);
+    };
+    const closed = sent.then(close, close);
+    this.#queues.set(link, closed);
+  }
+
+  async #send(upload: Upload, reader: BlockReader, joins: boolean): Promise<number> {
     if (upload.stopped) return 0;
     const { blob, piece, codec } = upload;
     const { compressed } = this.#deps;
@@ -114,7 +121,9 @@ export class Sender {
       }
     }
     this.#sendHeader(upload, null, bytes);
-    let sent = await this.#sendFrames(upload, first, 0);
+    let sent = await (joins
+      ? sendJoined(upload, first, reader)
+      : this.#sendFrames(upload, first, 0));
     while (sent < bytes && !upload.stopped) {
       sent += await this.#sendFrames(upload, await reader.read(start + sent, end), sent);
     }
@@ -167,6 +176,21 @@ export class Sender {
     }
     return sent;
   }
+}
+
+/** Sends one frame in the same write as the rest of its block. Only the last one waits for that write. */
+async function sendJoined(
+  upload: Upload,
+  content: Uint8Array,
+  reader: BlockReader,
+): Promise<number> {
+  if (upload.stopped) return 0;
+  const { link, blob, piece } = upload;
+  const data = { type: "data", channel: blob.number, piece, offset: 0, content } as const;
+  const written = link.sendData(data, { joins: true });
+  if (reader.has(pieceRange(blob.held.bytes, piece).end)) reader.keepUntil(written);
+  else if (!(await written)) upload.stopped = true;
+  return upload.stopped ? 0 : content.length;
 }
 
 function frameBytesOf(link: Link): number {

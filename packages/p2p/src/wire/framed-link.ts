@@ -228,7 +228,11 @@ export class FramedLink implements Link {
     queueMicrotask(() => nextTick(flush));
   }
 
-  async sendData(message: MessageOf<"data">): Promise<boolean> {
+  async sendData(message: MessageOf<"data">, { joins = false } = {}): Promise<boolean> {
+    if (joins && this.#reason === null) {
+      this.#gather();
+      return await this.#write(message);
+    }
     while (this.#part !== null) await this.#part;
     if (this.#reason !== null) return false;
     this.#part = this.#write(message).finally(() => {

@@ -31,8 +31,9 @@ export interface Link {
   /**
    * Sends part of a piece and resolves when the next part may follow, so at most one part delays a
    * control message. The caller may then reuse the content. Returns false if the link is closed.
+   * A part that `joins` does not wait, and shares one write with the other messages of this tick.
    */
-  sendData(message: MessageOf<"data">): Promise<boolean>;
+  sendData(message: MessageOf<"data">, options?: { readonly joins: boolean }): Promise<boolean>;
   /**
    * Sets the receiver, once. Messages are delivered in order, including earlier ones. An exception
    * from `handle` is a bug and ends the process.

@@ -19,8 +19,8 @@ const backoff = { firstMs: 2_000, maxMs: Number.POSITIVE_INFINITY };
 const rangeMs = 4_000;
 /** A read that will end sooner than this gets no more connections. */
 const remainingMsMin = 1_000;
-/** If the main read spends more of its time storing pieces, this node is the bottleneck. */
-const storingShareMax = 0.3;
+/** If the main read spends more of its time hashing and storing pieces, this node is the bottleneck. */
+const storingShareMax = 0.45;
 /** The same holds if a timer is later than this. */
 const lateMsMax = 50;
 

@@ -32,6 +32,8 @@ const aheadBytesMax = 32 * 1024 * 1024;
 /** Past that limit hashing continues slowly, because members also need hashes among themselves. */
 const aheadStepBytes = 4 * 1024 * 1024;
 const aheadPauseMs = 50;
+/** A blob of the co-located registry is read in runs of about this size. */
+const heldRunBytes = 1024 * 1024;
 
 /** If members supply no piece for this long, their pieces are read from the source. */
 const membersMs = 2_000;
@@ -97,8 +99,8 @@ export interface SourceFetchDeps {
   readonly hasRanges: boolean;
   /** Aborts when the swarm closes. */
   readonly signal: AbortSignal;
-  /** Stores a piece. Throws IoError `corrupt` if it does not match the registry's hash. */
-  store(piece: PieceIndex, content: Uint8Array): Promise<void>;
+  /** Stores a piece or a run. Throws IoError `corrupt` if it does not match the registry's hash. */
+  store(first: PieceIndex, content: Uint8Array): Promise<void>;
 }
 
 export class SourceFetch {
@@ -486,9 +488,11 @@ export class SourceFetch {
       this.#receivedBytes += chunk.length;
       this.#deps.origin?.release(chunk);
     };
+    const mayJoin = (piece: PieceIndex): boolean => this.#mayJoin(cursor, piece);
+    const gather = turn.kind === "wanted" ? undefined : { env: this.#env, mayJoin };
     await cutIntoPieces(
       read.value,
-      { bytes, first, count: end - first, onChunk },
+      { bytes, first, count: end - first, onChunk, gather },
       async (_, content) => {
         await this.#store(cursor, content);
         this.#progressAt = this.#env.clock.monotonic();
@@ -499,18 +503,24 @@ export class SourceFetch {
     return false;
   }
 
-  /** Stores the cursor's piece. Throws `overtaken` if another read has taken the next one. */
+  /** Returns true if the piece may be stored in one run with those before it. */
+  #mayJoin(cursor: Cursor, piece: PieceIndex): boolean {
+    return !this.#hasPartReaders && !cursor.isCut && !this.#isTaken(piece);
+  }
+
+  /** Stores pieces from the cursor on. Throws `overtaken` if another read has taken the next one. */
   async #store(cursor: Cursor, content: Uint8Array): Promise<void> {
     const { membership } = this.#deps;
     cursor.storingSince = this.#env.clock.monotonic();
     await this.#deps.store(cursor.next, content);
     cursor.storingMs += this.#env.clock.monotonic() - cursor.storingSince;
     cursor.storingSince = null;
-    const next = cursor.next + 1;
+    const next = cursor.next + Math.ceil(content.length / pieceBytes(membership.held.bytes));
     // Pieces from members do not end a read: they are scattered, and each would cost a request.
     const isRead = this.#readHere.has(next) && membership.held.have.has(next);
-    this.#readHere.add(cursor.next);
+    for (let piece = cursor.next; piece < next; piece++) this.#readHere.add(piece);
     const isTaken = isRead || this.#cursors.isReading(next);
+    cursor.next = next - 1;
     const mustStop = cursor.isCut || (isTaken && !this.#isWorthRereading(cursor));
     if (next < cursor.end && mustStop && !this.#isIrreplaceable(cursor)) throw overtaken;
     cursor.next = next;
@@ -543,12 +553,17 @@ export class SourceFetch {
    */
   async #takeHeld(cursor: Cursor): Promise<void> {
     const { held, traffic } = this.#deps.membership;
-    const buffer = this.#buffer ?? Buffer.allocUnsafeSlow(pieceBytes(held.bytes));
+    const size = pieceBytes(held.bytes);
+    const countMax = Math.ceil(heldRunBytes / size);
+    const buffer = this.#buffer ?? Buffer.allocUnsafeSlow(countMax * size);
     this.#buffer = null;
     const stepEnd = traffic.source + aheadStepBytes;
     while (cursor.next < cursor.end) {
-      const { start, end } = pieceRange(held.bytes, cursor.next);
-      await this.#store(cursor, await held.read(start, end, buffer));
+      const lastMax = Math.min(cursor.next + countMax, cursor.end) - 1;
+      let last = cursor.next;
+      while (last < lastMax && this.#mayJoin(cursor, last + 1)) last++;
+      const { end } = pieceRange(held.bytes, last);
+      await this.#store(cursor, await held.read(cursor.next * size, end, buffer));
       if (this.#isAhead && traffic.source >= stepEnd) break;
     }
     this.#buffer = held.have.isFull ? null : buffer;

@@ -6,6 +6,7 @@ import { type PieceIndex, type PieceRun, SourceBudget } from "../../core/index.t
 import type { Membership, TrackerMessage } from "../../exchange/exchange.ts";
 import { type Trust, ticketLifeMs } from "../../identity/identity.ts";
 import type { Source } from "../../source/source.ts";
+import { splitRun } from "../../source/piece-cutter.ts";
 import { isFileId } from "../../wire/file-id.ts";
 import type { Link } from "../../wire/link.ts";
 import type { BlobRequest, NodeId } from "../../wire/messages.ts";
@@ -112,7 +113,7 @@ export class Swarm {
       callers,
       signal,
       hasRanges: part?.hasRanges === true,
-      store: (piece, content) => this.#store(piece, content),
+      store: (first, run) => this.#store(first, run),
     });
     this.#check = part?.check ? this.#createCheck(part.check) : null;
     this.#lists = new ListRequests(deps.membership, () => this.#check);
@@ -266,17 +267,19 @@ export class Swarm {
   }
 
   /** The list also checks the pieces of a whole read, which do not wait for it. */
-  async #store(piece: PieceIndex, content: Uint8Array): Promise<void> {
+  async #store(first: PieceIndex, run: Uint8Array): Promise<void> {
     const { membership, part } = this.#deps;
     if (!this.#sourceFetch.isWhole) await this.#check?.ready;
     const { isWhole } = this.#sourceFetch;
     if (this.#check === null || (isWhole && membership.held.proved)) {
-      return membership.fromSource(piece, content);
+      return membership.fromSource(first, run);
     }
-    return this.#check.store(piece, content, async () => {
-      if (!isWhole) await part?.sparse?.reserve(piece);
-      await membership.fromSource(piece, content);
-    });
+    for (const { piece, content } of splitRun(membership.held.bytes, first, run)) {
+      await this.#check.store(piece, content, async () => {
+        if (!isWhole) await part?.sparse?.reserve(piece);
+        await membership.fromSource(piece, content);
+      });
+    }
   }
 
   handleMessage(link: Link, trackerMessage: TrackerMessage): void {
