@@ -1,15 +1,20 @@
-// The Linux system calls for sending files that Node does not offer. Each function returns its call's
-// result, or minus errno. The addon has no state: src/node/sendfile.ts owns every descriptor.
+// The Linux system calls for sending and watching files that Node does not offer. Each function returns
+// its call's result, or minus errno. The addon has no state: its caller owns every descriptor.
 
 #define _GNU_SOURCE
 #define _FILE_OFFSET_BITS 64
 #include <errno.h>
 #include <fcntl.h>
 #include <node_api.h>
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/inotify.h>
+#include <sys/ioctl.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 enum { arguments_max = 4 };
 
@@ -121,12 +126,62 @@ static napi_value send_file(napi_env env, napi_callback_info info) {
   return promise;
 }
 
+static napi_value replace_descriptor(napi_env env, napi_callback_info info) {
+  Arguments given;
+  if (!read_arguments(env, info, 2, &given)) return fail(env, "expected two descriptors");
+  return to_number(env, or_errno(dup3((int)given.numbers[1], (int)given.numbers[0], O_CLOEXEC)));
+}
+
+static napi_value open_watch_queue(napi_env env, napi_callback_info info) {
+  (void)info;
+  return to_number(env, or_errno(inotify_init1(IN_NONBLOCK | IN_CLOEXEC)));
+}
+
+static napi_value add_watch(napi_env env, napi_callback_info info) {
+  Arguments given;
+  if (!read_arguments(env, info, 2, &given)) return fail(env, "expected two descriptors");
+  char path[32];
+  snprintf(path, sizeof(path), "/proc/self/fd/%d", (int)given.numbers[1]);
+  return to_number(env, or_errno(inotify_add_watch((int)given.numbers[0], path, IN_MODIFY | IN_CLOSE_WRITE)));
+}
+
+static napi_value remove_watch(napi_env env, napi_callback_info info) {
+  Arguments given;
+  if (!read_arguments(env, info, 2, &given)) return fail(env, "expected two descriptors");
+  return to_number(env, or_errno(inotify_rm_watch((int)given.numbers[0], (int)given.numbers[1])));
+}
+
+static napi_value queued_bytes(napi_env env, napi_callback_info info) {
+  Arguments given;
+  if (!read_arguments(env, info, 1, &given)) return fail(env, "expected a descriptor");
+  int bytes = 0;
+  return to_number(env, ioctl((int)given.numbers[0], FIONREAD, &bytes) < 0 ? -errno : bytes);
+}
+
+// The kernel grants a read lease only if no process has the file open, or mapped, for writing.
+static napi_value probe_writers(napi_env env, napi_callback_info info) {
+  Arguments given;
+  if (!read_arguments(env, info, 1, &given)) return fail(env, "expected a descriptor");
+  int file = (int)given.numbers[0];
+  // A writer that arrives during the lease raises a signal. SIGIO would end the process; SIGURG is ignored.
+  if (fcntl(file, F_SETSIG, SIGURG) < 0 || fcntl(file, F_SETLEASE, F_RDLCK) < 0) {
+    return to_number(env, -errno);
+  }
+  return to_number(env, or_errno(fcntl(file, F_SETLEASE, F_UNLCK)));
+}
+
 NAPI_MODULE_INIT() {
   const napi_property_descriptor functions[] = {
       {.utf8name = "duplicate", .method = duplicate, .attributes = napi_default_jsproperty},
       {.utf8name = "shutDown", .method = shut_down, .attributes = napi_default_jsproperty},
       {.utf8name = "readCached", .method = read_cached, .attributes = napi_default_jsproperty},
       {.utf8name = "sendFile", .method = send_file, .attributes = napi_default_jsproperty},
+      {.utf8name = "replaceDescriptor", .method = replace_descriptor, .attributes = napi_default_jsproperty},
+      {.utf8name = "openWatchQueue", .method = open_watch_queue, .attributes = napi_default_jsproperty},
+      {.utf8name = "addWatch", .method = add_watch, .attributes = napi_default_jsproperty},
+      {.utf8name = "removeWatch", .method = remove_watch, .attributes = napi_default_jsproperty},
+      {.utf8name = "queuedBytes", .method = queued_bytes, .attributes = napi_default_jsproperty},
+      {.utf8name = "probeWriters", .method = probe_writers, .attributes = napi_default_jsproperty},
   };
   napi_define_properties(env, exports, sizeof(functions) / sizeof(functions[0]), functions);
   return exports;

@@ -11,6 +11,15 @@ export interface SendfileAddon {
   readCached(file: number, position: number, into: Uint8Array): number;
   /** Calls `sendfile` once, on the thread pool. Both descriptors must stay open until it settles. */
   sendFile(target: number, file: number, position: number, bytes: number): Promise<number>;
+  /** Makes `fd` a duplicate of `by`. */
+  replaceDescriptor(fd: number, by: number): number;
+  openWatchQueue(): number;
+  /** Queues an inotify event whenever the file is written, or closed by a writer. */
+  addWatch(queue: number, file: number): number;
+  removeWatch(queue: number, watch: number): number;
+  queuedBytes(queue: number): number;
+  /** Fails with EAGAIN if any process has the file open for writing. */
+  probeWriters(file: number): number;
 }
 
 let loaded: SendfileAddon | null | undefined;

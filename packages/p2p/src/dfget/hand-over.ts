@@ -1,7 +1,7 @@
 // Takes a file from the agent's cache instead of its socket: as a hard link, a clone or a copy. This
 // process writes the output, with its own permissions. agent/files/hand-over.ts is the other end.
 
-import { constants, fstatSync } from "node:fs";
+import { type BigIntStats, constants, fstatSync } from "node:fs";
 import { type FileHandle, link, lstat, mkdir, open, rm, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { type Env, errorCode, IoError } from "@sampan/env";
@@ -18,6 +18,8 @@ import { planSegments } from "./ranges.ts";
 import type { Transfer } from "./transfer.ts";
 
 const stickyBit = 0o1000;
+/** After this many changes of a hard-linked file's status, the agent streams the rest. */
+const rechecksMax = 8;
 
 export interface HandOverOptions {
   readonly agent: Pick<AgentFileSource, "handOver">;
@@ -39,6 +41,8 @@ export class HandOver {
   #events: AsyncGenerator<AgentEvent> | null = null;
   #cached: CachedFile | null = null;
   #handle: FileHandle | null = null;
+  /** The file's status time at each check that this process has asked for. */
+  readonly #rechecks: CachedFile["changed"][] = [];
 
   constructor(env: Env, transfer: Transfer, options: HandOverOptions) {
     this.#transfer = transfer;
@@ -57,7 +61,7 @@ export class HandOver {
     const handle = await this.#open(cached);
     await rm(this.#inbox.path, { recursive: true, force: true });
     if (cached.end === bytes && partial.done.length === 0 && (await partial.clone(handle, bytes))) {
-      checkSame(handle, cached);
+      await this.#wasChecked(handle, cached, signal);
       partial.add([0, bytes]);
       return await received(bytes, signal);
     }
@@ -71,7 +75,7 @@ export class HandOver {
         const length = Math.min(room, end - start, cached.end - start);
         const { bytesRead } = await handle.read(buffer, 0, length, start);
         if (bytesRead === 0) throw modifiedError();
-        checkSame(handle, cached);
+        if (!(await this.#wasChecked(handle, cached, signal))) continue;
         await partial.write(start, buffer.subarray(0, bytesRead));
         start += bytesRead;
         await received(bytesRead, signal);
@@ -135,6 +139,30 @@ export class HandOver {
     return await this.#next();
   }
 
+  /**
+   * Returns true if the agent's last check covers what was just read. Otherwise it has the agent check
+   * again, since only the agent can tell a new link from a write. It repairs a file in a new inode.
+   */
+  async #wasChecked(handle: FileHandle, cached: CachedFile, signal: AbortSignal): Promise<boolean> {
+    const { ctimeNs } = checkSame(handle, cached);
+    const checked = this.#rechecks.at(-1) ?? cached.changed;
+    if (checked === undefined || checked === String(ctimeNs)) return true;
+    if (this.#rechecks.length === rechecksMax) {
+      throw new IoError("uncached", "the links to the agent's file keep changing");
+    }
+    const { file, info } = this.#transfer;
+    const request = { start: 0, hardLink: false, inbox: null };
+    for await (const event of accepted(
+      await this.#options.agent.handOver(file, info, request, signal),
+    )) {
+      if (event.cached === undefined) continue;
+      checkSame(handle, event.cached);
+      this.#rechecks.push(event.cached.changed);
+      return false;
+    }
+    throw endedError();
+  }
+
   async #open(cached: CachedFile): Promise<FileHandle> {
     // Any user can listen on the agent's port, and must not make this process copy a private file.
     if (/^\/.*\/file-[0-9a-f]+\.data$/s.test(cached.path)) {
@@ -151,7 +179,7 @@ export class HandOver {
   async #next(): Promise<CachedFile> {
     for (;;) {
       const event = await this.#events?.next();
-      if (event?.done !== false) throw new IoError("interrupted", "the agent ended the download");
+      if (event?.done !== false) throw endedError();
       const { cached, counts = null } = event.value;
       if (cached === undefined) continue;
       this.counts = counts;
@@ -169,10 +197,15 @@ async function checkRemovable(handle: FileHandle, directory: string): Promise<vo
   throw new IoError("uncached", "this user could not delete the link from a sticky directory");
 }
 
-function checkSame(handle: FileHandle, { inode, modified }: CachedFile): void {
+function checkSame(handle: FileHandle, { inode, modified }: CachedFile): BigIntStats {
   const found = fstatSync(handle.fd, { bigint: true });
   const isWritten = modified !== null && modified !== String(found.mtimeNs);
   if (isWritten || inodeOf(found) !== inode) throw modifiedError();
+  return found;
+}
+
+function endedError(): IoError {
+  return new IoError("interrupted", "the agent ended the download");
 }
 
 function modifiedError(): IoError {

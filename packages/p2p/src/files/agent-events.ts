@@ -24,6 +24,8 @@ export interface CachedFile {
   readonly end: number;
   /** The modification time in nanoseconds. Null while the agent is still writing the file. */
   readonly modified: string | null;
+  /** The status time in nanoseconds, if the owner of a hard link could restore `modified`. */
+  readonly changed?: string | undefined;
 }
 
 export interface AgentEvent {

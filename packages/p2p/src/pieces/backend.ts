@@ -39,21 +39,13 @@ export interface Space {
   recordPiece(piece: PieceIndex, mark: Uint8Array): Promise<void>;
   recordVerified(): Promise<void>;
   recordNote?(note: string): Promise<void>;
-  stamp(): Stamp;
-  /** Makes the data read-only. */
+  /** Returns a value that changes if the data may have been written. */
+  stamp(): string;
+  /** Makes the data read-only, or thaws data that is unfit for a link, which changes the stamp. */
   freeze(): Promise<void>;
   /** Replaces read-only data, which may have hard links, with a writable copy. */
   thaw(): Promise<void>;
   close(): Promise<void>;
-}
-
-/** Values that change when the data is written. */
-export interface Stamp {
-  /** The size and the modification time, which the file's owner can set back. */
-  readonly modified: string;
-  /** The status change time of read-only data, or else 0. A new or removed link also changes it. */
-  readonly changed: number;
-  readonly links: number;
 }
 
 /** A blob left by an earlier process. */

@@ -14,9 +14,10 @@ import {
   writeFile,
 } from "node:fs/promises";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { dropWriteAccess, WriteWatch } from "@sampan/env/write-watch";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import type { Space, Stamp } from "./backend.ts";
+import type { Space } from "./backend.ts";
 import { type Journal, noteRecords, pieceRecord, verifiedRecord } from "./journal.ts";
 import type { DataFile } from "./piece-store.ts";
 
@@ -44,8 +45,11 @@ export class FileSpace implements Space {
   readonly #bytes: number;
   readonly #path: string;
   #data: FileHandle;
-  /** True if `#data` must not be written. */
-  #isFrozen: boolean;
+  /** Set while `#data` is frozen, and must not be written. */
+  #watch: WriteWatch | null;
+  /** How `freeze` has changed the modification time, which leaves the stamp as it is. */
+  #backdated: { readonly fromMs: number; readonly toMs: number } | null = null;
+  readonly #reads = new Set<Promise<void>>();
   /** Earlier data files, whose descriptors may still be in use. */
   readonly #replaced: FileHandle[] = [];
   readonly #journal: FileHandle;
@@ -71,7 +75,7 @@ export class FileSpace implements Space {
     this.#bytes = recorded.bytes;
     this.#path = files.path;
     this.#data = files.data;
-    this.#isFrozen = isFrozen(fstatSync(files.data.fd));
+    this.#watch = isFrozen(fstatSync(files.data.fd)) ? new WriteWatch(files.data.fd) : null;
     this.#journal = files.journal;
     this.#journalEnd = recorded.end;
     this.found = recorded.pieces;
@@ -80,11 +84,13 @@ export class FileSpace implements Space {
   }
 
   get file(): DataFile {
-    return { fd: this.#data.fd, path: this.#path };
+    return { fd: this.#data.fd, path: this.#path, isExposed: this.#watch !== null };
   }
 
   async read(into: Uint8Array, position: number): Promise<void> {
-    await explained(`read ${this.#digest}`, async () => {
+    // No check holds for long while a user has the file open for writing.
+    if (this.#watch?.hasWriter) await this.thaw();
+    const reading = explained(`read ${this.#digest}`, async () => {
       for (let done = 0; done < into.byteLength; ) {
         const left = into.byteLength - done;
         const { bytesRead } = await this.#data.read(into, done, left, position + done);
@@ -95,6 +101,8 @@ export class FileSpace implements Space {
         done += bytesRead;
       }
     });
+    this.#reads.add(reading);
+    await reading.finally(() => this.#reads.delete(reading));
   }
 
   write(content: Uint8Array, position: number): Promise<void> {
@@ -111,27 +119,34 @@ export class FileSpace implements Space {
     return this.#queuedWrite.done;
   }
 
-  stamp(): Stamp {
-    const { size, mtimeMs, ctimeMs, nlink } = fstatSync(this.#data.fd);
-    return { modified: `${size} ${mtimeMs}`, changed: this.#isFrozen ? ctimeMs : 0, links: nlink };
+  stamp(): string {
+    const { ino, size, mtimeMs, ctimeMs } = fstatSync(this.#data.fd);
+    const modifiedMs = mtimeMs === this.#backdated?.toMs ? this.#backdated.fromMs : mtimeMs;
+    return `${ino} ${size} ${modifiedMs} ${this.#watch?.count(ctimeMs) ?? 0}`;
   }
 
   async freeze(): Promise<void> {
     const { size, uid } = fstatSync(this.#data.fd);
     // The piece hashes reveal neither appended bytes nor a new owner.
-    if (size !== this.#bytes || uid !== fstatSync(this.#journal.fd).uid) await this.thaw();
+    const isAltered = size !== this.#bytes || uid !== fstatSync(this.#journal.fd).uid;
+    if (isAltered && this.#watch !== null) return await this.thaw();
     await this.#inTurn("protect", async () => {
       const { atime, mode, mtimeMs } = await this.#data.stat();
-      // File times are coarse, so a write just after the last piece could otherwise go unnoticed.
-      if (!this.#isFrozen) await this.#data.utimes(atime, new Date(mtimeMs - 1000));
       if ((mode & 0o7777) !== frozenMode) await this.#data.chmod(frozenMode);
-      this.#isFrozen = true;
+      if (this.#watch !== null) return;
+      // File times are coarse, so a write just after the last piece could otherwise go unnoticed.
+      const seconds = Math.floor(mtimeMs / 1000) - 1;
+      this.#backdated = { fromMs: mtimeMs, toMs: seconds * 1000 };
+      await this.#data.utimes(atime, seconds);
+      dropWriteAccess(this.#data.fd);
+      await Promise.allSettled(this.#reads);
+      this.#watch = new WriteWatch(this.#data.fd);
     });
   }
 
   thaw(): Promise<void> {
     return this.#inTurn("copy", async () => {
-      if (!this.#isFrozen) return;
+      if (this.#watch === null) return;
       // The path of a deleted blob may belong to a new download.
       const { nlink, uid, gid } = await this.#journal.stat();
       if (nlink === 0) {
@@ -153,7 +168,8 @@ export class FileSpace implements Space {
       }
       this.#replaced.push(this.#data);
       this.#data = await open(this.#path, "r+");
-      this.#isFrozen = false;
+      this.#watch.close();
+      this.#watch = null;
       await this.#data.truncate(this.#bytes);
     });
   }
@@ -171,6 +187,7 @@ export class FileSpace implements Space {
   }
 
   async close(): Promise<void> {
+    this.#watch?.close();
     await explained(`close ${this.#digest}`, async () => {
       try {
         await Promise.all([this.#data, ...this.#replaced].map((file) => file.close()));

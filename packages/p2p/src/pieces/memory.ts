@@ -102,7 +102,7 @@ function memorySpace(blob: MemoryBlob): Space {
     async recordNote(note): Promise<void> {
       blob.notes.push(note);
     },
-    stamp: () => ({ modified: "", links: 1, changed: 0 }),
+    stamp: () => "",
     async freeze(): Promise<void> {},
     async thaw(): Promise<void> {},
     async close(): Promise<void> {},

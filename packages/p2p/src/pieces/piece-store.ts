@@ -59,6 +59,8 @@ export interface CachedBlob {
 export interface DataFile {
   readonly fd: number;
   readonly path: string;
+  /** True if a user may have a hard link to it. */
+  readonly isExposed?: boolean;
 }
 
 export interface PieceContent {
@@ -96,7 +98,7 @@ export interface HeldBlob {
   ): Promise<void>;
   /**
    * Checks a complete blob and makes `file` read-only, so that it can be hard-linked. The store
-   * never writes to that file again. Call it before and after adding a link.
+   * never writes to that file again. Call it before adding a link.
    */
   expose(): Promise<void>;
   /**

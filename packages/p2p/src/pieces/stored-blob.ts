@@ -11,7 +11,7 @@ import { SingleFlight } from "@sampan/env/async";
 import { type Digest, pieceBytes, pieceCount, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import { isFileId } from "../wire/file-id.ts";
-import type { Space, Stamp } from "./backend.ts";
+import type { Space } from "./backend.ts";
 import { DigestCheck } from "./digest-check.ts";
 import { checksumMark, isHash, isMarkOf, markBytes } from "./piece-mark.ts";
 import type { DataFile, WrittenPiece } from "./piece-store.ts";
@@ -30,9 +30,7 @@ export class StoredBlob {
   /** Pieces that must match their marks before they are read. A change replaces the set. */
   #unchecked: PieceSet;
   /** The file's stamp when that set was made. Null while pieces are being written. */
-  #stamp: Stamp | null = null;
-  /** The stamp after the last `expose`. */
-  #exposed: Stamp | null = null;
+  #stamp: string | null = null;
   /** A spare buffer for those checks. */
   #buffer: WeakRef<Buffer> | null = null;
   readonly #writes = new SingleFlight<PieceIndex, void>();
@@ -81,15 +79,13 @@ export class StoredBlob {
 
   expose(): Promise<void> {
     return this.#work(async () => {
-      const now = this.#space.stamp();
-      const last = this.#exposed;
-      // A new link explains a new status time. Reads still hash the file after one.
-      const isIntact =
-        now.modified === last?.modified && (now.changed === last.changed || now.links > last.links);
-      if (!isIntact) this.#noticeChange();
-      await this.#checkRun(0, this.have.length);
-      await this.#space.freeze();
-      this.#exposed = this.#space.stamp();
+      this.#noticeChange();
+      // The check is repeated if the file changed during it, or had to be copied.
+      for (let before: PieceSet | null = null; before !== this.#unchecked; this.#noticeChange()) {
+        before = this.#unchecked;
+        await this.#checkRun(0, this.have.length);
+        if (before === this.#unchecked) await this.#space.freeze();
+      }
     });
   }
 
@@ -218,7 +214,7 @@ export class StoredBlob {
   #noticeChange(): void {
     if (this.#stamp === null) return;
     const stamp = this.#space.stamp();
-    if (stamp.modified === this.#stamp.modified && stamp.changed === this.#stamp.changed) return;
+    if (stamp === this.#stamp) return;
     this.#stamp = stamp;
     this.#unchecked = this.have.copy();
   }

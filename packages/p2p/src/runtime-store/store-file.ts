@@ -1,12 +1,12 @@
 // One blob in the container runtime's content store, opened for reading.
 
 import { createHash } from "node:crypto";
-import { constants, fstatSync } from "node:fs";
+import { constants, fstatSync, type Stats } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { IoError } from "@sampan/env";
 import { type Digest, digestHex, pieceBytes, pieceCount, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import type { Space, Stamp } from "../pieces/backend.ts";
+import type { Space } from "../pieces/backend.ts";
 import { explained } from "../pieces/file-space.ts";
 import { checksumMark } from "../pieces/piece-mark.ts";
 
@@ -46,7 +46,7 @@ export class StoreFile implements Space {
   }
 
   get isDeleted(): boolean {
-    return this.stamp().links === 0;
+    return (this.#status()?.nlink ?? 0) === 0;
   }
 
   async read(into: Uint8Array, position: number): Promise<void> {
@@ -69,14 +69,9 @@ export class StoreFile implements Space {
     }
   }
 
-  stamp(): Stamp {
-    try {
-      const { size, mtimeMs, ctimeMs, nlink } = fstatSync(this.#data.fd);
-      return { modified: `${size} ${mtimeMs}`, changed: ctimeMs, links: nlink };
-    } catch {
-      this.isDamaged = true;
-      return { modified: "", changed: 0, links: 0 };
-    }
+  stamp(): string {
+    const found = this.#status();
+    return found === null ? "" : `${found.size} ${found.mtimeMs} ${found.ctimeMs}`;
   }
 
   /** The cache calls this to repair a corrupt piece. */
@@ -100,6 +95,15 @@ export class StoreFile implements Space {
 
   close(): Promise<void> {
     return explained(`close ${this.#digest}`, () => this.#data.close());
+  }
+
+  #status(): Stats | null {
+    try {
+      return fstatSync(this.#data.fd);
+    } catch {
+      this.isDamaged = true;
+      return null;
+    }
   }
 
   async #verify(bytes: number, signal: AbortSignal): Promise<void> {

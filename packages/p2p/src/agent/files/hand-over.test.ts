@@ -122,6 +122,25 @@ test("a copy starts again if a hard link is edited after the agent's check", asy
   await get("copy");
 });
 
+for (const isEdited of [false, true]) {
+  test(`a copy asks for another check if only the status time changes (edited: ${isEdited})`, async (t) => {
+    const { get, hooks, paths } = await setUp(t);
+    const { output, found } = await get("link", { delivery: "link" });
+    hooks.cached = async (cached) => {
+      hooks.cached = async (later) => later;
+      await fs.chmod(output, 0o644);
+      if (isEdited) await fs.writeFile(output, "my edit", { flag: "r+" });
+      // The kernel's file times advance in ticks.
+      do await fs.utimes(output, found.atime, found.mtime);
+      while (String((await fs.stat(output, { bigint: true })).ctimeNs) === cached.changed);
+      return cached;
+    };
+    paths.length = 0;
+    await get("copy");
+    equal(paths.filter((path) => path === handOverPath).length, isEdited ? 3 : 2);
+  });
+}
+
 test("dfget streams if the agent names a file that is not from a cache", async (t) => {
   const { folder, get, hooks } = await setUp(t);
   const path = join(folder, "private");

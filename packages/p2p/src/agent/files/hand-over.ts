@@ -28,9 +28,9 @@ export async function* handOver(
   const completed = new AbortController();
   void complete.then(() => completed.abort());
   let linked: null | string | undefined;
+  const first = pieceIndexAt(held.bytes, start);
   for (let repairs = 0; start < held.bytes; ) {
     const end = await source.ready(start, signal);
-    const first = pieceIndexAt(held.bytes, start);
     const run = { first, count: pieceIndexAt(held.bytes, end - 1) - first + 1 };
     const isLinkable = hardLink && end === held.bytes;
     const check = () => (isLinkable ? held.expose() : held.check(run));
@@ -47,18 +47,20 @@ export async function* handOver(
     if (file === null) throw new IoError("uncached", "the agent's cache is not on a disk");
     const found = fstatSync(file.fd, { bigint: true });
     const modified = have.isFull ? String(found.mtimeNs) : null;
+    const changed = file.isExposed ? String(found.ctimeNs) : undefined;
     // This covers a change through a hard link just before the time was read.
     await check();
     if (hardLink ? isLinkable : linked === undefined)
       linked = await linkInto(inbox, file).catch(() => null);
     const path = linked ?? file.path;
-    yield { cached: { path, inode: inodeOf(found), end, modified }, counts: source.counts() };
+    yield {
+      cached: { path, inode: inodeOf(found), end, modified, changed },
+      counts: source.counts(),
+    };
     start = end;
     if (!have.isFull) await sleepUnlessAborted(clock, progressMs, completed.signal);
   }
   if (!signal.aborted) await once(signal, "abort");
-  // The store sees the client's new link now, and need not suspect a change later.
-  if (hardLink) await held.expose();
 }
 
 /**
