@@ -7,13 +7,15 @@
 import type { Ms, PieceRun } from "./mesh.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Offer, SwarmState } from "./swarm-state.ts";
+import type { Neighbour, Offer, SwarmState } from "./swarm-state.ts";
 
 /** This limit is part of the protocol. */
 export const runPiecesMax = 16;
 /** A node buffers a run for each neighbour, so they divide this size among them, down to a quarter. */
 const runBytesMax = 4 * 1024 * 1024;
 const sharesMax = 4;
+/** Slots count runs, so this limits the memory of long ones while the disk lags behind. */
+const windowBytes = 2 * runBytesMax;
 
 /** A run is at most what the node transfers in this time, so slow links keep single pieces. */
 const runMs = 50;
@@ -24,6 +26,14 @@ const periodMs = 500;
 export function longestRun(pieceBytes: number, neighbours = 1): number {
   const bytes = runBytesMax / Math.min(neighbours, sharesMax);
   return Math.min(Math.max(Math.floor(bytes / pieceBytes), 1), runPiecesMax);
+}
+
+/** Returns true if the offer is of a long run, and must wait until earlier ones are stored. */
+export function exceedsWindow(
+  { incoming, swarm: { pieceBytes } }: Neighbour,
+  { count }: Offer,
+): boolean {
+  return count > longestRun(pieceBytes, sharesMax) && incoming * pieceBytes >= windowBytes;
 }
 
 /** Returns the pieces that an offer names, which are none if the receiver may choose. */

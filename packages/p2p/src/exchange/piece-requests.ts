@@ -6,6 +6,7 @@
 
 import { assert, type Clock, type Env, type Timer } from "@sampan/env";
 import type { RateLimiter } from "@sampan/env/async";
+import { type MemoryBudget, type MemoryGrant, memoryBudget } from "@sampan/env/memory";
 import { pieceRange } from "@sampan/oci/model";
 import type { MeshEvent, PieceIndex, PieceRun } from "../core/index.ts";
 import type { BufferPool } from "../transfer/buffer-pool.ts";
@@ -21,6 +22,7 @@ import { DataLinks } from "./data-links.ts";
 import type { ThreadOptions } from "./exchange.ts";
 import type { Peer, PeerSession } from "./peer-session.ts";
 
+/** It is at most half of the memory budget. */
 export const arrivingBytesMax = 64 * 1024 * 1024;
 
 /** Maximum queued offers. Further ones get no response, which the sender tolerates. */
@@ -44,6 +46,7 @@ interface OpenRequest extends PieceRequest {
   readonly session: PeerSession;
   readonly receiver: Receiver;
   readonly run: OpenRun;
+  readonly memory: MemoryGrant;
 }
 
 /** The pieces of a run wait for each other, so that they are acknowledged and written together. */
@@ -58,6 +61,7 @@ export class PieceRequests {
   readonly dataLinks: DataLinks | null;
   readonly #clock: Clock;
   readonly #deps: PieceRequestsDeps;
+  readonly #budget: MemoryBudget;
   readonly #open = new Set<OpenRequest>();
   readonly #waiting: (() => void)[] = [];
   readonly #speed = new DownloadSpeed();
@@ -69,6 +73,7 @@ export class PieceRequests {
     const { threads, ban } = deps;
     this.#clock = env.clock;
     this.#deps = deps;
+    this.#budget = memoryBudget(env);
     const onClosed = (link: Receiver) => this.#abortAll(link);
     this.dataLinks =
       threads === undefined
@@ -100,6 +105,7 @@ export class PieceRequests {
         session,
         receiver: dataLink ?? this.receiverOf(peer),
         run,
+        memory: this.#budget.charge("download", end - start),
         channel: claim.channel,
         piece,
         bytes: end - start,
@@ -194,13 +200,15 @@ export class PieceRequests {
     }
   }
 
-  #free({ bytes }: OpenRequest): void {
+  #free({ bytes, memory }: OpenRequest): void {
+    memory.release();
     this.#bytes -= bytes;
     this.#admit();
   }
 
   #admit(): void {
-    while (this.#waiting.length > 0 && this.#bytes < arrivingBytesMax) {
+    const bytesMax = Math.min(arrivingBytesMax, this.#budget.bytes / 2);
+    while (this.#waiting.length > 0 && this.#bytes < bytesMax) {
       const debtMs = this.#deps.limit.debtMs();
       if (debtMs > 0) {
         this.#timer ??= this.#clock.timer(debtMs, () => {

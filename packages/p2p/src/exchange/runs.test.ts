@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createMesh, type Mesh, type MeshAction, PieceSet } from "../core/index.ts";
+import { createMesh, type Mesh, type MeshAction, type MeshEvent, PieceSet } from "../core/index.ts";
 import { runPiecesMax } from "../core/runs.ts";
 import { bytesOf, inCluster, KiB, MiB, type NodeSettings } from "./testing/cluster.ts";
 
@@ -94,7 +94,7 @@ function busySeeder(takesRuns: boolean): { mesh: Mesh; offer: MeshAction | undef
 
 test("only a peer that understands runs is offered one", () => {
   const offer = { type: "offer", swarm: 1, peer: 1, piece: null };
-  assert.deepEqual(busySeeder(true).offer, { ...offer, count: 6 });
+  assert.deepEqual(busySeeder(true).offer, { ...offer, count: 5 });
   assert.deepEqual(busySeeder(false).offer, offer);
 });
 
@@ -107,4 +107,22 @@ test("a request for more than was offered is aborted, piece by piece", () => {
     ),
     Array.from({ length: 7 }, (_, at) => `abort ${100 + at}`),
   );
+});
+
+test("a node whose disk lags stops requesting long runs, and continues once they are stored", () => {
+  const mesh = createMesh(meshOptions);
+  const about = { swarm: 1, peer: 1 };
+  const peer = { have: PieceSet.full(400), mayReceive: true, isSupernode: true, distance: 0 };
+  const takes = (event: MeshEvent) =>
+    mesh.step(event, 0).filter(({ type }) => type === "take").length;
+  const offer = (piece: number, count: number) => takes({ type: "offer", ...about, piece, count });
+  const store = (piece: number, count: number) =>
+    takes({ type: "stored", swarm: 1, from: 1, piece, count });
+  mesh.step({ type: "open", swarm: 1, have: new PieceSet(400), pieceBytes: MiB }, 0);
+  mesh.step({ type: "joined", ...about, ...peer, takesRuns: true }, 0);
+  for (let piece = 0; piece < 60; piece++) {
+    offer(piece, 1);
+    store(piece, 1);
+  }
+  assert.deepEqual([offer(60, 4), offer(64, 4), offer(68, 4), store(60, 4)], [1, 1, 0, 1]);
 });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { hash as hashOf } from "node:crypto";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs, {
@@ -251,5 +252,26 @@ test("a journal record for a piece out of range is ignored", async () => {
     const again = await openFilePieces(env, options);
     assert.deepEqual([...((await again.find(blob.digest))?.have ?? [])], [0]);
     await again.close();
+  });
+});
+
+test("the digest takes a piece from memory, unless another writer has stored it first", async (t) => {
+  const reads = t.mock.method(FileSpace.prototype, "read").mock;
+  await inDirectory(async (directory) => {
+    const store = await openFilePieces(env, { directory, bytesMax: 2 ** 30 });
+    for (const isSecond of [false, true]) {
+      const blob = sampleBlob(isSecond ? 2 : 1);
+      const held = await store.open(blob.digest, blob.content.byteLength);
+      const wrong = Buffer.alloc(65_536);
+      if (isSecond) await held.write(0, wrong, hashOf("sha256", wrong, "buffer"));
+      for (let piece = 0; piece < 5; piece++) {
+        const content = blob.content.subarray(piece * 65_536, (piece + 1) * 65_536);
+        const hash = hashOf("sha256", content, "buffer");
+        await held.write(piece, content, hash);
+        held.advanceDigest({ piece, content, hash });
+      }
+      assert.deepEqual([await held.prove(), reads.callCount() > 0], [!isSecond, isSecond]);
+    }
+    await store.close();
   });
 });

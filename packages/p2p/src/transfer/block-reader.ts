@@ -1,15 +1,25 @@
 // Reads a range of a stored blob in blocks, through one pooled buffer. The pieces of a run share a
 // reader, so that they cost one read. This is a hot path.
 
+import type { MemoryBudget, MemoryGrant } from "@sampan/env/memory";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 
 const nothing = new Uint8Array(0);
 
+interface BlockOptions {
+  readonly blockBytes: number;
+  readonly end: number;
+  /** It is charged while the reader has its buffer. */
+  readonly budget?: MemoryBudget;
+}
+
 export class BlockReader {
   readonly #held: Pick<HeldBlob, "read">;
   readonly #buffers: BufferPool;
   readonly #blockBytes: number;
+  readonly #budget: MemoryBudget | undefined;
+  #memory: MemoryGrant | undefined;
   /** The reader reads ahead up to here. */
   #end: number;
   #buffer: Uint8Array | null = null;
@@ -20,11 +30,12 @@ export class BlockReader {
   constructor(
     held: Pick<HeldBlob, "read">,
     buffers: BufferPool,
-    { blockBytes, end }: { readonly blockBytes: number; readonly end: number },
+    { blockBytes, budget, end }: BlockOptions,
   ) {
     this.#held = held;
     this.#buffers = buffers;
     this.#blockBytes = blockBytes;
+    this.#budget = budget;
     this.#end = end;
   }
 
@@ -37,9 +48,9 @@ export class BlockReader {
     return this.#block.subarray(start - this.#blockStart, end - this.#blockStart);
   }
 
-  /** Keeps the bytes that were read valid until `sent` resolves, which earlier ones must do first. */
+  /** Keeps the bytes that were read valid until `sent` resolves. */
   keepUntil(sent: Promise<unknown>): void {
-    this.#lent = sent;
+    this.#lent = Promise.all([this.#lent, sent]);
   }
 
   /** Returns true if the block continues at this position. */
@@ -50,12 +61,14 @@ export class BlockReader {
   async close(): Promise<void> {
     await this.#lent;
     if (this.#buffer !== null) this.#buffers.give(this.#buffer);
+    this.#memory?.release();
     this.#buffer = null;
     this.#block = nothing;
   }
 
   async #fill(start: number, end: number): Promise<void> {
     await this.#lent;
+    this.#memory ??= this.#budget?.charge("download", this.#blockBytes);
     this.#buffer ??= this.#buffers.take(this.#blockBytes);
     const blockEnd = Math.min(start + this.#blockBytes, Math.max(end, this.#end));
     try {

@@ -6,6 +6,7 @@
 
 import type { Clock, Counter, Env } from "@sampan/env";
 import type { RateLimiter } from "@sampan/env/async";
+import { memoryBudget } from "@sampan/env/memory";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
 import type { Codec } from "../wire/features.ts";
@@ -17,7 +18,7 @@ import { looksCompressible } from "./codecs.ts";
 import type { CompressedPieces, SharedBlob } from "./compressed-pieces.ts";
 
 /** Read size with up to `fewMax` active links, and with more. */
-const blockBytes = { few: 1024 * 1024, many: 256 * 1024 };
+const blockBytes = { few: largeDataBytesMax, many: 256 * 1024 };
 const fewMax = 16;
 
 /** A control message may have to wait for one frame of this size. */
@@ -78,11 +79,17 @@ export class Sender {
     const { start, end } = pieceRange(blob.held.bytes, last.piece);
     const sizeMax = this.#queues.size > fewMax ? blockBytes.many : blockBytes.few;
     const each = pieceBytes(blob.held.bytes);
-    // Runs have many lengths, and the pool reuses a buffer only for the same size.
-    const size = run.length > 1 ? Math.ceil(sizeMax / each) * each : Math.min(sizeMax, end - start);
-    const reader = new BlockReader(blob.held, this.#deps.buffers, { blockBytes: size, end });
     // Only a fast link carries runs, so a whole block delays its control messages little.
-    const joins = run.length > 1 && this.#deps.limit === null && each <= largeDataBytesMax;
+    const joins = run.length > 1 && this.#deps.limit === null && each <= sizeMax;
+    // Runs have many lengths, and the pool reuses a buffer only for the same size.
+    const runBlockBytes = joins ? Math.ceil(sizeMax / each) * each : sizeMax;
+    const size = run.length > 1 ? runBlockBytes : Math.min(sizeMax, end - start);
+    const budget = memoryBudget({ clock: this.#clock });
+    const reader = new BlockReader(blob.held, this.#deps.buffers, {
+      blockBytes: size,
+      budget,
+      end,
+    });
     for (const upload of run) {
       const begin = () => this.#send(upload, reader, joins);
       const sent = this.#queues.get(link)?.then(begin, begin) ?? begin();

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
+import { memoryBudget } from "@sampan/env/memory";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { mutateBytes } from "@sampan/oci/testing/fuzz";
 import { codecs, featuresOf } from "../wire/features.ts";
+import type { Link } from "../wire/link.ts";
 import type { MessageOf } from "../wire/messages.ts";
 import { BlockReader } from "./block-reader.ts";
 import { BufferPool } from "./buffer-pool.ts";
@@ -12,8 +15,10 @@ import { compress, decompress, looksCompressible } from "./codecs.ts";
 import { CompressedPieces, compressedAgeMsMax, compressedBytesMax } from "./compressed-pieces.ts";
 import { DownloadSpeed } from "./download-speed.ts";
 import { type BufferedPiece, LinkReceiver } from "./receiver.ts";
+import { Sender } from "./sender.ts";
 
-const { random, clock } = createSimulatedWorld(1).env;
+const { env } = createSimulatedWorld(1);
+const { random, clock } = env;
 const text = Buffer.from(
   Array.from({ length: 400 }, (_, index) => `line ${index * 7919}\n`).join(""),
 );
@@ -127,4 +132,28 @@ test("the pieces of a run share one read, and a corrupt one fails alone", async 
   assert.deepEqual(await damaged.read(0, 10), text.subarray(0, 10));
   await assert.rejects(damaged.read(10, 20), /corrupt/);
   assert.deepEqual(await damaged.read(20, 30), text.subarray(20, 30));
+});
+
+test("a run shares one write, whose buffer is not reused early if the run is stopped", async (t) => {
+  const buffers = new BufferPool();
+  const given = t.mock.method(buffers, "give").mock;
+  const sender = new Sender(env, { buffers, compressed: new CompressedPieces(clock), limit: null });
+  const writes: ((isSent: boolean) => void)[] = [];
+  const stalled: Partial<Link> = {
+    supports: () => false,
+    sendData: () => new Promise((resolve) => writes.push(resolve)),
+  };
+  const content = new Uint8Array(3 * 65_536);
+  const shared = { number: 1, held: { bytes: content.length, read: async () => content } };
+  const upload = { link: stalled as Link, blob: shared, codec: null, sendHash: () => false };
+  const sent: Promise<number>[] = [];
+  const run = [0, 1, 2].map((piece) => ({ ...upload, piece, stopped: piece === 2 }));
+  sender.send(run, (_, one) => sent.push(one));
+  assert.deepEqual(await Promise.all(sent), [65_536, 65_536, 0]);
+  for (const finish of writes.reverse()) {
+    assert.equal(given.callCount(), 0);
+    finish(true);
+    await setImmediate();
+  }
+  assert.deepEqual([given.callCount(), memoryBudget(env).usage("download").bytes], [1, 0]);
 });
