@@ -27,6 +27,7 @@ import type { Dialer, Link } from "../wire/link.ts";
 import { createAccess } from "./access/access.ts";
 import { withImageTickets } from "./access/image-tickets.ts";
 import { OfflineLogins } from "./access/offline-logins.ts";
+import { PublicReports } from "./access/public-reports.ts";
 import { withSharedLayers } from "./access/shared-layers.ts";
 import { guardTokens } from "./access/token-routes.ts";
 import { assemble } from "./downloads/assembly.ts";
@@ -144,11 +145,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       if (message.type === "who-has" && link.role === "supernode") return sharing?.announce();
       if (standby.take(link, message)) return;
       if (heldReads.take(link, message) || remoteStarts.take(link, message)) return;
-      if (
-        !preheat.take(link, message) &&
-        !supernodes.take(link, message) &&
-        !logins.take(link, message)
-      )
+      if (![preheat, supernodes, logins, reports].some((part) => part.take(link, message)))
         link.close(`agents do not accept ${message.type} messages`);
     },
     word: (membership, link, word) => {
@@ -163,13 +160,14 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const records = recordsOf(env, deps);
   const { privateContent } = records;
   const ending = new AbortController();
-  const logins = new OfflineLogins(env, { ...records, supernodes }, ending.signal);
+  const logins = new OfflineLogins(env, { privateContent, supernodes }, ending.signal);
   const direct = withLoginVerdicts(env.clock, deps.source, privateContent.grants);
   const byImage = withImageTickets(env, supernodes, ending.signal);
   const routes = logins.around(
     guardTokens(env, { supernodes: byImage, source: direct }, options.upstreams ?? []),
   );
   const links = (): Link[] => supernodes.connections.flatMap(({ link }) => link ?? []);
+  const reports = new PublicReports(env.clock, records.publicContent, links);
   const swarmBytes = (): number => downloads.received().peer + downloads.received().supernode;
   const condition = new ConditionReporter(env.clock, { store, links, swarmBytes }, version);
   const source = condition.counting(withProofs(routes.source, records));
@@ -231,6 +229,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const follow = (): void => {
     sharing?.announce();
     condition.announce();
+    reports.announce();
     grace?.cancel();
     if (hasSupernode()) downloads.setHasSupernode(true);
     else grace = env.clock.timer(supernodeGraceMs, () => downloads.setHasSupernode(false));
@@ -247,6 +246,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         supernodes.run(signal),
         sharing?.run(signal),
         condition.run(signal),
+        reports.run(signal),
         runUpkeep(env, { downloads, store, access, segments, supernodes, standby }, signal),
         standby.run(signal),
       ]);

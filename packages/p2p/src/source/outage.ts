@@ -72,6 +72,7 @@ export function recordedManifest(
       const whole = await ask({ ...uncounted, head: false, isPreheat: true });
       answer = whole.ok && wanted.head ? ok({ ...whole.value, content: null }) : whole;
     }
+    if (answer.ok && answer.value.isLoginRequired) publicContent.removeRegistry(wanted);
     for (const content of contents) {
       if (answer.ok) content?.addManifest(wanted, answer.value);
       else await content?.refused(wanted, wanted.reference, answer.error, askedMs);
@@ -161,6 +162,7 @@ export function withPublicContent(
   return {
     ...withProofs(source, records),
     manifest: (wanted, signal) => {
+      if (wanted.isProbe) return source.manifest(wanted, signal);
       return recordedManifest(records, wanted, (one) => source.manifest(one, signal));
     },
     find: (wanted, signal) => {

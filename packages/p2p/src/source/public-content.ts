@@ -9,7 +9,7 @@ import type { BlobRequest } from "../wire/messages.ts";
 import type { RecordStore } from "./record-files.ts";
 import { elapsedSince, mayDelete, needsRestamp } from "./record-times.ts";
 import { isDefinite, isDenial, isLoginRequired } from "./refusals.ts";
-import { canonicalName } from "./registry-location.ts";
+import { canonicalName, type Repository } from "./registry-location.ts";
 import type { Caller, FoundManifest, ManifestRequest, Refusal } from "./source.ts";
 
 export interface PublicRecord {
@@ -28,6 +28,13 @@ export interface PublicRecord {
   readonly proved: boolean;
   /** The time of the last anonymous request that succeeded. */
   readonly confirmedMs: number;
+}
+
+export interface PublicRepository extends Repository {
+  /** Its latest manifest, or else a blob. */
+  readonly digest: string;
+  /** The time since the last anonymous request that succeeded. */
+  readonly agoMs: number;
 }
 
 export interface PublicContentOptions {
@@ -140,6 +147,21 @@ export class PublicContent {
     return false;
   }
 
+  /** Returns the repositories that would be served in an outage. */
+  repositories(): PublicRepository[] {
+    const latest = new Map<string, { record: PublicRecord; digest: Digest }>();
+    for (const record of this.#records.values()) {
+      const earlier = record.type === "blob" ? latest.get(record.repository) : undefined;
+      latest.set(record.repository, { record, digest: (earlier ?? record).digest });
+    }
+    return [...latest].flatMap(([name, { digest, record }]) => {
+      if (this.#unexpired(record, this.#options.maxAgeMs) === null) return [];
+      const [registry = "", ...path] = name.split("/");
+      const agoMs = Math.max(Math.ceil(elapsedSince(this.clock, record.confirmedMs)), 0);
+      return [{ registry, repository: path.join("/"), digest, agoMs }];
+    });
+  }
+
   /** Deletes the records that a registry's refusal of a tag or digest may apply to. */
   refused(caller: Caller, reference: string, refusal: Refusal): void {
     const { status } = refusal;
@@ -151,12 +173,21 @@ export class PublicContent {
     const isPrivate = isDenial(refusal) && caller.credential === "";
     const records = [...this.#records.values()].filter((one) => one.repository === repository);
     const digest = isTag ? this.digestOfTag(caller, reference) : reference;
-    if (isPrivate) for (const record of records) this.#delete(record);
+    if (isPrivate) this.removeRepository(caller);
     else if (digest !== undefined) this.#deleteImage(records, digest);
   }
 
+  /** Returns false if the repository had no record. */
+  removeRepository(of: Repository): boolean {
+    const name = canonicalName(of);
+    const { size } = this.#records;
+    for (const record of this.#records.values())
+      if (record.repository === name) this.#delete(record);
+    return this.#records.size < size;
+  }
+
   /** Deletes the records of all repositories in the registry of this one. */
-  removeRegistry(of: Omit<Caller, "credential">): void {
+  removeRegistry(of: Repository): void {
     const prefix = `${canonicalName(of).split("/", 1)[0]}/`;
     for (const record of this.#records.values()) {
       if (record.repository.startsWith(prefix)) this.#delete(record);

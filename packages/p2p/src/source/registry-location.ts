@@ -21,7 +21,7 @@ export interface Upstream {
   readonly prefix: string;
 }
 
-interface Repository {
+export interface Repository {
   readonly registry: string;
   readonly repository: string;
 }

@@ -7,6 +7,7 @@ import {
   cacheHeader,
   computeDigest,
   digestAlgorithm,
+  loginRequiredHeader,
   manifestBytesMax,
   mediaTypes,
   parseDigest,
@@ -325,6 +326,9 @@ async function readManifest(
   }
   if (response.status !== 200) return err(await readRefusal(response, head));
   const mediaType = response.header("content-type") ?? "";
+  // A proxy that adds its own login may pass the header on to an anonymous client.
+  const isClosed = wanted.credential !== "" && response.header(loginRequiredHeader) !== null;
+  const facts = { mediaType, ...(isClosed && { isLoginRequired: true }) };
   if (!head) {
     const content = await response.bytes(manifestBytesMax);
     const stated = response.header("docker-content-digest");
@@ -332,7 +336,7 @@ async function readManifest(
     const isVerified =
       digest === reference || (digest === stated && isRegistryMediaType(mediaType));
     if (!isVerified && !hasManifestShape(content)) return webPageOutage(wanted, "a manifest");
-    return ok({ mediaType, digest, bytes: content.length, content, ...pullOf(response, digest) });
+    return ok({ ...facts, digest, bytes: content.length, content, ...pullOf(response, digest) });
   }
   response.discard();
   const digest = response.header("docker-content-digest");
@@ -344,7 +348,7 @@ async function readManifest(
     const counted = pulledAgoMs === undefined ? {} : ({ pull: "counted" } as const);
     return ok({ ...counted, ...whole.value, content: null });
   }
-  const found = { mediaType, digest, bytes, content: null, ...pullOf(response, digest) };
+  const found = { ...facts, digest, bytes, content: null, ...pullOf(response, digest) };
   // Only Sampan returns this header.
   return ok(response.header(pulledAgoHeader) === null ? found : { ...found, coversBlobs: true });
 }

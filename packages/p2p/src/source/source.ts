@@ -65,6 +65,8 @@ export interface FoundManifest {
   readonly content: Uint8Array | null;
   /** True if the registry is known to have one permission for manifests and blobs, as Sampan has. */
   readonly coversBlobs?: boolean;
+  /** True if the registry has announced that it serves nothing without a login. */
+  readonly isLoginRequired?: boolean;
   /**
    * How the registry counts pulls. If absent, it counts a GET and ignores a HEAD.
    *
@@ -86,6 +88,8 @@ export interface ManifestRequest extends Omit<BlobRequest, "digest"> {
   readonly cache?: string;
   /** Asks the registry not to count the request as a pull. */
   readonly isPreheat?: boolean;
+  /** Bypasses the node's records, which would never expire if periodic requests renewed them. */
+  readonly isProbe?: boolean;
 }
 
 /** A request for one page of the referrers of the manifest `digest`. */

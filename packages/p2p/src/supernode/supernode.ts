@@ -26,12 +26,13 @@ import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import type { PrivateContent } from "../source/private-content.ts";
+import type { PublicContent } from "../source/public-content.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
 import type { Upstream } from "../source/registry-location.ts";
 import type { Source } from "../source/source.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import { type NodeId, upstreamsMax } from "../wire/messages.ts";
-import { watchClosedRegistries } from "./access/closed-registries.ts";
+import { ClosedRegistries } from "./access/closed-registries.ts";
 import { createEvictionNotices } from "./access/eviction-notices.ts";
 import { ImagePermissions } from "./access/image-permissions.ts";
 import { createBlockRelay } from "./access/offline-logins.ts";
@@ -60,6 +61,8 @@ export interface Supernode {
   status(): SupernodeStatus;
   /** Returns the addresses of the other supernodes, at less cost than `status`. */
   others?(): readonly string[];
+  /** Returns true if the registry is known to have turned off anonymous access. */
+  requiresLogin?(registry: string): boolean;
   /** Returns the connected agents. */
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
@@ -83,6 +86,8 @@ export interface SupernodeDeps {
   readonly evicted?: () => Iterable<NodeId>;
   /** The grants and records of private images, which `source` keeps up to date. */
   readonly privateContent?: PrivateContent | undefined;
+  /** The records of public images, which `source` keeps up to date. */
+  readonly publicContent?: PublicContent | undefined;
   /** Keeps the unsent reports of pulls for the next start. */
   readonly unsentPulls?: UnsentPulls | undefined;
   /** Keeps the time of each agent's last pull across a restart. */
@@ -116,7 +121,7 @@ export function createSupernode(
   // Every request in flight adds a listener.
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
-  const closed = watchClosedRegistries(env, given.source, links, ending.signal);
+  const closed = new ClosedRegistries(env, { ...given, agents: links }, ending.signal);
   const deps = { ...given, source: closed.source };
   const agents = new Members(env);
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
@@ -146,9 +151,8 @@ export function createSupernode(
         neighboursAim: 0,
       }),
       others: (link, message) => {
-        if (holders.take(link, message) || starts.take(link, message)) return;
+        if ([holders, starts, closed].some((part) => part.take(link, message))) return;
         if (message.type === "image-blocked") relayBlock(message);
-        else if (message.type === "login-required") closed.check(message);
         else if (message.type === "division") search.divided(link, message);
         else if (message.type === "condition") activity.reported(link, message);
         else if (message.type === "ask-neighbours")
@@ -246,11 +250,13 @@ export function createSupernode(
         exchange.run(signal),
         swarms.run(signal),
         roster.run(),
+        closed.run(),
         evictions.run(signal),
         shrinking,
       ]);
     },
     status: () => statusOf(deps, links, swarms, roster),
+    requiresLogin: (registry) => closed.has(registry),
     others: () => roster.addresses,
     activity: () => activity.status(),
     release: (digest) => swarms.release(digest),

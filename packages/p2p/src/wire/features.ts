@@ -78,7 +78,7 @@ export const allFeatures = [
   "clock",
   /** Nodes follow a rotation of the cluster's keys, and supernodes share their evictions. */
   "rotation",
-  /** Nodes pass on that a registry has turned off anonymous access. */
+  /** Nodes pass on that a registry or a repository has turned off anonymous access. */
   "login-required",
 ] as const;
 

@@ -1,5 +1,5 @@
-// The messages that keep private images available during an outage (ADR 0042). All but the last require
-// the feature `offline-logins`. They carry ages instead of times, because clocks differ.
+// The messages that decide who can pull during an outage (ADR 0042). The last three require the feature
+// `login-required`, and the others `offline-logins`. They carry ages instead of times, because clocks differ.
 
 import { flag, text, u16, u48 } from "./fields.ts";
 import {
@@ -41,8 +41,19 @@ export type LoginMessage =
       readonly reference: string;
       readonly status: number;
     })
-  /** The whole registry refuses anonymous clients. Requires the feature `login-required`. */
-  | (Repository & { readonly type: "login-required" });
+  /** The whole registry refuses anonymous clients. */
+  | (Repository & { readonly type: "login-required" })
+  /** A repository that was public refuses anonymous clients. */
+  | (Repository & { readonly type: "repository-closed" })
+  /** An agent has recorded a repository as public, and wants to know when it closes. */
+  | (Repository & {
+      readonly type: "repository-public";
+      readonly digest: string;
+      readonly agoMs: number;
+    });
+
+/** An agent repeats `repository-public` after this time. */
+export const publicReportMs = 3_600_000;
 
 const name = text(nameBytesMax);
 const repository = { registry: name, repository: name };
@@ -53,4 +64,6 @@ export const loginForms: Forms<LoginMessage> = {
   "login-verdict": form(114, { request, isKnown: flag, isAllowed: flag, agoMs: u48 }),
   "image-blocked": form(115, { ...repository, reference: name, status: u16 }),
   "login-required": form(116, repository),
+  "repository-closed": form(117, repository),
+  "repository-public": form(118, { ...repository, digest: name, agoMs: u48 }),
 };

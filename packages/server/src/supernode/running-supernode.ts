@@ -20,6 +20,8 @@ export interface RunningSupernode {
   /** Creates a join token that expires after `lifeMs`. */
   createToken(lifeMs: number): string;
   status(): SupernodeStatus;
+  /** Returns true if the registry is known to have turned off anonymous access. */
+  requiresLogin?(registry: string): boolean;
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
   unlistedSources?(): UnlistedSources;

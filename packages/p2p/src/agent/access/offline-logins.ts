@@ -8,18 +8,16 @@ import { unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { deniedScope, type Verdict } from "../../source/login-grants.ts";
 import type { PrivateContent } from "../../source/private-content.ts";
-import type { PublicContent } from "../../source/public-content.ts";
 import { isBlock, isDenial, isHidden } from "../../source/refusals.ts";
 import type { Caller, ManifestRequest, Refusal } from "../../source/source.ts";
 import type { Link } from "../../wire/link.ts";
-import type { BlobRequest, Message, MessageOf } from "../../wire/messages.ts";
+import type { BlobRequest, Message } from "../../wire/messages.ts";
 import type { SupernodeConnection } from "../supernodes/connection.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
 import type { Routes } from "./token-routes.ts";
 
 export interface OfflineLoginsDeps {
   readonly privateContent: PrivateContent;
-  readonly publicContent: PublicContent;
   readonly supernodes: Pick<Supernodes, "connections" | "opened" | "readsOtherHost">;
 }
 
@@ -70,7 +68,6 @@ export class OfflineLogins {
   take(link: Link, message: Message): boolean {
     if (link.role !== "supernode") return false;
     if (message.type === "image-blocked") this.#deps.privateContent.blocked(message);
-    else if (message.type === "login-required") this.#closeRegistry(link, message);
     else if (message.type === "login-max-age") {
       this.#maxAges.set(link, message.maxAgeMs);
       void this.#repeatRefusals(link);
@@ -219,15 +216,6 @@ export class OfflineLogins {
     const connection = this.#deps.supernodes.connections.find((each) => each.link === link);
     for (const [, caller] of this.#refused.entries()) {
       if (connection?.link === link) await this.#exchangeWith(connection, caller);
-    }
-  }
-
-  /** Withdraws a registry's public images, and lets the other supernodes do the same. */
-  #closeRegistry(from: Link, notice: MessageOf<"login-required">): void {
-    const { publicContent, supernodes } = this.#deps;
-    publicContent.removeRegistry(notice);
-    for (const { link } of supernodes.connections) {
-      if (link !== from && link?.supports("login-required")) link.send(notice);
     }
   }
 

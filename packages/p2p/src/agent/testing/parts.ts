@@ -124,7 +124,7 @@ export function runSupernode(
       node: self.node,
       ...cluster.keys,
       evicted: () => cluster.evicted ?? [],
-      source: sourceOf(env, cluster, name, privateContent),
+      ...sourceOf(env, cluster, name, privateContent),
       privateContent,
       unsentPulls: unsentPullsOf(cluster, name),
       ...(cluster.files === undefined ? {} : { files: cluster.files }),
@@ -148,13 +148,14 @@ function sourceOf(
   cluster: Cluster,
   name: string,
   privateContent?: PrivateContent,
-): Source {
+): { source: Source; publicContent?: PublicContent } {
   const { publicRecords, source } = cluster;
-  if (privateContent === undefined && publicRecords === undefined) return source;
+  if (privateContent === undefined && publicRecords === undefined) return { source };
   const direct = privateContent
     ? withLoginVerdicts(env.clock, source, privateContent.grants)
     : source;
-  return withPublicContent(direct, publicContentOf(env, cluster, name), privateContent);
+  const publicContent = publicContentOf(env, cluster, name);
+  return { source: withPublicContent(direct, publicContent, privateContent), publicContent };
 }
 
 function unsentPullsOf({ unsentPulls }: Cluster, name: string): UnsentPulls {

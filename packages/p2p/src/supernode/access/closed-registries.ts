@@ -1,84 +1,181 @@
-// Notifies the agents when a registry turns off anonymous access. Otherwise a node that has handled no
-// refusal itself would serve that registry's formerly public images to any client in the next outage.
+// Notifies the agents when a registry or a repository stops serving anonymous clients. Otherwise a node that
+// has handled no refusal itself would serve the formerly public images to any client in the next outage.
+//
+// Only the registry's own answer causes a notice, so that no agent can erase the records of other nodes.
 
 import { type Env, errorMessage, type Result } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import { isLoginRequired } from "../../source/refusals.ts";
-import type { Caller, Refusal, Source } from "../../source/source.ts";
+import { type PublicContent, recordsMax } from "../../source/public-content.ts";
+import { isDenial, isLoginRequired } from "../../source/refusals.ts";
+import {
+  canonicalName,
+  isLoopbackName,
+  type Repository,
+  upstreamHost,
+} from "../../source/registry-location.ts";
+import type {
+  Caller,
+  FoundManifest,
+  ManifestRequest,
+  Refusal,
+  Source,
+} from "../../source/source.ts";
 import type { Link } from "../../wire/link.ts";
-import type { MessageOf } from "../../wire/messages.ts";
+import type { Message, MessageOf } from "../../wire/messages.ts";
+import { PublicProbes, probeRoundMs } from "./public-probes.ts";
 
-type Notice = MessageOf<"login-required">;
+type Notice = MessageOf<"login-required"> | MessageOf<"repository-closed">;
 
 /** Beyond this, an agent that connects gets no notice of the oldest registry. */
 const registriesMax = 64;
 /** Every agent passes on another supernode's notice. The registry is asked once in this time. */
 const checkedMs = 10_000;
 
-export interface ClosedRegistries {
-  /** The source whose responses show which registries are closed. */
+export interface ClosedRegistriesDeps {
   readonly source: Source;
-  /** Sends the notices to an agent that has connected. */
-  send(link: Link): void;
-  /** Confirms an agent's notice at the registry, so that no agent can erase the records of other nodes. */
-  check(notice: Notice): void;
+  readonly publicContent?: PublicContent | undefined;
+  readonly agents: Iterable<Link>;
 }
 
-/** `stopped` aborts when the supernode stops. */
-export function watchClosedRegistries(
-  { clock, log }: Env,
-  inner: Source,
-  agents: Iterable<Link>,
-  stopped: AbortSignal,
-): ClosedRegistries {
-  const closed = new BoundedCache<string, Notice>({ max: registriesMax });
-  const checked = new BoundedCache<string, true>({ max: registriesMax, clock, ttlMs: checkedMs });
+export class ClosedRegistries {
+  /** The source whose responses show what is closed. */
+  readonly source: Source;
+  readonly #env: Env;
+  readonly #deps: ClosedRegistriesDeps;
+  readonly #stopped: AbortSignal;
+  readonly #probes: PublicProbes;
+  readonly #checked: BoundedCache<string, true>;
+  readonly #registries = new BoundedCache<string, Notice>({ max: registriesMax });
+  /** The monotonic time at which each repository was found closed. */
+  readonly #repositories = new BoundedCache<string, number>({ max: recordsMax });
 
-  function notify(link: Link, notice: Notice): void {
-    if (link.supports("login-required")) link.send(notice);
+  /** `stopped` aborts when the supernode stops. */
+  constructor(env: Env, deps: ClosedRegistriesDeps, stopped: AbortSignal) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#stopped = stopped;
+    this.#checked = new BoundedCache({ max: registriesMax, clock: env.clock, ttlMs: checkedMs });
+    const { source } = deps;
+    const onDenied = (of: Repository, refusal: Refusal): void =>
+      isLoginRequired(refusal) ? this.#closeRegistry(of) : this.#closeRepository(of);
+    this.#probes = new PublicProbes(
+      env,
+      { source, onDenied, onServed: (of) => this.#reopen(of) },
+      stopped,
+    );
+    const observed: Partial<Source> = {
+      find: async (wanted, signal) => {
+        const answer = await source.find(wanted, signal);
+        if (!answer.ok) this.#noteRefusal(wanted, answer.error);
+        else if (wanted.credential === "" && !answer.value.isRecalled) this.#reopen(wanted);
+        return answer;
+      },
+      manifest: async (wanted, signal) => {
+        const answer = await source.manifest(wanted, signal);
+        this.#noteManifest(wanted, answer);
+        return answer;
+      },
+    };
+    // Unlike a copy, this follows a method that the caller replaces later.
+    this.source = new Proxy(source, {
+      get: (_, name: keyof Source) => observed[name] ?? source[name],
+    });
   }
 
-  function observe<Value>(
-    { credential, registry, repository }: Caller,
-    answer: Result<Value, Refusal>,
-  ): Result<Value, Refusal> {
-    if (answer.ok) {
-      if (credential === "") closed.delete(registry);
-    } else if (isLoginRequired(answer.error) && !closed.has(registry)) {
-      const notice = { type: "login-required", registry, repository } as const;
-      closed.set(registry, notice);
-      for (const link of agents) notify(link, notice);
+  /** Returns true if the registry is known to have turned off anonymous access. */
+  has(registry: string): boolean {
+    return this.#registries.has(upstreamHost(registry, []));
+  }
+
+  /** Sends the notices of registries to an agent that has connected. */
+  send(link: Link): void {
+    for (const [, notice] of this.#registries.entries()) notify(link, notice);
+  }
+
+  /** Handles an agent's message. Returns false if it is not about anonymous access. */
+  take(link: Link, message: Message): boolean {
+    if (message.type === "login-required") this.#checkRegistry(message);
+    else if (message.type === "repository-closed") this.#probes.suspect(message);
+    else if (message.type === "repository-public") this.#takeReport(link, message);
+    else return false;
+    return true;
+  }
+
+  async run(): Promise<void> {
+    while (await sleepUnlessAborted(this.#env.clock, probeRoundMs, this.#stopped)) {
+      for (const each of this.#deps.publicContent?.repositories() ?? []) this.#probes.watch(each);
+      this.#probes.beginRound();
     }
-    return answer;
   }
 
-  const observed: Partial<Source> = {
-    find: async (wanted, signal) => observe(wanted, await inner.find(wanted, signal)),
-    manifest: async (wanted, signal) => observe(wanted, await inner.manifest(wanted, signal)),
-  };
-  // Unlike a copy, this follows a method that the caller replaces later.
-  const source = new Proxy(inner, {
-    get: (_, name: keyof Source) => observed[name] ?? inner[name],
-  });
+  /** An agent that has missed a notice gets it now, even if the registry is down. */
+  #takeReport(link: Link, report: MessageOf<"repository-public">): void {
+    const { agoMs, registry, repository } = report;
+    if (!isSameRegistry(link, registry)) return;
+    const closedAt = this.#repositories.get(canonicalName(report));
+    if (closedAt !== undefined && this.#env.clock.monotonic() - agoMs <= closedAt)
+      notify(link, { type: "repository-closed", registry, repository });
+    else this.#probes.watch(report);
+  }
 
-  return {
-    source,
-    send(link) {
-      for (const [, notice] of closed.entries()) notify(link, notice);
-    },
-    check({ registry, repository }) {
-      if (closed.has(registry) || checked.has(registry)) return;
-      checked.set(registry, true);
-      const probe = {
-        credential: "",
-        reference: "latest",
-        accept: "",
-        head: true,
-        isPreheat: true,
-      };
-      source.manifest({ registry, repository, ...probe }, stopped).catch((error: unknown) => {
-        log.debug("cannot check for anonymous access", { registry, error: errorMessage(error) });
+  #noteManifest(wanted: ManifestRequest, answer: Result<FoundManifest, Refusal>): void {
+    if (!answer.ok) this.#noteRefusal(wanted, answer.error);
+    else if (answer.value.isLoginRequired) {
+      if (!this.has(wanted.registry)) this.#closeRegistry(wanted);
+    } else if (wanted.credential === "" && answer.value.pull !== "recalled") {
+      this.#reopen(wanted);
+      this.#probes.watch({ ...wanted, digest: answer.value.digest, agoMs: 0 });
+    }
+  }
+
+  /** Some registries deny a missing tag of a public repository, so a probe has to confirm a denial. */
+  #noteRefusal(caller: Caller, refusal: Refusal): void {
+    if (isLoginRequired(refusal) && !this.has(caller.registry)) this.#closeRegistry(caller);
+    else if (caller.credential === "" && isDenial(refusal)) this.#probes.suspect(caller);
+  }
+
+  #reopen(of: Repository): void {
+    this.#registries.delete(upstreamHost(of.registry, []));
+    this.#repositories.delete(canonicalName(of));
+  }
+
+  #closeRegistry({ registry, repository }: Repository): void {
+    const notice = { type: "login-required", registry, repository } as const;
+    const host = upstreamHost(registry, []);
+    this.#registries.set(host, notice);
+    this.#probes.forgetRegistry(host);
+    this.#deps.publicContent?.removeRegistry(notice);
+    for (const link of this.#deps.agents) notify(link, notice);
+  }
+
+  #closeRepository({ registry, repository }: Repository): void {
+    const notice = { type: "repository-closed", registry, repository } as const;
+    this.#repositories.set(canonicalName(notice), this.#env.clock.monotonic());
+    this.#deps.publicContent?.removeRepository(notice);
+    for (const link of this.#deps.agents) notify(link, notice);
+  }
+
+  #checkRegistry({ registry, repository }: Repository): void {
+    if (this.has(registry) || this.#checked.has(registry)) return;
+    this.#checked.set(registry, true);
+    const probe = { credential: "", reference: "latest", accept: "", head: true, isPreheat: true };
+    this.source
+      .manifest({ registry, repository, ...probe }, this.#stopped)
+      .catch((error: unknown) => {
+        this.#env.log.debug("cannot check for anonymous access", {
+          registry,
+          error: errorMessage(error),
+        });
       });
-    },
-  };
+  }
+}
+
+function notify(link: Link, notice: Notice): void {
+  if (link.supports("login-required") && isSameRegistry(link, notice.registry)) link.send(notice);
+}
+
+/** On another machine, a loopback name means another registry. */
+function isSameRegistry({ hello }: Link, registry: string): boolean {
+  return !isLoopbackName(registry) || isLoopbackName(hello.address);
 }

@@ -6,6 +6,7 @@ import type { Result } from "@sampan/env";
 import { trustedTime } from "@sampan/env";
 import {
   cacheHeader,
+  loginRequiredHeader,
   parseCacheIdentity,
   parsePulledAgo,
   parseReference,
@@ -101,7 +102,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
           { digest, bytes, location: content.location },
           { start: 0, end: bytes },
         );
-  return manifestReply(context, call, found, body);
+  return await manifestReply(context, call, found, body);
 }
 
 /** The CLI, which caches nothing, adds a comment to this. */
@@ -175,7 +176,7 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
     notePull(context, call, found, { actor: null, tag, agoMs });
     await context.pulls.open?.();
   }
-  const reply = manifestReply(context, call, found, null);
+  const reply = await manifestReply(context, call, found, null);
   // A container runtime may have the image already, and checks each blob when it pushes.
   if (!found.mayLackParts || runtimeUserAgent.test(headerOf(call.request, "user-agent") ?? ""))
     return reply;
@@ -198,17 +199,22 @@ export async function pulledAgoMs(
 
 const runtimeUserAgent = /^(?:containerd|docker)\//;
 
-export function manifestReply(
+export async function manifestReply(
   context: DistributionContext,
   call: Call,
   found: ManifestStat,
   body: Reply["body"],
-): Reply {
+): Promise<Reply> {
   const headers = ["Docker-Content-Digest", found.digest, "ETag", etagOf(found.digest)];
   if (headerOf(call.request, tagVersionHeader) !== null) {
     headers.push(...versionHeadersOf(found, trustedTime(context.env.clock)));
   }
   if (headerOf(call.request, pulledAgoHeader) !== null) headers.push(pulledAgoHeader, "0");
+  // A cache whose clients all log in sees no refusal, and would keep treating its images as public.
+  if (context.auth !== null && headerOf(call.request, cacheHeader) !== null) {
+    if (!(await context.auth.configuration()).anonymous_access)
+      headers.push(loginRequiredHeader, "true");
+  }
   if (isKnownToClient(headerOf(call.request, "if-none-match"), found.digest)) {
     return bareReply(304, headers);
   }

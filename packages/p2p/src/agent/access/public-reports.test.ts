@@ -1,0 +1,157 @@
+// Images that stop being public before an outage, on a cluster with two supernodes in simulated time.
+
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { type Clock, err, IoError, ok as success } from "@sampan/env";
+import { computeDigest } from "@sampan/oci/model";
+import { sourceFailure } from "../../source/refusals.ts";
+import { get } from "../testing/node.ts";
+import {
+  connectTo,
+  play,
+  type VirtualAgent,
+  type VirtualCluster,
+} from "../testing/virtual-cluster.ts";
+
+const minuteMs = 60_000;
+const login = `Basic ${btoa("robot:right")}`;
+const names = ["team/a", "team/b", "team/c", "open/a"];
+const contentOf = (name: string) => Buffer.from(JSON.stringify({ name }));
+
+async function isServed({ agent }: VirtualAgent, name: string, headers = {}): Promise<boolean> {
+  const url = `http://agent/v2/${name}/manifests/${computeDigest(contentOf(name))}?ns=registry.example`;
+  return (await get(url, { ...connectTo(agent), headers })).status === 200;
+}
+
+async function createScene(cluster: VirtualCluster, clock: Clock) {
+  const { source } = cluster;
+  cluster.publicRecords = new Map();
+  cluster.supernodes = ["s1:8002", "s2:8002"];
+  const supernodes = [cluster.supernode("s1"), cluster.supernode("s2")];
+  const [a, b] = [cluster.agent("a"), cluster.agent("b")];
+  const publish = async (name: string) => {
+    source.putManifest(name, "v1", contentOf(name));
+    ok(await isServed(a, name));
+  };
+  for (const name of names) await publish(name);
+  await clock.sleep(5_000);
+  return {
+    a,
+    b,
+    clock,
+    cluster,
+    source,
+    publish,
+    stopSupernodes: () => Promise.all(supernodes.map((each) => each.stop())),
+    closeTeam(): void {
+      for (const name of names.slice(0, 3)) source.close(name, login);
+    },
+    /** Begins an outage, and returns the repositories that a visitor can still pull. */
+    async servedInOutage(agent = a): Promise<string[]> {
+      source.manifest = () => Promise.reject(new IoError("unreachable", "the registry is down"));
+      await clock.sleep(5_000);
+      const served = await Promise.all(names.map((name) => isServed(agent, name)));
+      return names.filter((_, index) => served[index]);
+    },
+  };
+}
+
+function scenario(
+  name: string,
+  run: (scene: Awaited<ReturnType<typeof createScene>>) => Promise<void>,
+) {
+  test(name, () => play(async (cluster, clock) => run(await createScene(cluster, clock))));
+}
+
+scenario("nodes learn without any pull that anonymous access is off", async (scene) => {
+  scene.source.manifest = async () => err(sourceFailure("login-required", 401, "log in"));
+  await scene.clock.sleep(70_000);
+  deepEqual(await scene.servedInOutage(), []);
+});
+
+scenario(
+  "a closed project is withdrawn without any pull, until it is public again",
+  async (scene) => {
+    const { manifest } = scene.source;
+    scene.closeTeam();
+    await scene.clock.sleep(80_000);
+    deepEqual(await scene.servedInOutage(), ["open/a"]);
+    scene.source.manifest = manifest;
+    scene.source.close("team/a", "");
+    await scene.clock.sleep(minuteMs);
+    await scene.publish("team/a");
+    await scene.clock.sleep(3 * minuteMs);
+    await scene.stopSupernodes();
+    deepEqual(await scene.servedInOutage(), ["team/a", "open/a"]);
+  },
+);
+
+scenario("one node's refusal withdraws the project from the others at once", async (scene) => {
+  await scene.clock.sleep(30_000);
+  scene.closeTeam();
+  equal(await isServed(scene.b, "team/a"), false);
+  await scene.clock.sleep(1_000);
+  deepEqual(await scene.servedInOutage(), ["open/a"]);
+});
+
+scenario("an agent that was off gets the notice during the outage", async (scene) => {
+  await scene.a.stop();
+  scene.closeTeam();
+  await scene.clock.sleep(2 * minuteMs);
+  deepEqual(await scene.servedInOutage(scene.cluster.agent("a")), ["open/a"]);
+});
+
+scenario("a supernode without records checks those of its agents", async (scene) => {
+  await scene.stopSupernodes();
+  scene.closeTeam();
+  scene.cluster.publicRecords?.delete("s1");
+  scene.cluster.supernode("s1");
+  await scene.clock.sleep(2 * minuteMs);
+  deepEqual(await scene.servedInOutage(), ["open/a"]);
+});
+
+scenario(
+  "an agent without a supernode learns of the setting from a login's pull",
+  async (scene) => {
+    await scene.stopSupernodes();
+    const { manifest } = scene.source;
+    scene.source.manifest = async (wanted, signal) => {
+      const found = await manifest(wanted, signal);
+      return found.ok ? success({ ...found.value, isLoginRequired: true }) : found;
+    };
+    ok(await isServed(scene.a, "team/a", { authorization: login }));
+    deepEqual(await scene.servedInOutage(), []);
+  },
+);
+
+scenario("a project in constant use still has its other repositories checked", async (scene) => {
+  scene.source.close("team/b", login);
+  for (let pulls = 0; pulls < 20; pulls++) {
+    await scene.publish("team/a");
+    await scene.clock.sleep(10_000);
+  }
+  deepEqual(await scene.servedInOutage(), ["team/a", "team/c", "open/a"]);
+});
+
+scenario("probes are few, slow down after a 429, and then withdraw nothing", async (scene) => {
+  const { clock, source } = scene;
+  for (let project = 0; project < 40; project++) await scene.publish(`p${project}/app`);
+  await clock.sleep(minuteMs);
+  source.asked.length = 0;
+  await clock.sleep(5 * minuteMs);
+  equal(source.asked.length, 2 * 6 * 5);
+  ok(source.asked.every((each) => each.startsWith("head ")));
+  let limited = 0;
+  source.manifest = async () => err(sourceFailure("outage", 429, `request ${++limited}`));
+  await clock.sleep(5 * minuteMs);
+  ok(limited > 0 && limited <= 2 * 5, String(limited));
+  deepEqual(await scene.servedInOutage(), names);
+});
+
+scenario("probes do not renew records, and end after them", async (scene) => {
+  await scene.clock.sleep(190 * minuteMs);
+  scene.source.asked.length = 0;
+  await scene.clock.sleep(5 * minuteMs);
+  deepEqual(scene.source.asked, []);
+  deepEqual(await scene.servedInOutage(), []);
+});

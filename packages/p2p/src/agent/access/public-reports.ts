@@ -1,0 +1,73 @@
+// Tells the supernodes which repositories this node has recorded as public, and withdraws those that they
+// find closed. Only supernodes ask the registries, so more nodes cause no more requests.
+
+import type { Clock } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import { BoundedCache } from "@sampan/env/cache";
+import { type PublicContent, recordsMax } from "../../source/public-content.ts";
+import { canonicalName } from "../../source/registry-location.ts";
+import { nameBytesMax } from "../../wire/forms.ts";
+import type { Link } from "../../wire/link.ts";
+import { publicReportMs } from "../../wire/login-messages.ts";
+import type { Message } from "../../wire/messages.ts";
+
+const intervalMs = 30_000;
+/** Further repositories are reported after the next interval. */
+const reportsMax = 128;
+
+export class PublicReports {
+  readonly #clock: Clock;
+  readonly #content: PublicContent;
+  readonly #links: () => readonly Link[];
+  readonly #reported = new WeakMap<Link, BoundedCache<string, true>>();
+
+  /** `links` returns the links to the supernodes. */
+  constructor(clock: Clock, content: PublicContent, links: () => readonly Link[]) {
+    this.#clock = clock;
+    this.#content = content;
+    this.#links = () => links().filter((link) => link.supports("login-required"));
+  }
+
+  /** Handles a message. Returns false if it is not a supernode's notice about anonymous access. */
+  take(from: Link, message: Message): boolean {
+    if (from.role !== "supernode") return false;
+    if (message.type === "login-required") this.#content.removeRegistry(message);
+    else if (message.type !== "repository-closed") return false;
+    else if (!this.#content.removeRepository(message)) return true;
+    for (const link of this.#links()) {
+      // A cached permission may bring a record back, which then needs a new report.
+      if (message.type === "login-required") this.#reported.get(link)?.clear();
+      else this.#reported.get(link)?.delete(canonicalName(message));
+      if (link !== from) link.send(message);
+    }
+    return true;
+  }
+
+  /** Reports to the supernodes that have just connected. */
+  announce(): void {
+    for (const link of this.#links()) if (!this.#reported.has(link)) this.#report(link);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    while (await sleepUnlessAborted(this.#clock, intervalMs, signal)) {
+      for (const link of this.#links()) this.#report(link);
+    }
+  }
+
+  #report(link: Link): void {
+    const reported =
+      this.#reported.get(link) ??
+      new BoundedCache<string, true>({
+        max: recordsMax,
+        clock: this.#clock,
+        ttlMs: publicReportMs,
+      });
+    this.#reported.set(link, reported);
+    const due = this.#content.repositories().filter((each) => !reported.has(canonicalName(each)));
+    for (const each of due.slice(0, reportsMax)) {
+      reported.set(canonicalName(each), true);
+      if ([each.registry, each.repository].every((name) => Buffer.byteLength(name) <= nameBytesMax))
+        link.send({ type: "repository-public", ...each });
+    }
+  }
+}
