@@ -480,6 +480,8 @@ function createInstance(
     isWorking: (request: IncomingMessage) => edge.isWorking(request),
     ready: () =>
       Promise.all([management().ready(), blobCache?.load(), older?.check()]).then(() => undefined),
+    requiresLogin: async () =>
+      options.auth !== "none" && !(await auth.configuration()).anonymous_access,
     releaseFiles: () => blobCache?.close(),
     endStreams(): void {
       for (const feature of features) feature.endStreams?.();

@@ -24,6 +24,8 @@ export interface Registry extends HttpHandler {
   runForPulls(signal: AbortSignal): Promise<void>;
   /** Returns a value that changes when the store may have lost commits. */
   epoch(): string | null;
+  /** Returns true if anonymous access is off. */
+  requiresLogin?(): Promise<boolean>;
   /** Ends streaming responses. Call it before waiting for the last requests to finish. */
   endStreams(): void;
   /** Call it after the last request has finished. */
@@ -145,6 +147,7 @@ export function createRenewingRegistry<S extends Store>(
     runForPulls: (signal) => runEach("runForPulls", signal),
     endStreams: () => current.instance.endStreams(),
     close: async () => void (await Promise.all([...open].map(close))),
+    requiresLogin: async () => (await current.instance.requiresLogin?.()) ?? false,
     epoch: () => epochsOf(store).current(),
     localRepository: (name, actor) => current.instance.localRepository(name, actor),
     distribution: forwardTo(() => current.instance.distribution),

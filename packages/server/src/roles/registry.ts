@@ -22,6 +22,7 @@ import {
 } from "@sampan/registry";
 import { createAdminServer } from "../admin/admin-server.ts";
 import { answerHealth } from "../admin/health.ts";
+import { followLoginSetting, statusForVisitors, sumOverProjects } from "../admin/hidden-names.ts";
 import { createStateGauges } from "../admin/state-gauges.ts";
 import type { ScheduledBackupDeps, ScheduledBackups } from "../backup/scheduled-backups.ts";
 import { Closers } from "../closers.ts";
@@ -333,11 +334,24 @@ function adminServer(env: NodeEnv, parts: PortDeps, address: Address): Server {
     const { supernode } = parts;
     return describeRegistry({ clock: env.clock, health: life, local, role, supernode });
   };
+  const hidesNames = followLoginSetting(
+    env,
+    async () => (await parts.registry.requiresLogin?.()) === true,
+  );
   const pages = {
-    "/swarms": () => parts.supernode?.status() ?? null,
+    "/swarms": () => {
+      const { supernode } = parts;
+      return supernode && hidesNames().then((hidesAll) => statusForVisitors(supernode, hidesAll));
+    },
     "/nodes": () => parts.supernode?.nodes() ?? null,
   };
-  const renderMetrics = () => (parts.workers ?? env).renderMetrics();
+  const renderMetrics = async () => {
+    const [page, isHidden] = await Promise.all([
+      (parts.workers ?? env).renderMetrics(),
+      hidesNames(),
+    ]);
+    return isHidden ? sumOverProjects(page) : page;
+  };
   return createAdminServer(
     { ...env, renderMetrics },
     { health: life, debug, pages, refresh: () => gauges.refresh() },

@@ -6,6 +6,7 @@
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { createAdminServer } from "../admin/admin-server.ts";
+import { statusForVisitors } from "../admin/hidden-names.ts";
 import { Closers } from "../closers.ts";
 import { type Config, isLoopback, localUrl } from "../config/config.ts";
 import { unusedBySupernode } from "../config/unused.ts";
@@ -98,7 +99,7 @@ async function openAdminPort(
         describeConfig(role.config),
       ],
       pages: {
-        "/swarms": () => supernode.status(),
+        "/swarms": () => statusForVisitors(supernode),
         "/nodes": () => supernode.nodes(),
         "/findings": monitor.report,
       },

@@ -14,6 +14,7 @@ import { createMesh } from "@sampan/p2p/core";
 import { createExchange, type Exchange } from "@sampan/p2p/exchange";
 import { joinCluster } from "@sampan/p2p/identity";
 import { createMemoryPieces } from "@sampan/p2p/pieces";
+import { createRegistrySource } from "@sampan/p2p/source";
 import type { SupernodeStatus } from "@sampan/p2p/supernode";
 import {
   type BlobRequest,
@@ -213,6 +214,52 @@ test("a blob of the registry reaches a node that may read it, and is stored once
   deepEqual(await (await api("p2p/nodes?page=2")).json(), []);
   equal((await api("p2p/nodes?q=name")).status, 400);
   equal(((await (await api("kv")).json()) as ApiKvStatus).embedded?.writable, true);
+});
+
+test("without anonymous access, the admin port names no repository, and caches are told", async (context) => {
+  const world = await start(context);
+  const digest = await push(world, Buffer.alloc(500_000, "layer"));
+  const caller = { registry: world.registry.host, repository: "team/app", credential: basic };
+  await (await joinWith(context, world)).find({ ...caller, digest });
+  const put = async (path: string, type: string, body: object) => {
+    const headers = { authorization: basic, "content-type": type };
+    const response = await fetch(new URL(path, world.registry), {
+      method: "PUT",
+      headers,
+      body: JSON.stringify(body),
+    });
+    ok(response.ok, await response.text());
+  };
+  const accept = mediaTypes.ociIndex;
+  await put("/v2/team/app/manifests/v1", accept, {
+    schemaVersion: 2,
+    mediaType: accept,
+    manifests: [],
+  });
+  const limits = { stallMs: 30_000, connectionsMax: 1 };
+  const source = createRegistrySource(env, {
+    ...limits,
+    registries: null,
+    plainHttp: [],
+    node: "a",
+  });
+  context.after(() => source.close());
+  for (const isOpen of [true, false]) {
+    await put("/api/v2.0/configurations", "application/json", { anonymous_access: isOpen });
+    for (const head of [true, false]) {
+      const found = await source.manifest(
+        { ...caller, reference: "v1", accept, head },
+        context.signal,
+      );
+      ok(found.ok);
+      equal(found.value.isLoginRequired === true, !isOpen);
+    }
+    for (const path of ["swarms", "nodes", "debug", "metrics", "healthz", "readyz"]) {
+      const response = await fetch(`${world.admin}/${path}`);
+      equal(response.status, 200);
+      equal(/\bteam\b/.test(await response.text()), isOpen && path === "swarms", path);
+    }
+  }
 });
 
 test("a range of the registry's blob has only its pieces hashed", async (context) => {
