@@ -56,6 +56,11 @@ export function restoreReport(
     "Then check it:",
     "  sampan audit verify",
     "  sampan store check",
+    "The token key is replaced, but the other keys are the backup's, even if you revoked them since.",
+    "Repeat each rotation that came after the backup, with --revoke if the key had leaked:",
+    "  sampan keys rotate sealing",
+    "  sampan keys rotate master",
+    "  sampan keys rotate swarm-ca",
   ];
 
   const warnings: string[] = [];

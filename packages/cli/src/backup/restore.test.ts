@@ -61,6 +61,7 @@ test("a backup of a real registry", async (t) => {
     assert.ok(result.out.includes(`Restored the backup ${newest}`));
     assert.ok(result.out.includes(`sampan up --data '${at("a b")}'\n`));
     assert.match(result.out, /is not read-only/);
+    assert.match(result.out, /--revoke.*rotate sealing.*rotate master.*rotate swarm-ca/s);
     assert.match(result.err, /replication policies are enabled.*to-east/);
     assert.match(result.err, /preheat policies are enabled.*library\/warm/);
     const names = await readdir(at("original/cluster"));

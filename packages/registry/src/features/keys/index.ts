@@ -11,6 +11,7 @@ import { createKeyRoutes } from "./keys.api.ts";
 import { keyRotationStuck, masterKeyMissing, masterKeyUnused } from "./keys.health.ts";
 import { replaceRevivedKey } from "./lost-revocations.ts";
 import { createRotationJob } from "./rotation.job.ts";
+import { secretUnreadable } from "./secrets.health.ts";
 import type { SwarmKeys } from "./swarm-keys.ts";
 
 export { createMasterKeys, type MasterKeys } from "../../meta/master-keys.ts";
@@ -28,6 +29,11 @@ export function createKeysFeature(
   return {
     routes: createKeyRoutes(swarmKeys),
     loops: [createRotationJob(env, { store, masters })],
-    healthChecks: bindChecks({ env, store }, [keyRotationStuck, masterKeyMissing, masterKeyUnused]),
+    healthChecks: bindChecks({ env, store }, [
+      keyRotationStuck,
+      masterKeyMissing,
+      masterKeyUnused,
+      secretUnreadable,
+    ]),
   };
 }

@@ -80,10 +80,18 @@ function envelop(env: Env, { id, bytes }: OpenKey, content: Buffer): string {
 function contentOf(keys: readonly OpenKey[], sealed: string): Buffer | null {
   const [, , head = "", tail = ""] = sealed.split("$");
   const rest = Buffer.from(tail, "base64url");
-  if (sealed.startsWith(originalMark)) {
-    const original = keys.find((key) => key.isOriginal);
-    return original ? Buffer.concat([original.bytes, Buffer.from(head, "base64url"), rest]) : null;
-  }
-  const key = keys.find(({ id }) => id === head);
-  return key && sealed.startsWith(envelopeMark) ? decrypt(key.bytes, envelopeMark, rest) : null;
+  const key = keyOfSecret(keys, sealed);
+  if (key === undefined) return null;
+  return sealed.startsWith(originalMark)
+    ? Buffer.concat([key.bytes, Buffer.from(head, "base64url"), rest])
+    : decrypt(key.bytes, envelopeMark, rest);
+}
+
+/** Returns the key that has sealed the secret, if it is among these. */
+export function keyOfSecret<Key extends Pick<OpenKey, "id" | "isOriginal">>(
+  keys: readonly Key[],
+  sealed: string,
+): Key | undefined {
+  if (sealed.startsWith(originalMark)) return keys.find((key) => key.isOriginal);
+  return keys.find(({ id }) => sealed.startsWith(`${envelopeMark}${id}$`));
 }

@@ -35,7 +35,9 @@ export async function checkMasterKey(
     const cause = "message" in replaced.error ? replaced.error.message : "the store is busy";
     return err(`cannot replace the lost master key: ${cause}`);
   }
-  env.log.warn("replaced the lost master key; enter the stored secrets again", { lost: id });
+  env.log.warn("replaced the lost master key; `sampan doctor` lists the secrets to enter again", {
+    lost: id,
+  });
   return ok(null);
 }
 
