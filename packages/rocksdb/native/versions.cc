@@ -158,6 +158,12 @@ bool DecodeDataKey(const std::string& data_key, std::string* user_key) {
          DecodeUserKey({data_key.data(), data_key.size()}, 0, user_key);
 }
 
+bool HasVersionForm(ByteView key) {
+  size_t end = kDataKeyBytesMin;
+  while (end < key.length && At(key, end - 1) == kMarkerFull) end += kEncodedGroupBytes;
+  return end + kTimestampBytes == key.length;
+}
+
 std::string DataKeysEnd() { return std::string(1, kDataPrefix + 1); }
 
 std::string Hex(ByteView bytes) {
@@ -202,7 +208,7 @@ bool VisibleVersions::Decides(ByteView bytes) const {
 
 VisibleVersions::Step VisibleVersions::Look(ByteView key, ByteView record) {
   last_change_.clear();
-  if (key.length < kDataKeyBytesMin + kTimestampBytes) return Step::kMalformed;
+  if (!HasVersionForm(key)) return Step::kMalformed;
   const ByteView data_key = {key.data, key.length - kTimestampBytes};
   SetKey(data_key);
   if (decided_ || IsNewer(key)) return Pass();

@@ -29,6 +29,8 @@ constexpr int kRowsPassedMax = 8;
 void EncodeDataKey(ByteView user_key, std::string* data_key);
 // Returns false if the data key is malformed.
 bool DecodeDataKey(const std::string& data_key, std::string* user_key);
+// Returns true if the key consists of memcomparable groups and a timestamp.
+bool HasVersionForm(ByteView key);
 // Returns a key above all data keys.
 std::string DataKeysEnd();
 

@@ -38,8 +38,9 @@ uint32_t WordAt(const char* at) {
 
 std::string_view TextOf(ByteView bytes) { return {bytes.data, bytes.length}; }
 
+// This includes a malformed key between the versions, which must not pass for their end.
 bool IsVersionOf(ByteView key, const std::string& data_key) {
-  return key.length == data_key.size() + kTimestampBytes &&
+  return key.length >= data_key.size() &&
          std::memcmp(key.data, data_key.data(), data_key.size()) == 0;
 }
 
@@ -305,6 +306,7 @@ class VisibleReader {
       bool is_newer = false;
       bool has_left = false;
       for (int passed = 0; passed <= kRowsPassedMax && !has_left; passed++) {
+        if (!HasVersionForm(key)) return Fail(MalformedRecord(key));
         is_newer = versions_.IsNewer(key);
         if (!is_newer && versions_.Decides(rows_.RowValue())) {
           version.assign(TextOf(key));

@@ -247,7 +247,7 @@ export {
   restoreSource,
   unfinishedRestoreMessage,
 } from "./restore-source.ts";
-export { formOfRow } from "./row-form.ts";
+export { formOfRow, isRawRow } from "./row-form.ts";
 export {
   collectedMessage,
   type ResolvedTs,

@@ -1,11 +1,11 @@
 // A copy of the data key at a scan's position, needed because the iterator reuses its buffer.
 // hot path
 
+import { encodedEnd } from "./memcomparable.ts";
 import { timestampBytes } from "./timestamp.ts";
 
 const capacityBytesFirst = 256;
-/** The prefix and one memcomparable group. */
-const dataKeyBytesMin = 10;
+const prefixBytes = 1;
 
 export class RowKey {
   #buffer: Buffer = Buffer.allocUnsafe(capacityBytesFirst);
@@ -20,10 +20,10 @@ export class RowKey {
     return this.#length === 0;
   }
 
-  /** Copies the data key out of a version's key. Returns false if that key is too short. */
+  /** Copies the data key out of a version's key. Returns false and changes nothing if it has none. */
   set(version: Buffer): boolean {
     const length = version.length - timestampBytes;
-    if (length < dataKeyBytesMin) return false;
+    if (encodedEnd(version, prefixBytes) !== length) return false;
     if (length > this.#buffer.length) this.#buffer = Buffer.allocUnsafe(2 * length);
     version.copy(this.#buffer, 0, 0, length);
     this.#length = length;

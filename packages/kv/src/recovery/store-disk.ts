@@ -4,6 +4,7 @@
 //   01 53   PD's time (u64) when it last confirmed that copy
 
 import {
+  decodeDataKey,
   decodeLock,
   decodeVersionKey,
   encodeTimestamp,
@@ -78,12 +79,16 @@ export async function readKeyspaceIds(engine: Engine): Promise<readonly number[]
 
 /** Returns a timestamp at or after all of the store's locks and commits. */
 export async function readNewestTimestamp(engine: Engine): Promise<Timestamp> {
-  const ofLocks = await newestIn(engine, "lock", (_, value) => {
+  const ofLocks = await newestIn(engine, "lock", (key, value) => {
+    if (!decodeDataKey(key).ok) return [];
     const lock = decodeLock(value);
     return lock.ok ? [lock.value.startTs, lock.value.forUpdateTs, lock.value.minCommitTs] : [];
   });
   const bound = await readCommitBound(engine);
-  if (bound < timestampLimit) return latest(ofLocks, bound);
+  // The last bytes of a raw key in the write CF raise the bound as if they were a timestamp.
+  const record = await readStoreRecord(engine);
+  const hasRawKeys = record?.mode === "raw" || record?.strays === "some";
+  if (bound < timestampLimit && !hasRawKeys) return latest(ofLocks, bound);
   // The store has no useful bound, so every version is read.
   const ofCommits = await newestIn(engine, "write", (key) => {
     const version = decodeVersionKey(key);

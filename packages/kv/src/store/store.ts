@@ -186,12 +186,11 @@ export async function createStore(
   const { isDiskFull = () => false, inMemoryPessimisticLocks: keepsLocks = true } = options;
   const fullDisks = new FullDisks(env.clock, record.id, isDiskFull);
   const backend = await openBackend(env, { ...parts, applier, fullDisks, keepsLocks }, record.id);
-  const { held } = backend;
   const regions = new StoreRegions(backend, {
     storeId: record.id,
     apiVersion,
     writeBytesMax: writeBytesMaxDefault,
-    fullStore: (id) => fullDisks.blocking(held.byId(id)),
+    fullStore: (id) => fullDisks.blocking(backend.held.byId(id)),
   });
   const keys = await openKeys(env, { backend, engine, placement, regions }, record);
   const { admission, changes, keyMode, kind, mixed } = keys;
@@ -202,6 +201,7 @@ export async function createStore(
     ...backend,
     applier,
     limits: responseLimits,
+    mixing: keyMode,
     placement,
     regions,
   });
@@ -221,7 +221,7 @@ export async function createStore(
     leader,
     stale,
     gate,
-    held,
+    held: backend.held,
     flashback: new Flashback({ backend, regions, changes, scheduler }),
     admission,
     scheduler,

@@ -74,8 +74,9 @@ export class GcScan {
 
   step(version: Buffer, record: Buffer): GcStep {
     if (!this.#key.matches(version)) {
-      this.end();
+      // A malformed key can lie between two versions, so it must not release their delete record.
       if (!this.#key.set(version)) return "malformed";
+      this.#endKey();
     }
     if (this.#isBroken || isNewer(version, this.#invertedSafePoint)) return "kept";
     if (!this.#record.read(record)) {
@@ -103,6 +104,11 @@ export class GcScan {
 
   /** Must be called after the last row, or if the scan stops at a key boundary. */
   end(): void {
+    this.#endKey();
+    this.#key.clear();
+  }
+
+  #endKey(): void {
     if (this.#coveringDelete !== null) {
       this.#modifies.push({ type: "delete", family: "write", key: this.#coveringDelete });
     }
@@ -111,7 +117,6 @@ export class GcScan {
     this.#imported = null;
     this.#overwritten = 0;
     this.#isBroken = false;
-    this.#key.clear();
   }
 
   /** Returns the changes since the last call. Applying any prefix of them changes no read. */
@@ -128,6 +133,8 @@ export class GcScan {
     if (above !== null && above.trimmedFrom > this.#safePoint) {
       this.#retainedUntil = earliest(this.#retainedUntil, above.trimmedFrom);
     } else if (above !== null) {
+      // A repetition cannot hide a broken index. Equal rows have equal index entries, and equal
+      // entries name the same row, whose own versions stay if they differ.
       if (from !== null && haveSameShortValue(above.record, record)) return this.#remove(version);
       this.#overwritten += 1;
     }

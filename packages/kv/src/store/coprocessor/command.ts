@@ -41,7 +41,7 @@ export function createCoprocessorCommand(
     }
     const locks = locksFor(scheduler.locks, context, ranges);
     const view = new EngineView(engine, clock, engine.snapshot(), scheduler.applier.hot);
-    const source = { view, clock, readTs, ranges, locks };
+    const source = { view, clock, readTs, ranges, locks, mixing: scheduler.mixing };
     const respond = (answer: Answer): Maybe<Draft<Response>> => {
       const { response } = answer;
       if (!checksNewer(context) || response.regionError != null) return response;

@@ -164,6 +164,7 @@ export class LargeQueries {
       ranges,
       readTs: source.readTs,
       locks: source.locks,
+      mayBeMixed: source.mixing?.mayBeMixed === true,
       isBackground: this.#running < threads,
       pieceEntries: inPieces ? pieceEntries : null,
     };

@@ -4,6 +4,7 @@
 import type { Clock } from "@sampan/env";
 import type { Maybe } from "../../engine/engine.ts";
 import { PageReader } from "../../engine/row-page.ts";
+import type { Mixing } from "../key-mode/without-raw-rows.ts";
 import type { EngineView } from "../transactional/engine-view.ts";
 import type { SnapshotView } from "../transactional/snapshot-reader.ts";
 import type { Evaluation, Job, Outcome } from "./evaluation.ts";
@@ -12,6 +13,7 @@ import type { Slices } from "./slices.ts";
 
 export interface QuerySource extends PairSource {
   readonly view: EngineView;
+  readonly mixing?: Mixing;
 }
 
 export interface Query {

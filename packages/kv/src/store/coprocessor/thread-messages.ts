@@ -11,6 +11,8 @@ export interface Task extends Pick<PairSource, "locks" | "ranges" | "readTs"> {
   readonly job: Job;
   /** From `Engine.shareSnapshot`. */
   readonly token: number;
+  /** True if the snapshot may have raw rows to skip. */
+  readonly mayBeMixed?: boolean;
   /** See `RunOptions`. */
   readonly isBackground: boolean;
   /** A divisible request ends its run after about this many entries. With null it never does. */

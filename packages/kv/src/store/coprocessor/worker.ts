@@ -5,6 +5,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { type Clock, IoError } from "@sampan/env";
 import { createNodeClock, createNodeRandom } from "@sampan/env/node";
 import { borrowRocksSnapshot } from "../../engine/rocksdb.ts";
+import { withoutRawRows } from "../key-mode/without-raw-rows.ts";
 import { EngineView } from "../transactional/engine-view.ts";
 import { Evaluation } from "./evaluation.ts";
 import { isDivisible } from "./pieces.ts";
@@ -47,7 +48,7 @@ parentPort?.on("message", async (request: ThreadRequest) => {
 });
 
 async function runTask(id: number, task: Task): Promise<Run> {
-  const { job, ranges, readTs, locks, isBackground, pieceEntries } = task;
+  const { job, ranges, readTs, locks, isBackground, pieceEntries, mayBeMixed = false } = task;
   const { engine, snapshot } = await borrowRocksSnapshot(task.token);
   const watch = watchReads(clock, engine, (isStalled) => respond({ id, isStalled }, []));
   try {
@@ -55,7 +56,8 @@ async function runTask(id: number, task: Task): Promise<Run> {
     const { isDescending, outcome } = evaluation;
     const push: Evaluation["push"] = (batch, isLast) =>
       onBehalfOf(id, () => evaluation.push(batch, isLast));
-    const source = { view: new EngineView(engine, clock, snapshot), clock, readTs, ranges, locks };
+    const rows = withoutRawRows(engine, clock, { mayBeMixed, isMixed: mayBeMixed });
+    const source = { view: new EngineView(rows, clock, snapshot), clock, readTs, ranges, locks };
     let divides: boolean | undefined;
     return await runInSlices({ isDescending, outcome, push }, source, {
       slices,

@@ -76,7 +76,7 @@ export class Importer {
     this.#deps = deps;
     this.#files = new StagedFiles(env.clock, deps.engine, stagingLimitsDefault);
     const { regions, safePoint } = deps.scheduler;
-    const reader = { engine: deps.engine, clock: env.clock, regions, safePoint };
+    const reader = { engine: deps.scheduler.engine, clock: env.clock, regions, safePoint };
     const { dispatcher, restorer } = deps;
     const write = (requests: AsyncIterable<WriteRequest>) => this.#write(requests);
     this.handlers = {

@@ -8,6 +8,7 @@ import {
   withReplicatedCluster,
 } from "../../client/testing/replicated-cluster.ts";
 import { dataKey, type KeyMode, versionKey } from "../../core/index.ts";
+import type { Family } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { page } from "../../pd/testing/page.ts";
 import { putStoreRecord } from "../store-records.ts";
@@ -19,7 +20,7 @@ const range = { startKey: Buffer.from("a"), endKey: Buffer.from("z") };
 const rawCounts = { raw: 300, transactional: 1 };
 
 /** Commits the key `b`, adds raw keys from `c0` on, and restarts the stores as in an upgrade. */
-async function mix(cluster: ReplicatedCluster, kind: KeyMode) {
+async function mix(cluster: ReplicatedCluster, kind: KeyMode, family: Family = "default") {
   cluster.network.isCalm = true;
   const { clock } = cluster.world.env;
   const client = await cluster.connect();
@@ -30,7 +31,7 @@ async function mix(cluster: ReplicatedCluster, kind: KeyMode) {
   for (const { id, node } of cluster.stores) {
     const batch = createWriteBatch();
     for (let n = 0; n < rawCounts[kind]; n++)
-      batch.put("default", Buffer.from(`zc${n}`), Buffer.of(1));
+      batch.put(family, Buffer.from(`zc${n}`), Buffer.of(1));
     putStoreRecord(batch, { id, apiVersion: "v1", mode: "raw" });
     await node.data.write(batch, { sync: true });
   }
@@ -105,6 +106,32 @@ for (const kind of ["transactional", "raw"] as const) {
     assert.equal(Object((await page(pd, "GET regions"))[1]).count, 2);
     assert.equal(await read(), long);
   });
+}
+
+for (const family of ["lock", "write"] as const) {
+  test(`a raw key in the family ${family} stays, and blocks no transactional request`, () =>
+    withReplicatedCluster(1, async (cluster) => {
+      const { client, clock, context, rawKeys, store } = await mix(
+        cluster,
+        "transactional",
+        family,
+      );
+      const version = await client.timestamp();
+      await clock.sleep(30_000);
+      // A stale read shows that the resolved timestamp advances.
+      for (const staleRead of [false, true]) {
+        const scan = { context: { ...context, staleRead }, version, limit: 9 };
+        const { pairs, regionError } = await call(store, "KvScan", scan);
+        assert.deepEqual(
+          [regionError, pairs.map(({ key }) => `${Buffer.from(key)}`)],
+          [null, ["b"]],
+        );
+      }
+      const found = await call(store, "KvScanLock", { context, maxVersion: version });
+      assert.deepEqual([found.regionError, found.error, found.locks], [null, null, []]);
+      assert.deepEqual((await rawKeys(family)).at(-1), Buffer.from("c0"));
+      await client.close();
+    }));
 }
 
 test("a region with an unencoded boundary splits at any raw key, but not between versions", () => {

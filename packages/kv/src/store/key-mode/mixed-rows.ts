@@ -171,7 +171,8 @@ export class MixedRows {
     if (lock !== null && decodeLock(lock).ok) return true;
     const versions = engine.iterate("write", { ...forward, ...versionRange(key, timestampMax) });
     try {
-      return (await versions.next()) && decodeWrite(versions.value).ok;
+      while (await versions.next()) if (decodeWrite(versions.value).ok) return true;
+      return false;
     } finally {
       versions.close();
     }

@@ -11,6 +11,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import {
   dataKey,
+  dataRange,
   encodeLock,
   encodeTimestamp,
   encodeWrite,
@@ -19,6 +20,7 @@ import {
   newWrite,
   type Timestamp,
   versionKey,
+  versionRange,
   type Write,
 } from "../../core/index.ts";
 import type { Engine, ReadRange, WriteBatch } from "../../engine/engine.ts";
@@ -27,6 +29,8 @@ import { openRocksEngine } from "../../engine/rocksdb.ts";
 import { PageReader } from "../../engine/row-page.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import { withoutRawRows } from "../key-mode/without-raw-rows.ts";
+import { collectVersions } from "./collect-versions.ts";
 import { EngineView, noLocks } from "./engine-view.ts";
 import { type Batch, type SnapshotRead, SnapshotReader } from "./snapshot-reader.ts";
 import { nameOf } from "./sorted-names.ts";
@@ -315,6 +319,69 @@ onEngines("a malformed record and a missing value are reported as corrupt", asyn
         await assert.rejects(read, (error) => errorCode(error) === "corrupt");
       }
     }
+  }
+});
+
+function mixed(engine: Engine): Engine {
+  const rows = withoutRawRows(engine, env.clock, { mayBeMixed: true, isMixed: true });
+  return { ...withWrites(engine, engine.write.bind(engine)), ...rows };
+}
+
+onEngines("raw rows change no read, even between versions, and survive GC", async (hot, reopen) => {
+  const keys = [0, 1, 2, 3].map(keyAt);
+  await write(hot, (batch) => {
+    for (const [index, key] of keys.entries()) {
+      commit(batch, key, 5n, Buffer.from("old"));
+      commit(batch, key, 9n, index === 1 ? null : Buffer.alloc(100 * index, "v"));
+    }
+  });
+  const locks = { ...noLocks, lockedKeys: null };
+  const results = async (engine: Engine) => {
+    const all: unknown[] = [await engine.first("write", versionRange(keyAt(2), 99n), null)];
+    for (const shape of [{}, { reverse: true }, { ranges: keys }]) {
+      const read = { ...plainRead, ...shape, locks };
+      all.push(await readAll(engine, read), await readAll(engine, read, () => 1));
+    }
+    return all;
+  };
+  const expected = await results(hot);
+  const raws = ["zl", "zkey 0000 and a long tail"].map((text) => Buffer.from(text));
+  for (const key of keys.slice(1, 3)) {
+    for (const at of [3n, 7n, 11n]) raws.push(Buffer.concat([versionKey(key, at), Buffer.of(255)]));
+  }
+  await write(hot, (batch) => {
+    for (const [at, key] of raws.entries()) {
+      const value = Buffer.from(["", "Paris", "DE", "Lisbon"][at % 4] ?? "");
+      for (const family of ["lock", "write"] as const) batch.put(family, key, value);
+    }
+  });
+  assert.deepEqual(await results(mixed(hot)), expected);
+  await assert.rejects(readAll(hot, plainRead), { code: "corrupt" });
+  const engine = await reopen();
+  assert.deepEqual(await results(mixed(engine)), expected);
+
+  const options = { safePoint: 2n ** 63n, signal: null };
+  await collectVersions({ env, engine, pauseMs: 0 }, dataRange(noBytes, null), options);
+  assert.deepEqual(await results(mixed(engine)), expected);
+  assert.ok(!(await engine.getMany("write", raws, null)).includes(null));
+});
+
+onEngines("a record with a damaged key or value does not pass for a raw row", async (engine) => {
+  const [key, startTs] = [keyAt(1), 2n ** 58n];
+  const lock = encodeLock(newLock({ type: "put", primary: key, startTs, ttlMs: 1n }));
+  const record = encodeWrite(newWrite("put", startTs, noBytes));
+  const read = { ...plainRead, locks: { ...noLocks, lockedKeys: null } };
+  for (const [family, name, value] of [
+    ["write", versionKey(key, 5n).subarray(0, -1), record],
+    ["write", versionKey(key, 5n), noBytes],
+    ["lock", dataKey(key).subarray(0, -1), lock],
+    ["lock", dataKey(key), noBytes],
+  ] as const) {
+    await write(engine, (batch) => batch.put(family, name, value));
+    for (const reverse of [false, true]) {
+      await assert.rejects(readAll(mixed(engine), { ...read, reverse }), { code: "corrupt" });
+    }
+    await write(engine, (batch) => batch.delete(family, name));
   }
 });
 

@@ -19,6 +19,7 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Applier } from "../apply.ts";
 import type { Command, CommandName } from "../commands.ts";
 import { GcSafePoint } from "../gc-safe-point.ts";
+import { type Mixing, unmixed, withoutRawRows } from "../key-mode/without-raw-rows.ts";
 import { Latches } from "../latches.ts";
 import type { PlacementDriver } from "../placement.ts";
 import { type Proposer, regionIdOf } from "../regions/propose.ts";
@@ -48,6 +49,7 @@ export interface TxnSchedulerDeps extends Pick<LocalRows, "ingested"> {
   /** It must be open before the first command. */
   readonly applier: Applier;
   readonly memoryLocks: MemoryLocks;
+  readonly mixing?: Mixing;
   readonly limits?: ResponseLimits;
   readonly placement: PlacementDriver;
   readonly regions: RegionGuard;
@@ -85,6 +87,7 @@ export type TxnCommand<Name extends CommandName> = (
 export class TxnScheduler {
   readonly env: Env;
   readonly engine: EngineReader;
+  readonly mixing: Mixing;
   readonly proposer: Proposer;
   readonly regions: RegionGuard;
   readonly local: LocalRows;
@@ -106,9 +109,12 @@ export class TxnScheduler {
 
   constructor(env: Env, deps: TxnSchedulerDeps) {
     this.env = env;
-    this.engine = deps.applier.engine;
+    this.mixing = deps.mixing ?? unmixed;
+    const { engine: allRows } = deps.applier;
+    const engine = { ...allRows, ...withoutRawRows(allRows, env.clock, this.mixing) };
+    this.engine = engine;
     this.proposer = deps.proposer;
-    this.local = { engine: deps.applier.engine, ingested: deps.ingested };
+    this.local = { engine, ingested: deps.ingested };
     this.regions = deps.regions;
     this.#placement = deps.placement;
     this.waits = new LockWaits(env, deps.waits ?? null);
