@@ -38,8 +38,9 @@ export function makeKeyPair({ name, years = [2020, 2120], untilMs }: Certificate
 
 function tlv(tag: number, value: Buffer): Buffer {
   const { length } = value;
-  const short = length < 0x80 ? [length] : [0x82, length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.from([tag, ...short]), value]);
+  // DER requires the shortest form of a length.
+  const long = length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
+  return Buffer.concat([Buffer.from([tag, ...(length < 0x80 ? [length] : long)]), value]);
 }
 
 function sequence(...parts: Buffer[]): Buffer {
