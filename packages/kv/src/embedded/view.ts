@@ -87,6 +87,7 @@ export class View {
       rows.push(isPending(row) ? await row : row);
       missed.push({ index, name });
     }
+    if (missed.length === 0) return values;
     const looked = this.#values(rows);
     const read = isPending(looked) ? await looked : looked;
     missed.forEach(({ index, name }, at) => {

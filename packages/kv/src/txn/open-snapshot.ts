@@ -51,37 +51,37 @@ export class OpenSnapshot implements Snapshot {
   async get(key: Key): Promise<Uint8Array | null> {
     this.#checkUse();
     checkKey(key);
-    return this.#deps.view.get(key);
+    return await this.#deps.view.get(key);
   }
 
   async getMany(keys: readonly Key[]): Promise<(Uint8Array | null)[]> {
     this.#checkUse();
     checkReadKeys(keys);
-    return this.#deps.view.getMany(keys);
+    return await this.#deps.view.getMany(keys);
   }
 
   async scan(range: Range, options: ScanOptions): Promise<Entry[]> {
     this.#checkUse();
     checkScan(range, options);
-    return this.#deps.view.scan(range, options);
+    return await this.#deps.view.scan(range, options);
   }
 
   async scanLatin1(range: Range, options: ScanOptions): Promise<Latin1Entries> {
     this.#checkUse();
     checkScan(range, options);
-    return this.#deps.view.scanLatin1(range, options);
+    return await this.#deps.view.scanLatin1(range, options);
   }
 
   async scanJoined(range: Range, options: JoinOptions): Promise<JoinedKeys> {
     this.#checkUse();
     checkScan(range, options);
-    return this.#deps.view.scanJoined(range, options);
+    return await this.#deps.view.scanJoined(range, options);
   }
 
   async count(range: Range, options: CountOptions): Promise<CountedKeys> {
     this.#checkUse();
     checkCount(range, options);
-    return this.#deps.view.count(range, options);
+    return await this.#deps.view.count(range, options);
   }
 
   release(): void {

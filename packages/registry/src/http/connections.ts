@@ -33,6 +33,7 @@ interface Queue {
   /** True if the last response refused a write with 503. Its client waits before it retries. */
   wasRefused: boolean;
   readonly noteUse: () => void;
+  readonly onResponseClose: (this: ServerResponse) => void;
 }
 
 export class Connections {
@@ -60,6 +61,11 @@ export class Connections {
           queue.usedMs = tracking?.clock.monotonic() ?? 0;
           queue.bytesRead = socket.bytesRead;
         },
+        onResponseClose() {
+          queue.noteUse();
+          // The body of a refused request may end after the response.
+          if (!this.req.complete) this.req.on("end", queue.noteUse);
+        },
       };
       this.#queues.set(socket, queue);
       socket.once("close", () => {
@@ -74,10 +80,7 @@ export class Connections {
       dropOver(queue.exchanges);
       queue.isFresh = false;
       queue.exchanges.push({ request, response });
-      if (tracking === undefined) return;
-      // The body of a refused request may end after the response.
-      request.on("end", queue.noteUse);
-      response.on("close", queue.noteUse);
+      if (tracking !== undefined) response.on("close", queue.onResponseClose);
     };
     server.prependListener("request", enter);
     // Node sends `100 Continue` itself unless this event has a listener, so do not add the first.

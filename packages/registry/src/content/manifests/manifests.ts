@@ -1,7 +1,7 @@
 // Reads manifests for pulls and listings. Hot path.
 
 import { IoError } from "@sampan/env";
-import type { Reader } from "@sampan/kv/txn";
+import type { Key, Reader } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName, Tag } from "@sampan/oci/model";
 import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
 import type { WriteStamp } from "../tags/tag-ages.core.ts";
@@ -43,14 +43,25 @@ export async function statManifest(
   repository: RepositoryName,
   reference: Reference,
 ): Promise<ManifestStat | null> {
-  if (reference.type === "tag") {
-    const value = await reader.get(tagKey(repository, reference.tag));
-    return value === null ? null : decodeTag(value);
-  }
+  return decodeStat(reference, await reader.getMany(statKeys(repository, reference)));
+}
+
+/** The keys that `statManifest` reads, for a caller that adds its own to the same read. */
+export function statKeys(repository: RepositoryName, reference: Reference): Key[] {
+  if (reference.type === "tag") return [tagKey(repository, reference.tag)];
   const { digest } = reference;
-  const keys = [manifestKey(repository, digest), originKey({ repository, digest })];
-  const [link = null, origin = null] = await reader.getMany(keys);
-  return link === null ? null : withOrigin(statOf(digest, link), origin);
+  return [manifestKey(repository, digest), originKey({ repository, digest })];
+}
+
+/** `values` are those of `statKeys`. */
+export function decodeStat(
+  reference: Reference,
+  values: readonly (Uint8Array | null)[],
+): ManifestStat | null {
+  const record = values[0] ?? null;
+  if (record === null) return null;
+  if (reference.type === "tag") return decodeTag(record);
+  return withOrigin(statOf(reference.digest, record), values[1] ?? null);
 }
 
 /**
@@ -66,7 +77,9 @@ export async function findManifest(
   const value = await reader.get(tagKey(repository, reference.tag));
   if (value === null) return null;
   const tag = decodeTag(value);
-  return { ...tag, content: contentOf(tag.digest, await reader.get(contentKey(tag.digest))) };
+  const content = contentOf(tag.digest, await reader.get(contentKey(tag.digest)));
+  // Extending the new record is much faster than a spread.
+  return Object.assign(tag, { content });
 }
 
 async function findByDigest(

@@ -89,7 +89,7 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
   if (found === null) return await missing(context, call);
   if (!context.damage.isVerified(found)) await refuseDamaged(context, found);
   const { actor, tag } = pullerOf(call, reference.value);
-  notePull(context, call, found, { actor, tag, isCounted, client: call });
+  notePull(context, call, found, { actor, tag, isCounted });
   const opening = context.pulls.open?.();
   if (opening) await opening;
   const { content, digest, bytes } = found;
@@ -113,7 +113,8 @@ export function cacheOf(
   { env }: DistributionContext,
   { request }: Call,
 ): Pick<PulledBy, "cache" | "lostMs"> {
-  const identity = parseCacheIdentity(headerOf(request, cacheHeader), env.clock.now());
+  const header = headerOf(request, cacheHeader);
+  const identity = header === null ? null : parseCacheIdentity(header, env.clock.now());
   if (identity !== null) {
     const cache = `${shownAddress(request.clientAddress)} (${identity.id.slice(0, 12)})`;
     return { cache, lostMs: identity.lostMs };
@@ -129,17 +130,19 @@ function notePull(
   context: DistributionContext,
   call: Call,
   { digest, origin, lazyTag, pushedMs }: ManifestStat,
-  puller: PulledBy,
+  { actor, tag, isCounted, agoMs }: Pick<PulledBy, "actor" | "tag" | "isCounted" | "agoMs">,
 ): void {
   const { pulls } = context;
   const { repository } = call;
-  const by = { ...puller, pushedMs, ...cacheOf(context, call) };
+  const { cache, lostMs } = cacheOf(context, call);
+  // An object that extends a spread is slow both to build and to read.
+  const by = { actor, tag, isCounted, agoMs, client: call, pushedMs, cache, lostMs };
   if (lazyTag !== undefined) pulls.note(repository, lazyTag.original, { ...by, tag: lazyTag.base });
   else if (origin?.isPushed === false) pulls.note(repository, origin.original, by);
   else {
     pulls.note(repository, digest, by);
     // The digest is also a user's artifact, so both get the time, but the pull is counted once.
-    if (origin) pulls.note(repository, origin.original, { agoMs: 0, ...by, actor: null });
+    if (origin) pulls.note(repository, origin.original, { ...by, agoMs: agoMs ?? 0, actor: null });
   }
 }
 

@@ -9,6 +9,11 @@ export interface RequestMetrics {
   sent(reply: Reply): void;
 }
 
+interface RouteLabels {
+  readonly labels: Labels;
+  readonly byStatus: Map<number, Labels>;
+}
+
 /** Seconds. */
 const buckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60];
 
@@ -25,29 +30,23 @@ export function createRequestMetrics(metrics: Metrics): RequestMetrics {
   const sentBytes = metrics.counter("sampan_registry_sent_bytes_total", {
     help: "Bytes of blobs and manifests sent to clients.",
   });
-  const requestLabels = new Map<string, Map<number, Labels>>();
-  const timeLabels = new Map<string, Labels>();
+  /** By path, then by method. A joined key would have to be built and hashed for each request. */
+  const routes = new Map<string, Map<string, RouteLabels>>();
 
-  function labelsOf(path: string, method: string, status: number): Labels {
-    const key = method + path;
-    let byStatus = requestLabels.get(key);
-    if (byStatus === undefined) {
-      byStatus = new Map();
-      requestLabels.set(key, byStatus);
-      timeLabels.set(key, { path, method });
-    }
-    let labels = byStatus.get(status);
-    if (labels === undefined) {
-      labels = { path, method, status: String(status) };
-      byStatus.set(status, labels);
-    }
-    return labels;
+  function routeOf(path: string, method: string): RouteLabels {
+    const known = routes.get(path)?.get(method);
+    if (known !== undefined) return known;
+    const route: RouteLabels = { labels: { path, method }, byStatus: new Map() };
+    routes.set(path, new Map(routes.get(path)).set(method, route));
+    return route;
   }
 
   return {
     answered(path, method, status, ms) {
-      requests.add(1, labelsOf(path, method, status));
-      seconds.observe(ms / 1000, timeLabels.get(method + path));
+      const { labels, byStatus } = routeOf(path, method);
+      if (!byStatus.has(status)) byStatus.set(status, { path, method, status: String(status) });
+      requests.add(1, byStatus.get(status));
+      seconds.observe(ms / 1000, labels);
     },
     sent({ body }) {
       if (body === null) return;

@@ -46,9 +46,9 @@ export interface Gate {
 type FullStore = Store & Partial<LongSnapshots>;
 
 export function gateStore(store: FullStore, gate: Gate): FullStore {
-  async function open(take: () => Promise<Snapshot>): Promise<Snapshot> {
+  function open(take: () => Promise<Snapshot>): Promise<Snapshot> {
     const { generation } = gate;
-    return new GatedSnapshot(await call(gate, generation, take), gate, generation);
+    return call(gate, generation, take).then((inner) => new GatedSnapshot(inner, gate, generation));
   }
   const longSnapshot = store.longSnapshot?.bind(store);
   return {
@@ -66,18 +66,32 @@ function checkGeneration(gate: Gate, generation: number): void {
   throw new IoError("unavailable", "the metadata store may have lost commits; retry the request");
 }
 
-async function call<T>(gate: Gate, generation: number, send: () => Promise<T>): Promise<T> {
+/** With `checksResult`, the result also has to pass the gate. Hot path. */
+async function call<T>(
+  gate: Gate,
+  generation: number,
+  send: () => Promise<T>,
+  checksResult = false,
+): Promise<T> {
+  let result: T;
   for (let isRetry = false; ; isRetry = true) {
     const waiting = gate.wait("read");
     if (waiting !== null) await waiting;
     checkGeneration(gate, generation);
     try {
-      return await send();
+      result = await send();
+      break;
     } catch (error) {
       gate.onFailure(error);
       if (isRetry || !(error instanceof ServerChangedError)) throw error;
     }
   }
+  if (checksResult) {
+    const waiting = gate.wait("read");
+    if (waiting !== null) await waiting;
+    checkGeneration(gate, generation);
+  }
+  return result;
 }
 
 /** Rolls a transaction back, so that it holds no lock while the store is checked. */
@@ -231,11 +245,7 @@ class GatedSnapshot implements Snapshot {
     this.#inner.release();
   }
 
-  async #read<T>(send: () => Promise<T>): Promise<T> {
-    const result = await call(this.#gate, this.#generation, send);
-    const waiting = this.#gate.wait("read");
-    if (waiting !== null) await waiting;
-    checkGeneration(this.#gate, this.#generation);
-    return result;
+  #read<T>(send: () => Promise<T>): Promise<T> {
+    return call(this.#gate, this.#generation, send, true);
   }
 }

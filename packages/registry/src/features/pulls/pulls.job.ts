@@ -34,13 +34,13 @@ export interface PulledBy {
   /** Null if the manifest was pulled by digest. */
   readonly tag: Tag | null;
   /** False records the pull in the audit log only, and leaves counts and pull times unchanged. */
-  readonly isCounted?: boolean;
+  readonly isCounted?: boolean | undefined;
   /** The age of a pull that a cache has served. Such a pull sets the pull time, but is not counted. */
-  readonly agoMs?: number;
+  readonly agoMs?: number | undefined;
   /** The client's address and any ID, if it is an agent, a supernode or a proxy cache. */
   readonly cache?: string | undefined;
   /** The last pulls of the caches that `cache` has lost. They replace those that it reported before. */
-  readonly lostMs?: readonly number[];
+  readonly lostMs?: readonly number[] | undefined;
   /** The push time of the tag or digest. */
   readonly pushedMs?: number | undefined;
 }

@@ -18,7 +18,7 @@ import {
   encodeContent,
   type ManifestContent,
 } from "../../content/manifests/content-records.ts";
-import { type ManifestStat, statManifest } from "../../content/manifests/manifests.ts";
+import { decodeStat, type ManifestStat, statKeys } from "../../content/manifests/manifests.ts";
 import {
   blobKey,
   bytes,
@@ -56,16 +56,17 @@ export interface CheckedStat extends ManifestStat {
   readonly mayLackParts?: boolean;
 }
 
-/** As `statManifest`, but returns null for a damaged manifest. Both reads are sent together. */
+const markKeys = [damagedManifestsKey(), hasSuspectsKey()];
+
+/** As `statManifest`, and also in one read, but returns null for a damaged manifest. Hot path. */
 export async function statUndamagedManifest(
   reader: Reader,
   repository: RepositoryName,
   reference: Reference,
 ): Promise<CheckedStat | null> {
-  const [found, [listed = null, flag = null]] = await Promise.all([
-    statManifest(reader, repository, reference),
-    reader.getMany([damagedManifestsKey(), hasSuspectsKey()]),
-  ]);
+  const values = await reader.getMany(markKeys.concat(statKeys(repository, reference)));
+  const [listed = null, flag = null] = values;
+  const found = decodeStat(reference, values.slice(markKeys.length));
   if (found === null || decodeDamagedManifests(listed).includes(found.digest)) return null;
   return flag === null ? found : { ...found, mayLackParts: true };
 }
