@@ -12,7 +12,7 @@ import {
 import { run } from "#harness/command";
 import type { Contender } from "../harness/process.ts";
 import { BenchRefusal } from "../harness/result.ts";
-import { type Build, createSampan } from "./sampan.ts";
+import { adminPassword, type Build, createSampan } from "./sampan.ts";
 
 /** Builds the release on first use. */
 export async function prepareReleasedSampan(
@@ -41,13 +41,17 @@ export async function prepareReleasedProgram(version: ReleasedVersion): Promise<
 }
 
 /** A peer that has the release's version as its name, and is built when it starts. */
-export function releasedPeer(version: ReleasedVersion): Contender {
+export function releasedPeer(
+  version: ReleasedVersion,
+  auth: "none" | "password" = "none",
+): Contender {
   return {
     name: version,
     missing: () => releasedNeed(version).whyUnavailable(),
     async start(directory) {
-      const released = await prepareReleasedSampan(version, {});
-      return { ...(await released.start(join(directory, version))), name: version };
+      const { program, settings } = await prepareReleasedBuild(version);
+      const running = await createSampan(auth, settings, program).start(join(directory, version));
+      return { ...running, name: version, ...(auth === "password" && { password: adminPassword }) };
     },
   };
 }

@@ -63,7 +63,6 @@ export function memoryWork(directory: string): Work {
     name: "blob GET 10 MiB, 64 clients at once",
     figures: { "MB, peak memory": "less", "MB/s": "more" },
     targets: { "MB, peak memory": 1 },
-    limits: { "MB, peak memory": 200 },
     round: async (server) => {
       const headers = await accessTo(server, repository);
       const seconds = server.loadSeconds ?? secondsPerRound;

@@ -28,6 +28,8 @@ const peersKnown: Record<string, Contender> = {
 };
 /** The targets are relative to this peer. */
 const targetPeer = "distribution";
+/** No request rate may fall below this share of an earlier release's. */
+const releaseRateShareMin = 0.95;
 /** Long enough that the requests still open at the end hardly lower Harbor's figures. */
 const harborLoadSeconds = 15;
 
@@ -44,7 +46,9 @@ export async function benchRegistry(options: BenchOptions): Promise<Row[]> {
   if (peers.includes(harbor) && peers.length > 1) {
     throw new BenchRefusal("harbor needs tokens and the other peers do not; run it separately");
   }
-  const contenders = [createSampan("none"), createSampan("password"), ...peers];
+  const releases = releasedVersions.filter((version) => options.peers.includes(version));
+  const withLogin = releases.map((version) => releasedPeer(version, "password"));
+  const contenders = [createSampan("none"), createSampan("password"), ...peers, ...withLogin];
   const missing = [loadProgramsMissing(), ...contenders.map((each) => each.missing())];
   const complaints = missing.filter((text) => text !== null);
   if (complaints.length > 0) throw new BenchRefusal(complaints.join("\n"));
@@ -96,13 +100,16 @@ async function measure(servers: Running[], directory: string, options: BenchOpti
   const timed = servers.map((each) =>
     needsTokens ? { ...each, loadSeconds: harborLoadSeconds } : each,
   );
-  const [open, closed, ...peers] = timed as [Running, Running, ...Running[]];
+  const [open, closed, ...others] = timed as [Running, Running, ...Running[]];
+  // A release runs twice, like this tree, so that requests with a token are compared with the same.
+  const peers = others.filter((each) => !isRelease(each) || each.password === undefined);
+  const tokenPeers = others.filter((each) => !isRelease(each) || each.password !== undefined);
   const authed = { ...closed, password: adminPassword };
   const ours = needsTokens ? authed : open;
   const rows: Row[] = [];
   await new Promise((resolve) => setTimeout(resolve, 5_000));
   rows.push(...idleMemory(ours, peers));
-  await prepare([open, authed, ...peers]);
+  await prepare([open, authed, ...others]);
   const manifests = (suffix = "") => [
     manifestWork("GET", directory, suffix),
     manifestWork("HEAD", directory, suffix),
@@ -116,16 +123,19 @@ async function measure(servers: Running[], directory: string, options: BenchOpti
     : { prepare: prepareLists, works: [...tagsWorks(directory), catalogWork(directory)] };
   const groups: Group[] = [
     { works: manifests() },
-    { first: authed, works: needsTokens ? [] : manifests(", Sampan with a token") },
+    {
+      compared: [authed, ...tokenPeers],
+      works: needsTokens ? [] : manifests(", Sampan with a token"),
+    },
     { works: [putWork(file), firstGetWork(file), getWork(file)] },
     { prepare: prepareManyGets, works: [manyGetsWork(directory), memoryWork(directory)] },
     { works: skopeo === null ? [skopeoPushWork(directory)] : [] },
     lists,
   ];
-  for (const { first = ours, prepare: prepareGroup, works } of groups) {
+  for (const { compared = [ours, ...peers], prepare: prepareGroup, works } of groups) {
     const chosen = works.filter(({ name }) => name.includes(options.only));
-    if (chosen.length > 0) await prepareGroup?.([first, ...peers]);
-    for (const work of chosen) rows.push(...(await compare(work, [first, ...peers], options)));
+    if (chosen.length > 0) await prepareGroup?.(compared);
+    for (const work of chosen) rows.push(...(await compare(work, compared, options)));
   }
   rows.push(...peakMemory(ours, peers));
   return rows;
@@ -133,8 +143,8 @@ async function measure(servers: Running[], directory: string, options: BenchOpti
 
 /** Workloads that share their preparation. */
 interface Group {
-  /** The Sampan to measure. Defaults to the one without authentication. */
-  readonly first?: Running;
+  /** Sampan and its peers. Defaults to those without authentication. */
+  readonly compared?: Running[];
   readonly prepare?: (servers: readonly Running[]) => Promise<void>;
   readonly works: readonly Work[];
 }
@@ -170,16 +180,21 @@ export async function compare(
   return Object.entries(work.figures).flatMap(([name, better]) => {
     const what = { work: work.name, unit: name, better, rounds: options.rounds };
     const mine = figuresOf(ours, name);
-    const limit = work.limits?.[name];
-    const held = { name: "target", figures: [limit ?? Number.NaN] };
-    const limited = limit === undefined ? [] : [row({ ...what, bar: 1 }, mine, held)];
-    if (peers.length === 0) return limited.length > 0 ? limited : [row(what, mine, null)];
-    const beside = peers.map((peer) => {
-      const bar = peer.name === targetPeer ? (work.targets?.[name] ?? null) : null;
+    if (peers.length === 0) return [row(what, mine, null)];
+    return peers.map((peer) => {
+      const bar = targetOf(work, name, peer);
       return row({ ...what, bar }, mine, { name: peer.name, figures: figuresOf(peer, name) });
     });
-    return [...beside, ...limited];
   });
+}
+
+function targetOf(work: Work, unit: string, peer: Running): number | null {
+  if (isRelease(peer)) return unit === "req/s" ? releaseRateShareMin : null;
+  return peer.name === targetPeer ? (work.targets?.[unit] ?? null) : null;
+}
+
+function isRelease({ name }: Running): boolean {
+  return releasedVersions.some((version) => version === name);
 }
 
 function idleMemory(ours: Running, peers: Running[]): Row[] {

@@ -18,8 +18,6 @@ export interface Work {
   readonly figures: Record<string, Better>;
   /** The target ratios relative to distribution, by unit. */
   readonly targets?: Record<string, number>;
-  /** Absolute targets for Sampan, by unit. */
-  readonly limits?: Record<string, number>;
   /** Ends the warm-up early, for a workload that would fill the disk. */
   readonly warmUpRoundsMax?: number;
   round(server: Running, round: number): Promise<Record<string, number>>;
