@@ -3,6 +3,7 @@
 
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { benchFootprint } from "./footprint/footprint.ts";
 import { createMemoryLimit } from "./harness/memory-limit.ts";
 import { renderPlot } from "./harness/plot.ts";
 import {
@@ -60,6 +61,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   backup: benchBackup,
   collection: benchCollection,
   deletion: benchDeletion,
+  footprint: benchFootprint,
   "harbor-import": benchHarborImport,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
@@ -104,12 +106,16 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   registry       manifests, blobs, lists and memory; peers: a release such as 0.3.0, distribution, zot, harbor
                  (an empty Harbor at HARBOR_URL with HARBOR_PASSWORD, which is written to; its CPU
                  and memory are those of the processes in HARBOR_PIDS and their descendants)
+                 (--only connections: the request rates)
                  (--only store: GET and push on the embedded store, PostgreSQL and a KV cluster)
                  (--only workers: the same on PostgreSQL, with one worker and with two)
   backup         time and memory of backups, a restore and a rebuild (SAMPAN_BENCH_DATA=DIR reuses the data)
   registry-size  reads of one repository, alone and among 10,000 others
   collection     garbage collection speed and its effect on concurrent pushes
   deletion       deleting a repository with 5,000 artifacts (SAMPAN_BENCH_DATA=DIR reuses the data)
+  footprint      CPU time and memory of commands, a registry's start, 64 pulls and a P2P pull; peers: 0.4.0,
+                 distribution and nginx (default), none (--only command, registry, plain, TLS or P2P,
+                 or several: "plain|TLS")
   harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0
@@ -164,7 +170,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                production: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
                kv-overload, rocksdb, tidb, tidb-hot-row, trust and undo
-  --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, kv, kv-cluster,
+  --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, footprint, kv, kv-cluster,
                kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
                portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb accept
                alternatives: "read-write|TPC-C"

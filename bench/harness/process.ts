@@ -76,22 +76,22 @@ export async function startServer(command: Command): Promise<Running> {
     await stop();
     throw error;
   });
+  return { name: command.name, url: command.url, pid, ...usageOf(pid), stop };
+}
+
+export function usageOf(pid: number): Pick<Running, "cpuSeconds" | "memory" | "startRecentPeak"> {
   let peakBefore = 0;
   const memory = () => {
     const { now, recent } = readMemory(pid);
     return { now, recent, peak: Math.max(peakBefore, recent) };
   };
   return {
-    name: command.name,
-    url: command.url,
-    pid,
     cpuSeconds: () => cpuSeconds(pid),
     memory,
     startRecentPeak: () => {
       peakBefore = memory().peak;
       resetPeak(pid);
     },
-    stop,
   };
 }
 
@@ -161,15 +161,16 @@ const quietMsMax = 120_000;
 
 /** Waits until background work, such as compaction, has finished. Returns false if it gives up. */
 export async function untilQuiet(
-  server: Running,
+  server: Pick<Running, "cpuSeconds">,
   forMs = quietMs,
   msMax = quietMsMax,
+  cpuShare = quietCpuShare,
 ): Promise<boolean> {
   for (const endMs = performance.now() + msMax; performance.now() < endMs; ) {
     const before = server.cpuSeconds();
     await new Promise((resolve) => setTimeout(resolve, forMs));
     const share = ((server.cpuSeconds() - before) * 1000) / forMs;
-    if (Number.isNaN(share) || share < quietCpuShare) return true;
+    if (Number.isNaN(share) || share < cpuShare) return true;
   }
   return false;
 }

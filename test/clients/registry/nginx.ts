@@ -32,13 +32,19 @@ export async function startNginx(folder: string, guide: string, issued: Issued):
 
 /** `servers` goes into the `http` block. Resolves when nginx listens on `address`. */
 export async function runNginx(folder: string, servers: string, address: string): Promise<Nginx> {
+  const args = await writeNginxConfiguration(folder, servers);
+  const logFile = join(folder, "nginx.log");
+  const daemon = startDaemon("nginx", args, { logFile });
+  await daemon.ready(() => isListening(address));
+  return { stop: daemon.stop, logTail: async () => daemon.output().slice(-2000) };
+}
+
+/** Returns the arguments that start nginx with `servers` in its `http` block. */
+export async function writeNginxConfiguration(folder: string, servers: string): Promise<string[]> {
   const configuration = join(folder, "nginx.conf");
   await writeFile(join(folder, "servers.conf"), servers);
   await writeFile(configuration, around(folder));
-  const logFile = join(folder, "nginx.log");
-  const daemon = startDaemon("nginx", ["-c", configuration, "-p", folder], { logFile });
-  await daemon.ready(() => isListening(address));
-  return { stop: daemon.stop, logTail: async () => daemon.output().slice(-2000) };
+  return ["-c", configuration, "-p", folder];
 }
 
 /** Extracts the guide's only nginx code block. */

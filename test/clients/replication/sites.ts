@@ -94,13 +94,17 @@ export async function startDistribution(bench: Workspace): Promise<Server> {
   };
 }
 
-export function distributionConfiguration(data: string, listen: string): string {
+export function distributionConfiguration(
+  data: string,
+  listen: string,
+  tls?: { readonly certificate: string; readonly key: string },
+): string {
   return `version: 0.1
 log: { level: error, accesslog: { disabled: true } }
 storage:
   filesystem: { rootdirectory: ${data}, maxthreads: 100 }
   delete: { enabled: true }
   cache: { blobdescriptor: inmemory }
-http: { addr: "${listen}" }
+http: ${JSON.stringify({ addr: listen, tls })}
 `;
 }
