@@ -131,6 +131,22 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
       },
     },
     {
+      name: "lets a store without a memory limit plan from its request",
+      run: async () => {
+        for (const [value, planned] of [
+          ["resources.requests.memory=1.5Gi", "1536MiB"],
+          ["resources.requests.memory=64M", "128MiB"],
+          ["resources.limits.memory=2Gi", undefined],
+          ["settings.memoryLimit=3GiB", "3GiB"],
+        ]) {
+          const text = JSON.stringify(
+            await render("sampan", `--set=kv.enabled=true,kv.store.${value}`),
+          );
+          assert.equal(/"SAMPAN_MEMORY_LIMIT","value":"(\w+)"/.exec(text)?.[1], planned, value);
+        }
+      },
+    },
+    {
       name: "gives each store of a pod its ports, and scrapes them all",
       run: async () => {
         const values = "kv.enabled=true,metrics.serviceMonitor.enabled=true,kv.store.perPod=";

@@ -104,6 +104,20 @@ spec:
 {{- end }}
 
 {{/*
+The memoryLimit of a store that has only a request, within the setting's range. It would otherwise plan
+for half of the node. The result is empty if the store has a limit, that setting, or no request.
+*/}}
+{{- define "sampan.kv.requestedMemory" -}}
+{{- $request := ((.resources).requests).memory -}}
+{{- if and $request (not ((.resources).limits).memory) (not (hasKey .settings "memoryLimit")) -}}
+  {{- $unit := regexFind "[A-Za-z]+$" (toString $request) -}}
+  {{- $units := dict "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+  {{- $bytes := mulf (trimSuffix $unit (toString $request)) (get $units $unit | default 1) -}}
+  {{- divf $bytes 1048576 | int | max 128 | min 1048576 }}MiB
+{{- end -}}
+{{- end }}
+
+{{/*
 (list $ COMPONENT SETTINGS): the container of `pd` or `store`, without its name and arguments.
 insecureListen is for the metrics port; with TLS, the gRPC port still requires a client certificate.
 */}}

@@ -34,6 +34,9 @@
           {{- if ne (include "sampan.kv.furtherStores" $store) "0" }}
           {{- $_ := set $settings "stores" (int .Values.kv.store.perPod) }}
           {{- end }}
+          {{- with include "sampan.kv.requestedMemory" .Values.kv.store }}
+          {{- $_ := set $settings "memoryLimit" . }}
+          {{- end }}
           {{- include "sampan.kv.container" (append $store $settings) | nindent 10 }}
       volumes:
         {{- include "sampan.kv.volumes" . | nindent 8 }}
