@@ -4,6 +4,7 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { Readable } from "node:stream";
 import { type Env, err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import { statusTextWith } from "@sampan/oci/model";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { fastify } from "fastify";
@@ -71,8 +72,8 @@ export function createManagement(
   const context: Context = { env, store, auth, jobs, originOf, version: options.version };
   const routes: readonly Route[] = [...withRecording(deps.routes), openApiRoute(() => routes)];
   const limits: Limits = {
-    anonymous: new ResponseLimits(),
-    authenticated: new ResponseLimits(),
+    anonymous: new ResponseLimits(memoryBudget(env)),
+    authenticated: new ResponseLimits(memoryBudget(env)),
     writes: deps.writes,
   };
   const app = fastify({

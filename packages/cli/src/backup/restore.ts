@@ -1,6 +1,12 @@
 // `sampan backup restore`: writes a backup into an empty installation, without a running server.
 
-import { limitHeap, planMemory, settingNames, trimOnGrowth } from "@sampan/server/config";
+import {
+  limitHeap,
+  planMemory,
+  settingNames,
+  trimOnGrowth,
+  withMemoryBudget,
+} from "@sampan/server/config";
 import { backupPassphraseSettingNames, backupS3SettingNames } from "@sampan/server/config/backup";
 import type { Command } from "commander";
 import { binarySize } from "../admin/client/sizes.ts";
@@ -84,10 +90,12 @@ async function runRestore(
   const { restoreBackup, trimAllocator } = await import("@sampan/server/roles/restore");
   trimOnGrowth(() => void trimAllocator());
   const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
-  const env = createNodeEnv({
-    service: "restore",
-    log: { level: "warn", format: "pretty", ...stream },
-  });
+  const env = withMemoryBudget(
+    createNodeEnv({
+      service: "restore",
+      log: { level: "warn", format: "pretty", ...stream },
+    }),
+  );
   const progress = createProgressLine(terminal, env.clock);
   const restored = await restoreBackup(
     env,

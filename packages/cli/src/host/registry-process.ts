@@ -8,6 +8,7 @@ import {
   planMemory,
   readRegistrySecrets,
   trimOnGrowth,
+  withMemoryBudget,
 } from "@sampan/server/config";
 import type { RegistryReady } from "@sampan/server/roles/registry";
 import { CommandFailure } from "../failure.ts";
@@ -36,7 +37,10 @@ export async function runRegistryProcess(
   if (!withSecrets.ok) throw new CommandFailure(withSecrets.error, 2);
   const { config } = withSecrets.value;
   limitHeap(planMemory(config));
-  const env = await createProcessEnv(terminal, config, "registry");
+  const env = withMemoryBudget(
+    await createProcessEnv(terminal, config, "registry"),
+    config.workers,
+  );
   for (const warning of [...warnings, ...withSecrets.value.warnings]) env.log.warn(warning);
 
   let reload = (): void => undefined;

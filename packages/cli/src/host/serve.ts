@@ -1,6 +1,6 @@
 // `sampan serve ROLE`: runs a single role, for service managers and containers.
 
-import { limitHeap, type SettingsTable, settings } from "@sampan/server/config";
+import { limitHeap, type SettingsTable, settings, withMemoryBudget } from "@sampan/server/config";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { runAgentProcess } from "../node/agent-process.ts";
@@ -120,7 +120,7 @@ const supernodeHeap = { heapGrowthPercent: 50, semiSpaceBytes: 16 * 1024 * 1024 
 async function runSupernodeProcess(terminal: Terminal, options: SettingsOptions): Promise<void> {
   limitHeap(supernodeHeap);
   const { config, warnings } = await resolveSettings(terminal, options);
-  const env = await createProcessEnv(terminal, config, "supernode");
+  const env = withMemoryBudget(await createProcessEnv(terminal, config, "supernode"));
   for (const warning of warnings) env.log.warn(warning);
   const { runSupernode } = await import("@sampan/server/roles/supernode");
   const data = dataPath(config.data, terminal.environment);

@@ -2,7 +2,7 @@
 // settings, creates the Env and runs the agent role.
 
 import { setFlagsFromString } from "node:v8";
-import { limitHeap } from "@sampan/server/config";
+import { limitHeap, withMemoryBudget } from "@sampan/server/config";
 import type { AgentReady } from "@sampan/server/roles/agent";
 import { CommandFailure } from "../failure.ts";
 import { agentDataPath } from "../host/data-path.ts";
@@ -43,7 +43,7 @@ export async function runAgentProcess(
   setFlagsFromString("--no-parallel-scavenge");
   const { config, warnings } = await resolveAgentSettings(terminal, options);
   const join = run.join === null ? null : await withToken(terminal, run.join, config.joinTokenFile);
-  const env = await createProcessEnv(terminal, config, "agent");
+  const env = withMemoryBudget(await createProcessEnv(terminal, config, "agent"));
   for (const warning of warnings) env.log.warn(warning);
   const { joinOnly, runAgent } = await import("@sampan/server/roles/agent");
   const data = agentDataPath(config.data, terminal.environment);

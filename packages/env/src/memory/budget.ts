@@ -24,7 +24,7 @@ const reservedShares: Record<MemoryUse, number> = {
 /** Optional memory is granted only while no more than this share is in use. */
 const optionalShare = 1 / 2;
 /** A queue that has not moved for this long is refused. Stalled clients are disconnected sooner. */
-export const standstillMsMax = 120_000;
+export const standstillMsMax = 180_000;
 /** The length of each queue. */
 export const waitingMax = 4_096;
 /** The budget of a process that has planned none, such as a command or a test. */
@@ -48,7 +48,7 @@ interface Waiter {
 
 class Account {
   bytes = 0;
-  refusals = 0;
+  queuedSinceMs = 0;
   readonly queue = new Set<Waiter>();
   standstill: Timer | null = null;
 }
@@ -56,13 +56,18 @@ class Account {
 export interface MemoryUsage {
   readonly bytes: number;
   readonly waiting: number;
-  readonly refusals: number;
+  /** How long the queue has not been empty. */
+  readonly queuedMs: number;
 }
 
 export class MemoryBudget {
   readonly bytes: number;
   /** The most that a pool may keep of the buffers that it has returned to the budget. */
   readonly idleBytesMax: number;
+  /** If true, the process saves memory at the cost of CPU time, and keeps no thread that it can spare. */
+  readonly isSmall: boolean;
+  /** `lastMs` is on the monotonic clock. */
+  refusals = { count: 0, lastMs: Number.NEGATIVE_INFINITY };
   readonly #clock: Clock;
   readonly #accounts = {
     download: new Account(),
@@ -77,6 +82,11 @@ export class MemoryBudget {
     this.#clock = clock;
     this.bytes = bytes;
     this.idleBytesMax = Math.min(bytes / 16, 32 * MiB);
+    this.isSmall = bytes < 256 * MiB;
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes;
   }
 
   /**
@@ -87,10 +97,8 @@ export class MemoryBudget {
     signal?.throwIfAborted();
     const account = this.#accounts[use];
     if (account.queue.size === 0 && this.#fits(use, bytes)) return this.#grant(account, bytes);
-    if (account.queue.size >= waitingMax) {
-      account.refusals += 1;
-      throw new MemorySpentError();
-    }
+    if (account.queue.size >= waitingMax) throw this.refuse();
+    if (account.queue.size === 0) account.queuedSinceMs = this.#clock.monotonic();
     return await new Promise((resolve, reject) => {
       const leave = (): void => {
         account.queue.delete(waiter);
@@ -117,13 +125,28 @@ export class MemoryBudget {
   }
 
   /** Takes memory at once, even beyond the budget. Another limit must bound the total of such calls. */
-  charge(use: MemoryUse, bytes: number): MemoryGrant {
+  charge(use: MemoryUse | "optional", bytes: number): MemoryGrant {
     return this.#grant(this.#accounts[use], bytes);
   }
 
+  /**
+   * Lowers the heap limit of a job's thread to about what the whole process has left, so that too large
+   * an input fails its job before the kernel kills the process.
+   */
+  threadHeapMiB(usualMiB: number): number {
+    return Math.min(usualMiB, Math.max(64, Math.floor((2 * this.bytes) / MiB)));
+  }
+
+  /** Records a refusal, and returns the error to throw. */
+  refuse(): MemorySpentError {
+    this.refusals = { count: this.refusals.count + 1, lastMs: this.#clock.monotonic() };
+    return new MemorySpentError();
+  }
+
   usage(use: MemoryUse | "optional"): MemoryUsage {
-    const { bytes, queue, refusals } = this.#accounts[use];
-    return { bytes, waiting: queue.size, refusals };
+    const { bytes, queue, queuedSinceMs } = this.#accounts[use];
+    const queuedMs = queue.size === 0 ? 0 : this.#clock.monotonic() - queuedSinceMs;
+    return { bytes, waiting: queue.size, queuedMs };
   }
 
   #fits(use: MemoryUse, bytes: number): boolean {
@@ -168,8 +191,7 @@ export class MemoryBudget {
     if (queue.size === 0 || use === "job") return;
     account.standstill ??= this.#clock.timer(standstillMsMax, () => {
       account.standstill = null;
-      account.refusals += queue.size;
-      for (const { settle } of queue) settle(new MemorySpentError());
+      for (const { settle } of queue) settle(this.refuse());
     });
   }
 }

@@ -41,7 +41,7 @@ export interface RocksEngineOptions {
   /** The size limit of the block cache, which grows on demand. */
   readonly cacheBytes?: number;
   /** About how much data the memtables of all column families may hold together. */
-  readonly memtableBytes?: number;
+  readonly memtableBytes?: number | undefined;
   /** The number of flushes and compactions that may run at once. */
   readonly backgroundJobs?: number;
   /**

@@ -4,6 +4,7 @@ import { extname } from "node:path";
 import type { Worker } from "node:worker_threads";
 import { assert, err, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import { Channel } from "@sampan/env/async";
+import { createGarbageLimit } from "@sampan/env/garbage";
 import { ChunkSource, type LayerStream } from "./chunk-source.ts";
 import {
   type ConversionLimits,
@@ -12,7 +13,6 @@ import {
   type LayerConversion,
 } from "./conversion.ts";
 import type { FromWorker, ToWorker } from "./convert-messages.ts";
-import { createGarbageLimit } from "./garbage.ts";
 import { startWorker } from "./start-worker.ts";
 import { openTemporaryFile } from "./temporary-file.ts";
 

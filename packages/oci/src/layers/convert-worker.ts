@@ -2,10 +2,10 @@
 
 import { parentPort } from "node:worker_threads";
 import { errorMessage, IoError } from "@sampan/env";
+import { createGarbageLimit } from "@sampan/env/garbage";
 import { EndOfStreamError } from "./byte-reader.ts";
 import type { FromWorker, ToWorker } from "./convert-messages.ts";
 import { type EstargzTask, writeEstargz } from "./estargz.ts";
-import { createGarbageLimit } from "./garbage.ts";
 import { damaged, LayerError } from "./layer-error.ts";
 
 const messageBytes = 512 * 1024;

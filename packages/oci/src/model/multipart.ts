@@ -2,6 +2,7 @@
 // reads. Neighbouring ranges share one, and small ones run ahead of the client, so that many ranges cost
 // few round trips in a row.
 
+import type { MemoryBudget, MemoryGrant } from "@sampan/env/memory";
 import { type Digest, digestHex } from "./digest.ts";
 import { type ByteRange, formatContentRange } from "./range.ts";
 
@@ -14,12 +15,12 @@ const spanBytesMax = MiB;
 /** The limits on what one response reads ahead. */
 const aheadReadsMax = 16;
 const aheadBytesMax = 4 * MiB;
-/** The same for all responses of a server. Beyond it, they stream one range after another. */
+/** The size of a `ReadAheadBudget`. */
 const budgetBytes = 64 * MiB;
 /** RFC 2046 allows 70. */
 const boundaryCharsMax = 64;
 
-/** The memory that is left for reading ahead. The responses of a server share one. */
+/** The memory that is left for reading ahead. A server passes its `MemoryBudget` instead. */
 export interface ReadAheadBudget {
   freeBytes: number;
 }
@@ -33,7 +34,7 @@ export interface Multipart {
   /** The response's `Content-Length`. */
   readonly bytes: number;
   /** The first chunk comes after the first reads, so that their failure can still set the status. */
-  chunks(read: ReadRange, budget: ReadAheadBudget): AsyncGenerator<Uint8Array>;
+  chunks(read: ReadRange, budget: MemoryBudget | ReadAheadBudget): AsyncGenerator<Uint8Array>;
 }
 
 interface Part extends ByteRange {
@@ -95,20 +96,34 @@ function spansOf(parts: readonly Part[]): Span[] {
   return spans;
 }
 
+function tryTake(budget: MemoryBudget | ReadAheadBudget, bytes: number): MemoryGrant | null {
+  if ("tryTake" in budget) return budget.tryTake(bytes);
+  if (bytes > budget.freeBytes) return null;
+  budget.freeBytes -= bytes;
+  return {
+    release() {
+      budget.freeBytes += bytes;
+    },
+  };
+}
+
+/** Without memory to spare, it streams one range after another. */
 async function* readSpans(
   spans: readonly Span[],
   read: ReadRange,
-  budget: ReadAheadBudget,
+  budget: MemoryBudget | ReadAheadBudget,
 ): AsyncGenerator<Uint8Array> {
   const begun = new Map<Span, Promise<Uint8Array>>();
+  const grants = new Map<Span, MemoryGrant>();
   let heldBytes = 0;
   let next = 0;
   const readAhead = (): void => {
     for (let span = spans[next]; span && begun.size < aheadReadsMax; span = spans[++next]) {
       if (span.end - span.start > spanBytesMax) continue;
-      if (span.bytes > Math.min(aheadBytesMax - heldBytes, budget.freeBytes)) return;
+      const grant = heldBytes + span.bytes > aheadBytesMax ? null : tryTake(budget, span.bytes);
+      if (grant === null) return;
       heldBytes += span.bytes;
-      budget.freeBytes -= span.bytes;
+      grants.set(span, grant);
       const content = readSpan(span, read);
       // The failure is thrown when the span's turn comes.
       content.catch(() => undefined);
@@ -117,7 +132,7 @@ async function* readSpans(
   };
   const release = (span: Span): void => {
     heldBytes -= span.bytes;
-    budget.freeBytes += span.bytes;
+    grants.get(span)?.release();
   };
   try {
     for (const [index, span] of spans.entries()) {

@@ -2,7 +2,6 @@
 //
 // A request has no deadline. It fails only if its connection is idle for too long.
 
-import { Readable } from "node:stream";
 import { S3Client } from "@aws-sdk/client-s3";
 import { type Env, inSpan, type Tracer } from "@sampan/env";
 import { createHttpAgent } from "../remote/connections/sdk-transport.ts";
@@ -12,14 +11,13 @@ import {
   type SdkRequest,
   viaHttpProxy,
 } from "../remote/index.ts";
+import { BodyPlaceholder, sendBody } from "./body.ts";
 import { createRetries, type RetryOptions } from "./retries.ts";
 import { followSharedCredentials } from "./shared-credentials.ts";
 
 const connectTimeoutMs = 5_000;
 /** Per client. A pull holds one connection for as long as it lasts. */
 const connectionsMax = 1_024;
-/** A body is written in chunks of this size; each chunk that leaves resets the idle timer. */
-const chunkBytes = 256 * 1024;
 
 export interface S3Credentials {
   readonly accessKeyId: string;
@@ -77,27 +75,24 @@ export function createClient(env: Env, target: S3Target, options: ClientOptions)
     logger: silent,
   });
   if (credentials === null) followSharedCredentials(env, client);
-  // TLS and the checksum already protect the body. Hashing every part again for the signature would
-  // be most of the cost of a push.
-  if (endpoint === null || endpoint.startsWith("https:")) {
-    client.middlewareStack.add(
-      (next) => (args) => {
-        const { request } = args;
-        if (isRequest(request) && request.method === "PUT") {
-          request.headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD";
-        }
-        return next(args);
-      },
-      { step: "build", name: "unsignedPayload" },
-    );
-  }
+  client.middlewareStack.add(
+    (next) => (args) => {
+      const { request } = args;
+      if (isRequest(request) && request.body instanceof BodyPlaceholder) {
+        request.headers["x-amz-content-sha256"] = request.body.payloadHash;
+      }
+      return next(args);
+    },
+    { step: "build", name: "payloadHash" },
+  );
   // This step runs after signing and once per attempt, so every retry gets a fresh stream.
   client.middlewareStack.add(
     (next) => (args) => {
       const { request } = args;
-      if (!isRequest(request) || !(request.body instanceof Uint8Array)) return next(args);
-      if (request.body.byteLength <= chunkBytes) return next(args);
-      return next({ ...args, request: { ...request, body: Readable.from(chunks(request.body)) } });
+      if (!isRequest(request) || !(request.body instanceof BodyPlaceholder)) return next(args);
+      return sendBody(request.body.source, (body) =>
+        next({ ...args, request: { ...request, body } }),
+      );
     },
     { step: "deserialize", priority: "low", name: "chunkedBody" },
   );
@@ -142,12 +137,6 @@ function traceAttempts(client: S3Client, tracer: Tracer, bucket: string): void {
       },
     { step: "deserialize", priority: "low", name: "tracing" },
   );
-}
-
-function* chunks(bytes: Uint8Array): Generator<Uint8Array> {
-  for (let start = 0; start < bytes.byteLength; start += chunkBytes) {
-    yield bytes.subarray(start, start + chunkBytes);
-  }
 }
 
 /** Failures are reported by the errors that are thrown. */

@@ -1,5 +1,6 @@
 // The S3 client of the blob store and of backups. Importing it loads the AWS SDK.
 
+export type { ChunkedBody } from "./body.ts";
 export { readS3Failure, type S3Failure, s3Error } from "./errors.ts";
 export { listObjectPages, type ObjectKeys } from "./listing.ts";
 export {

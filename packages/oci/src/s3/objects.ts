@@ -13,13 +13,13 @@ import {
   GetObjectCommand,
   HeadObjectCommand,
   PutObjectCommand,
-  type PutObjectCommandInput,
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { getSignedUrl } from "@aws-sdk/s3-request-presigner";
 import { type Env, errorCode, IoError, type Log } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
+import { type BodyFields, bodyFields, type S3Body } from "./body.ts";
 import { type ClientOptions, createClient, isRequest, type S3Target } from "./client.ts";
 import { Encryption, type EncryptionHeaders, withHeaders } from "./encryption.ts";
 import { isAbsent, lacksOperation, mayLackOperation, readS3Failure, s3Error } from "./errors.ts";
@@ -101,17 +101,17 @@ export class S3Objects {
     this.#encryption = new Encryption(target.encryption);
   }
 
-  async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<void> {
+  async put(key: string, bytes: S3Body, options: PutOptions = {}): Promise<void> {
     const { metadata, onlyNew = false } = options;
     const wanted: Feature[] = onlyNew ? ["conditionalWrites", "checksums"] : ["checksums"];
     await explained("put", () =>
-      this.#features.write(wanted, (enabled) =>
+      this.#features.write(wanted, async (enabled) =>
         this.#clientFor(bytes).send(
           withHeaders(
             this.#encryption.headers,
             new PutObjectCommand({
               ...this.#at(key),
-              ...bodyFields(bytes, enabled),
+              ...(await this.#bodyFields(bytes, enabled)),
               ...conditionFields(enabled),
               ...(metadata === undefined ? {} : { Metadata: { ...metadata } }),
             }),
@@ -264,16 +264,16 @@ export class S3Objects {
    */
   async putPart(
     key: string,
-    part: { readonly uploadId: string; readonly number: number; readonly bytes: Uint8Array },
+    part: { readonly uploadId: string; readonly number: number; readonly bytes: S3Body },
   ): Promise<string> {
     return await explained(`put part ${part.number}`, async () => {
-      const got = await this.#continueUpload("checksums", (enabled, headers) =>
+      const got = await this.#continueUpload("checksums", async (enabled, headers) =>
         this.#clientFor(part.bytes).send(
           withHeaders(
             headers,
             new UploadPartCommand({
               ...this.#at(key),
-              ...bodyFields(part.bytes, enabled),
+              ...(await this.#bodyFields(part.bytes, enabled)),
               UploadId: part.uploadId,
               PartNumber: part.number,
             }),
@@ -377,24 +377,20 @@ export class S3Objects {
     );
   }
 
-  #clientFor(body: Uint8Array): S3Client {
+  #bodyFields(body: S3Body, enabled: readonly Feature[]): Promise<BodyFields> {
+    // TLS and the checksum already protect the body. Hashing every part again for the signature would
+    // be most of the cost of a push.
+    const isSigned = this.#target.endpoint?.startsWith("https:") === false;
+    return bodyFields(body, { hasCrc: enabled.includes("checksums"), isSigned });
+  }
+
+  #clientFor(body: S3Body): S3Client {
     return body.byteLength >= largeWriteBytes ? this.#largeWriteClient : this.#client;
   }
 
   #at(key: string): { Bucket: string; Key: string } {
     return { Bucket: this.#target.bucket, Key: key };
   }
-}
-
-type BodyFields = Pick<
-  PutObjectCommandInput,
-  "Body" | "ContentLength" | "ChecksumAlgorithm" | "ContentMD5"
->;
-
-function bodyFields(bytes: Uint8Array, enabled: readonly Feature[]): BodyFields {
-  const body = { Body: bytes, ContentLength: bytes.byteLength };
-  if (enabled.includes("checksums")) return { ...body, ChecksumAlgorithm: "CRC32" };
-  return { ...body, ContentMD5: md5Of(bytes) };
 }
 
 /** The SDK sends a CRC32 with `DeleteObjects`, but many services insist on `Content-MD5`. */

@@ -141,12 +141,17 @@ export interface BlobUpload {
   close(): Promise<void>;
 }
 
+export interface BlobStream extends AsyncIterable<Uint8Array> {
+  /** True if nothing else uses the chunks, so that the consumer may free their memory. */
+  readonly hasOwnChunks?: boolean;
+}
+
 export type BlobBody =
   | { readonly type: "file"; readonly path: string; readonly start: number; readonly end: number }
   | { readonly type: "bytes"; readonly bytes: Uint8Array }
   | {
       readonly type: "stream";
-      readonly open: () => Promise<AsyncIterable<Uint8Array>>;
+      readonly open: () => Promise<BlobStream>;
       readonly bytes: number;
       /** Returns a temporary URL from which a redirected client can fetch the whole blob. */
       readonly signedUrl?: () => Promise<string>;

@@ -1,4 +1,4 @@
-// The pool of buffers for blob uploads and downloads. Buffers are large while few streams are open
+// The pool of buffers for blob uploads. Buffers are large while few streams are open
 // and smaller when there are many, so memory stays bounded and the common case is fast. A 1 MiB
 // buffer has twice the throughput of Node's default 64 KiB. At 4 MiB, with one hash worker message
 // and one write per buffer, an upload needs a seventh less CPU.
@@ -8,13 +8,14 @@
 // a CPU second per GiB. Hot path.
 
 import { assert } from "@sampan/env";
+import type { MemoryBudget, MemoryGrant } from "@sampan/env/memory";
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
 /**
- * A stream holds at most four buffers, so the first three tiers total 64 MiB each, the fourth
- * 128 MiB, and the last 1 GiB at 4,096 connections.
+ * An upload takes the memory of one smallest buffer from the budget before it starts. It gets larger ones
+ * only while the budget can spare them.
  */
 const tiers = [
   { streamsMax: 4, bytes: 4 * MiB },
@@ -24,14 +25,9 @@ const tiers = [
   { streamsMax: Number.POSITIVE_INFINITY, bytes: 64 * KiB },
 ] as const;
 export const bufferBytesMax = 4 * MiB;
-const smallestBytes = 64 * KiB;
-/**
- * The free memory that is retained; the rest is left to the garbage collector. The limit grows with
- * the number of open streams, or hundreds of them would keep the collector busy with short-lived
- * buffers.
- */
-const freeBytesMax = 32 * MiB;
-const buffersPerStreamMax = 4;
+export const smallestBytes = 64 * KiB;
+/** No buffer is larger than this share of the budget. */
+const bufferShareMax = 1 / 128;
 
 export interface PooledBuffer {
   readonly bytes: Buffer;
@@ -70,6 +66,12 @@ export class BufferPool {
   readonly #free = new Map<number, PooledBuffer[]>(tiers.map((tier) => [tier.bytes, []]));
   #freeBytes = 0;
   #streams = 0;
+  readonly #budget: MemoryBudget;
+  readonly #grants = new Map<PooledBuffer, MemoryGrant>();
+
+  constructor(budget: MemoryBudget) {
+    this.#budget = budget;
+  }
 
   /** Registers a stream. The caller must call `leave` afterwards. */
   enter(): void {
@@ -84,20 +86,15 @@ export class BufferPool {
 
   /** Returns a buffer sized for the current load and for a stream with `wanted` bytes left. */
   take(wanted: number): PooledBuffer {
-    return this.#take(this.#bufferBytes(wanted, this.#streams));
+    const bytes = this.#bufferBytes(wanted);
+    const grant = bytes > smallestBytes ? this.#budget.tryTake(bytes) : null;
+    if (grant === null) return this.#reuse(smallestBytes);
+    const buffer = this.#reuse(bytes);
+    this.#grants.set(buffer, grant);
+    return buffer;
   }
 
-  /** Like `take`, for a stream that holds no other buffer and can therefore afford a larger one. */
-  takeSingle(wanted: number): PooledBuffer {
-    return this.#take(this.#bufferBytes(wanted, this.#streams / 2));
-  }
-
-  /** True if `takeSingle` would return a larger buffer than `take`. */
-  isSingleLarger(wanted: number): boolean {
-    return this.#bufferBytes(wanted, this.#streams / 2) > this.#bufferBytes(wanted, this.#streams);
-  }
-
-  #take(bytes: number): PooledBuffer {
+  #reuse(bytes: number): PooledBuffer {
     const buffer = this.#free.get(bytes)?.pop();
     if (buffer !== undefined) {
       this.#freeBytes -= bytes;
@@ -109,14 +106,17 @@ export class BufferPool {
   /** Returns a buffer to the pool. It must not be read or written afterwards. */
   give(buffer: PooledBuffer): void {
     const { byteLength } = buffer.bytes;
+    this.#grants.get(buffer)?.release();
+    this.#grants.delete(buffer);
     this.#makeRoom(byteLength);
     if (this.#freeBytes + byteLength > this.#freeBytesMax()) return;
     this.#free.get(byteLength)?.push(buffer);
     this.#freeBytes += byteLength;
   }
 
+  /** The limit grows with the open streams, or hundreds of them would keep the collector busy. */
   #freeBytesMax(): number {
-    return Math.max(freeBytesMax, this.#streams * buffersPerStreamMax * smallestBytes);
+    return Math.max(this.#budget.idleBytesMax, this.#streams * smallestBytes);
   }
 
   /** Drops the surplus of small buffers that a burst of streams has left. */
@@ -141,8 +141,11 @@ export class BufferPool {
     }
   }
 
-  #bufferBytes(wanted: number, streams: number): number {
-    const index = tiers.findIndex((tier) => streams <= tier.streamsMax);
+  #bufferBytes(wanted: number): number {
+    const bytesMax = Math.max(this.#budget.bytes * bufferShareMax, smallestBytes);
+    const index = tiers.findIndex(
+      (tier) => this.#streams <= tier.streamsMax && tier.bytes <= bytesMax,
+    );
     const smaller = tiers.findLastIndex((tier) => tier.bytes >= wanted);
     return tiers[Math.max(index, smaller)]?.bytes ?? bufferBytesMax;
   }

@@ -2,7 +2,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { ReadAheadBudget, RepositoryName } from "@sampan/oci/model";
+import type { RepositoryName } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
 import type { BlobCache } from "../blobs/cache/cache.ts";
@@ -51,8 +51,6 @@ export interface DistributionContext {
   /** True if the requests come from a feature of this registry. */
   readonly isLocal?: boolean;
   readonly pool: BufferPool;
-  /** For responses with several ranges. */
-  readonly readAhead: ReadAheadBudget;
   readonly hashes: HashPool;
   readonly pieceHashing: PieceHashing;
   readonly damage: DamageChecks;

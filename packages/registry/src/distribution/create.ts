@@ -2,8 +2,9 @@
 
 import { availableParallelism } from "node:os";
 import type { Env } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import type { Store } from "@sampan/kv/txn";
-import { createReadAheadBudget, type Digest, type DigestAlgorithm } from "@sampan/oci/model";
+import { type Digest, type DigestAlgorithm } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
 import { type BlobCache, type BlobCacheOptions, createBlobCache } from "../blobs/cache/cache.ts";
@@ -58,7 +59,7 @@ export interface DistributionDeps {
 
 export interface DistributionOptions {
   readonly uploadExpiryMs: number;
-  /** Null: as many hashing workers as there are spare cores, at most two. */
+  /** Null: as many hashing workers as there are spare cores, at most two, and none if memory is short. */
   readonly hashWorkers: number | null;
   /** If true, an index may reference manifests that the repository lacks. */
   readonly sparseIndexes: boolean;
@@ -86,8 +87,10 @@ export function createDistributionServices(
   deps: DistributionDeps,
   options: DistributionOptions,
 ): DistributionServices {
-  const pool = new BufferPool();
-  const hashes = new HashPool(env, { workersMax: options.hashWorkers ?? spareCores() });
+  const budget = memoryBudget(env);
+  const pool = new BufferPool(budget);
+  const workersMax = options.hashWorkers ?? (budget.isSmall ? 0 : spareCores());
+  const hashes = new HashPool(env, { workersMax });
   const pieceHashing = new PieceHashing(env, { store: deps.store, blobs: deps.blobs, hashes });
   const sessions = new UploadSessions(env, hashes);
   const uploads = env.metrics.gauge("sampan_registry_uploads_open", {
@@ -118,7 +121,6 @@ export function createDistributionServices(
     mayStage: deps.mayStage,
     sparseIndexes: options.sparseIndexes,
     pool,
-    readAhead: createReadAheadBudget(),
     hashes,
     pieceHashing,
     damage,

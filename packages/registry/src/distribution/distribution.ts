@@ -2,6 +2,7 @@
 // repository name, authorizes, calls the handler and maps I/O failures to OCI errors. Hot path.
 
 import { AssertionError, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { MemorySpentError } from "@sampan/env/memory";
 import { StoreError } from "@sampan/kv/txn";
 import { isOllamaDownload, parseRepositoryName } from "@sampan/oci/model";
 import type { Identity, Need, RepositoryAction } from "../auth/auth.ts";
@@ -138,6 +139,7 @@ function replyToFailure(env: Env, request: DistributionRequest, error: unknown):
     env.log.debug("the metadata store rejected a request", { ...fields, code: error.code });
     return tryAgainReply("the metadata store is busy; try again");
   }
+  if (error instanceof MemorySpentError) return tryAgainReply(error.message);
   if (code === "unavailable") {
     env.log.error(`request failed because storage is unavailable: ${errorMessage(error)}`, fields);
     return storageUnavailableReply();

@@ -7,6 +7,8 @@ import { type AddressInfo, connect, Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import test from "node:test";
 import { gzipSync } from "node:zlib";
+import { createNodeClock } from "@sampan/env/clock";
+import { memoryBudget } from "@sampan/env/memory";
 import { computeDigest } from "@sampan/oci/model";
 import { pack } from "tar-stream";
 import { locateBlobs } from "../content/manifests/batch-lookups.ts";
@@ -87,7 +89,7 @@ check("clients that do not read hold a bounded amount of memory", async (api) =>
 });
 
 test("a list that grows too large is rejected before it is complete", async () => {
-  const limits = new ResponseLimits();
+  const limits = new ResponseLimits(memoryBudget({ clock: createNodeClock() }));
   const response = newResponse();
   const request = { reserve: (bytes: number) => limits.reserve(response, bytes) };
   const item = JSON.stringify("x".repeat(responseBytesMax / 100));
@@ -103,7 +105,7 @@ test("a list that grows too large is rejected before it is complete", async () =
 });
 
 test("the reservation of a pipelined response ends with its connection", () => {
-  const limits = new ResponseLimits();
+  const limits = new ResponseLimits(memoryBudget({ clock: createNodeClock() }));
   const request = new IncomingMessage(new Socket());
   limits.reserve(new ServerResponse(request), responseBytesMax);
   limits.reserve(new ServerResponse(request), responseBytesMax);
@@ -113,7 +115,7 @@ test("the reservation of a pipelined response ends with its connection", () => {
 });
 
 test("searches run a few at a time, and do not delay other reads", async () => {
-  const limits = new ResponseLimits();
+  const limits = new ResponseLimits(memoryBudget({ clock: createNodeClock() }));
   let finish = (): void => {};
   const finished = new Promise<void>((resolve) => {
     finish = resolve;

@@ -5,13 +5,14 @@
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Semaphore } from "@sampan/env/async";
+import type { MemoryBudget, MemoryGrant } from "@sampan/env/memory";
 import { failed } from "./failure.ts";
 import type { ApiReply } from "./route.ts";
 
 const MiB = 1024 * 1024;
 
 export const responseBytesMax = 32 * MiB;
-/** The total size of the responses that are being built or sent. */
+/** The total size of the responses that are being built or sent. A small memory budget lowers it. */
 export const bufferedBytesMax = 64 * MiB;
 /** Smaller responses are never rejected; the limit on connections bounds their total. */
 const uncountedBytesMax = 64 * 1024;
@@ -44,6 +45,12 @@ export class ResponseLimits {
   readonly #reserved = new Map<ServerResponse, number>();
   readonly #responsesOf = new WeakMap<Socket, Set<ServerResponse>>();
   #bufferedBytes = 0;
+  readonly #budget: MemoryBudget;
+  readonly #grants = new Map<ServerResponse, MemoryGrant>();
+
+  constructor(budget: MemoryBudget) {
+    this.#budget = budget;
+  }
 
   /** Runs the handler of a read when there is capacity, unless the client has disconnected by then. */
   async run(
@@ -70,6 +77,9 @@ export class ResponseLimits {
     }
     if (before === 0) this.#releaseOnClose(response);
     this.#reserved.set(response, bytes);
+    const earlier = this.#grants.get(response);
+    this.#grants.set(response, this.#budget.charge("optional", bytes));
+    earlier?.release();
     this.#bufferedBytes += bytes - before;
   }
 
@@ -79,7 +89,9 @@ export class ResponseLimits {
       const limit = `${responseBytesMax / MiB} MiB`;
       return failed("bad-request", `the response would exceed ${limit}; use a smaller page_size`);
     }
-    const fits = this.#bufferedBytes - before + bytes <= bufferedBytesMax;
+    const othersBytes = this.#bufferedBytes - before;
+    const bytesMax = Math.min(bufferedBytesMax, this.#budget.bytes / 4);
+    const fits = othersBytes === 0 || othersBytes + bytes <= bytesMax;
     return fits ? null : retryLater("too many large responses are in flight");
   }
 
@@ -103,6 +115,8 @@ export class ResponseLimits {
   #release(response: ServerResponse): void {
     this.#bufferedBytes -= this.#reserved.get(response) ?? 0;
     this.#reserved.delete(response);
+    this.#grants.get(response)?.release();
+    this.#grants.delete(response);
   }
 }
 

@@ -24,7 +24,10 @@ export interface Converted extends Omit<Output, "pageBytes"> {
 /** Converting this little takes less time than starting a thread. */
 const inlineBytesMax = 16 * 1024;
 /** The young generation holds a parsed kernel record of Ubuntu, so the collector rarely copies one. */
-const resourceLimits = { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 48 };
+const youngMiB = { usual: 48, small: 12 };
+const heapMiBMax = 256;
+/** What the thread usually takes. */
+const workerBytes = 96 * 1024 * 1024;
 /** This file runs as TypeScript from the source tree and as JavaScript once it is compiled. */
 const workerUrl = new URL(`./convert-worker${extname(import.meta.url)}`, import.meta.url);
 
@@ -32,7 +35,7 @@ const workerUrl = new URL(`./convert-worker${extname(import.meta.url)}`, import.
 export async function convertInput(
   ecosystem: string,
   input: Input,
-  { spool, signal, onProgress, threads }: Transfer,
+  { spool, signal, onProgress, threads, memory }: Transfer,
   readStored: ReadStored | null = null,
 ): Promise<Converted> {
   const file = await spool.create();
@@ -46,7 +49,12 @@ export async function convertInput(
   const { pageBytes, ...output } =
     input.type !== "files" && inputBytes <= inlineBytesMax
       ? await (await import("./convert.ts")).convert(conversion, observer)
-      : await threads.run(inputBytes, () => convertInWorker(conversion, observer, signal));
+      : await threads.run(inputBytes, async () => {
+          const grant = await memory.take("job", workerBytes, signal);
+          return await convertInWorker(conversion, observer, { signal, memory }).finally(
+            grant.release,
+          );
+        });
   const bytes = fstatSync(file.fd).size;
   return { ...output, bytes, ids: new IdFile(idsFd), pages: () => readPages(file, pageBytes) };
 }
@@ -54,9 +62,13 @@ export async function convertInput(
 async function convertInWorker(
   conversion: Conversion,
   { report, readStored }: Observer,
-  signal: AbortSignal,
+  { signal, memory }: Pick<Transfer, "signal" | "memory">,
 ): Promise<Output> {
   signal.throwIfAborted();
+  const resourceLimits = {
+    maxOldGenerationSizeMb: memory.threadHeapMiB(heapMiBMax),
+    maxYoungGenerationSizeMb: memory.isSmall ? youngMiB.small : youngMiB.usual,
+  };
   const worker = startWorker(workerUrl, resourceLimits);
   worker.postMessage({ ...conversion, skipsUnchanged: readStored !== null } satisfies WorkerTask);
   const stop = () => void worker.terminate();

@@ -3,6 +3,7 @@
 
 import { tmpdir } from "node:os";
 import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import { ScanError } from "../model.ts";
 import { type Changes, downloadRecords, listChanges } from "./changes.ts";
 import { type Converted, convertInput } from "./converter.ts";
@@ -63,6 +64,7 @@ const oddRecordsMax = 100;
 
 export function createFeed(env: Env, { location, spoolDirectory }: FeedOptions): Feed {
   const threads = new Lanes();
+  const memory = memoryBudget(env);
   const writers = new Lanes();
   return {
     async update(request) {
@@ -71,7 +73,16 @@ export function createFeed(env: Env, { location, spoolDirectory }: FeedOptions):
         ? createHttpSource(env, location)
         : createDirectorySource(location);
       const spool = new Spool(env, spoolDirectory ?? tmpdir());
-      const run = { source, request, nowMs: env.clock.now(), spool, threads, signal, onProgress };
+      const run = {
+        source,
+        request,
+        nowMs: env.clock.now(),
+        spool,
+        threads,
+        memory,
+        signal,
+        onProgress,
+      };
       try {
         const update = await prepare(run).catch((error: unknown) => {
           signal.throwIfAborted();

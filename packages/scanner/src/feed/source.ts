@@ -1,5 +1,6 @@
 // The interface of a place that holds a feed: a web server or a directory.
 
+import type { MemoryBudget } from "@sampan/env/memory";
 import { ScanError } from "../model.ts";
 import type { FeedProgress } from "./feed-update.ts";
 import type { Input } from "./input.ts";
@@ -10,6 +11,7 @@ export interface Transfer {
   readonly spool: Spool;
   /** Limits the threads that convert records. */
   readonly threads: Lanes;
+  readonly memory: MemoryBudget;
   readonly signal: AbortSignal;
   onProgress(progress: FeedProgress): void;
 }

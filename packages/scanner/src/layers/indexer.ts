@@ -10,13 +10,18 @@ import { extname, join } from "node:path";
 import type { Worker } from "node:worker_threads";
 import { type Env, errorCode, IoError, type Timer } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { memoryBudget } from "@sampan/env/memory";
 import { ChunkSource, type LayerSource, startWorker } from "@sampan/oci/layers";
 import { ScanError } from "../model.ts";
 import type { LayerIndex } from "./layer-index.ts";
 import { defaultLayerLimits, type LayerLimits } from "./limits.ts";
 import type { FromWorker, IndexRequest, ToWorker } from "./worker-messages.ts";
 
-const idleMs = 30_000;
+const MiB = 1024 * 1024;
+/** How long an idle worker stays. The budget does not count it, so it exits sooner if that is small. */
+const idleMs = { usual: 30_000, short: 1_000 };
+/** What the worker and its buffers usually take. */
+const workerBytes = 64 * MiB;
 /** This file runs as TypeScript from the source tree and as JavaScript once it is compiled. */
 const workerUrl = new URL(`./worker${extname(import.meta.url)}`, import.meta.url);
 
@@ -41,7 +46,9 @@ export interface LayerIndexer {
 }
 
 export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}): LayerIndexer {
-  const limits = { ...defaultLayerLimits, ...options.limits };
+  const budget = memoryBudget(env);
+  const heapMebibytesMax = budget.threadHeapMiB(defaultLayerLimits.heapMebibytesMax);
+  const limits = { ...defaultLayerLimits, heapMebibytesMax, ...options.limits };
   const calls = new Set<AbortController>();
   const turns = new Semaphore(1);
   let worker: Worker | null = null;
@@ -68,7 +75,7 @@ export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}):
   }
 
   async function run(input: ChunkSource, call: AbortController): Promise<LayerIndex> {
-    call.signal.throwIfAborted();
+    const grant = await budget.take("job", workerBytes, call.signal);
     idle?.cancel();
     const parent = options.temporaryDirectory ?? tmpdir();
     const temporaryDirectory = join(parent, `sampan-scan-${randomUUID()}`);
@@ -77,11 +84,12 @@ export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}):
       call.abort(new ScanError(`reading the layer took more than ${limits.timeoutMs / 1000} s`));
     }, limits.timeoutMs);
     try {
+      call.signal.throwIfAborted();
       worker ??= start();
       const { canReopen } = input;
       const request: IndexRequest = { type: "index", limits, temporaryDirectory, canReopen };
       const index = await exchange(worker, request, input, call.signal);
-      idle = env.clock.timer(idleMs, () => void stopWorker());
+      idle = env.clock.timer(budget.isSmall ? idleMs.short : idleMs.usual, () => void stopWorker());
       return index;
     } catch (error) {
       await stopWorker();
@@ -89,6 +97,7 @@ export function createLayerIndexer(env: Env, options: LayerIndexerOptions = {}):
       throw error;
     } finally {
       clearTimeout(timeout);
+      grant.release();
     }
   }
 

@@ -21,6 +21,7 @@ export { limitHeap, trimOnGrowth } from "./heap.ts";
 export { type Address, formatAddress } from "./kind.ts";
 export { type Environment, type Layer, readEnvironment, readFlags } from "./layer.ts";
 export { planMemory } from "./memory.ts";
+export { withMemoryBudget } from "./memory-budget.ts";
 export type { ResolvedConfig } from "./resolved-config.ts";
 export { readRegistrySecrets, readSecretFile } from "./secret-file.ts";
 export { type Config, type SettingName, settingNames, settings } from "./settings.ts";

@@ -2,10 +2,13 @@
 
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { createGarbageLimit } from "@sampan/env/garbage";
+import type { MemoryBudget } from "@sampan/env/memory";
 import type { MemoryPlan } from "./memory.ts";
 
 /** The allocator is trimmed whenever the process has grown by this much. */
 const trimStepBytes = 32 * 1024 * 1024;
+const garbageCheckMs = 20;
 
 /** V8's flags apply to the whole process, so the latest limit replaces any earlier one. */
 let semiSpaceBytesMax: number | null = null;
@@ -50,6 +53,22 @@ export function trimOnGrowth(trim: () => void): void {
     lowestBytes = bytes;
     trim();
   });
+}
+
+/**
+ * Node allocates a buffer for each read from a socket, and V8 lets over 64 MiB of dead ones pile up. Most
+ * die young, so a full collection runs only if those of the young generation have not been enough.
+ */
+export function limitBufferGarbage(budget: MemoryBudget): void {
+  // The second check must see what the first has freed.
+  setFlagsFromString("--no-concurrent-array-buffer-sweeping");
+  const limitYoung = createGarbageLimit("young", budget.bytes / 4);
+  const limitAll = createGarbageLimit("full", budget.bytes * 0.75);
+  setInterval(() => {
+    if (budget.usedBytes === 0) return;
+    limitYoung();
+    limitAll();
+  }, garbageCheckMs).unref();
 }
 
 function afterCollections(listener: () => void): void {

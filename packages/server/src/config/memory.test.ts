@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { totalmem } from "node:os";
 import { test } from "node:test";
-import { planMemory, readMemoryLimit, workerArguments } from "./memory.ts";
+import { planBudgetBytes, planMemory, workerArguments } from "./memory.ts";
 
 const MiB = 1024 * 1024;
 const defaults = { workers: 1, cacheSize: null, s3CacheMemory: null };
@@ -17,6 +17,7 @@ test("caches and the heap follow each worker's share of the memory limit", () =>
     deepEqual(planMemory({ ...defaults, workers }, limitMiB && limitMiB * MiB), {
       cacheFactor,
       blockCacheBytes: cacheMiB * MiB,
+      memtableBytes: Math.min(cacheMiB, 64) * MiB,
       blobCacheBytes: cacheMiB * MiB,
       heapGrowthPercent,
       semiSpaceBytes: (cacheMiB / 4) * MiB,
@@ -39,9 +40,9 @@ test("a setting, or a heap limit that was given to Node, takes precedence", () =
   deepEqual(workerArguments(planMemory(defaults, null), { execArgv: [], env: {} }), []);
 });
 
-test("each of Node's ways to report no limit is read as none", (context) => {
-  for (const reported of [undefined, 0, 2 ** 64, totalmem(), 64 * MiB]) {
-    context.mock.method(process, "constrainedMemory", () => reported);
-    equal(readMemoryLimit(), reported === 64 * MiB ? reported : null);
-  }
+test("the workers divide the limit before each plans its budget", () => {
+  equal(planBudgetBytes(1, 512 * MiB), 128 * MiB);
+  equal(planBudgetBytes(4, 2048 * MiB), 128 * MiB);
+  equal(planBudgetBytes(4, 256 * MiB), 16 * MiB);
+  equal(planBudgetBytes(1, null), planBudgetBytes(1, totalmem() / 2));
 });

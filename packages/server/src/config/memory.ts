@@ -1,7 +1,8 @@
-// Derives the sizes of a registry's caches and heap from its container's memory limit
+// Derives the sizes of a registry's caches, heap and budget from its container's memory limit
 // (docs/reference/storage.md#memory).
 
 import { totalmem } from "node:os";
+import { readMemoryLimit } from "./memory-limit.ts";
 import type { Config } from "./settings.ts";
 
 const MiB = 1024 * 1024;
@@ -13,12 +14,18 @@ const factorMax = 4;
 /** The range within which Node chooses the heap limit of a process that has a container to itself. */
 const heapMiBMin = 256;
 const heapMiBMax = 4096;
+/** What a process needs without any transfer: its code and heap, and 33 MB while it checks a password. */
+const fixedBytes = 128 * MiB;
+/** The budget's share of the rest. Caches, the heap, garbage and socket buffers get the remainder. */
+const budgetShare = 1 / 3;
+const budgetBytesMin = 16 * MiB;
 
 /** The sizes for each process of a registry. */
 export interface MemoryPlan {
   /** Multiplies the limits of the caches on the heap. */
   readonly cacheFactor: number;
   readonly blockCacheBytes: number;
+  readonly memtableBytes: number;
   readonly blobCacheBytes: number;
   /** How far the heap may grow beyond its live size before V8 collects it. */
   readonly heapGrowthPercent: number;
@@ -28,11 +35,13 @@ export interface MemoryPlan {
   readonly workerHeapMiB: number | null;
 }
 
-/** Returns the limit of the process's cgroup, v1 or v2, or null if there is none. */
-export function readMemoryLimit(): number | null {
-  // Without a limit, Node returns undefined, 0 or a number near 2^64, depending on its version.
-  const bytes = process.constrainedMemory();
-  return bytes > 0 && bytes < totalmem() ? bytes : null;
+/** Returns the memory budget of each of the processes. Without a limit, they plan for half of the machine. */
+export function planBudgetBytes(
+  processes = 1,
+  limitBytes: number | null = readMemoryLimit(),
+): number {
+  const shareBytes = (limitBytes ?? totalmem() / 2) / processes;
+  return Math.floor(Math.max((shareBytes - fixedBytes) * budgetShare, budgetBytesMin));
 }
 
 export function planMemory(
@@ -46,6 +55,7 @@ export function planMemory(
   return {
     cacheFactor,
     blockCacheBytes: config.cacheSize ?? cacheBytes,
+    memtableBytes: Math.min(cacheBytes, usualCacheBytes),
     blobCacheBytes: config.s3CacheMemory ?? cacheBytes,
     // By default V8 lets the heap grow to four times its live size during a scan-all or a re-match.
     heapGrowthPercent: Math.round(100 * Math.min(cacheFactor, 1)),

@@ -3,7 +3,8 @@
 
 import { totalmem } from "node:os";
 import type { KvConfig } from "./kv-settings.ts";
-import { clamp, type MemoryPlan, readMemoryLimit } from "./memory.ts";
+import { clamp, type MemoryPlan } from "./memory.ts";
+import { readMemoryLimit } from "./memory-limit.ts";
 
 const MiB = 1024 * 1024;
 const GiB = 1024 * MiB;

@@ -13,6 +13,7 @@ import { measureDisks } from "../storage/disk-usage.ts";
 import type { Records } from "../storage/records.ts";
 import { storesChecks } from "../storage/stores.health.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
+import { memoryBudgetSpent } from "./memory.health.ts";
 
 export interface RegistryHealthDeps {
   readonly config: Config;
@@ -31,6 +32,7 @@ export function listServerChecks(env: NodeEnv, deps: RegistryHealthDeps): Health
     ...bindChecks({ ...deps, blobState, clock: env.clock }, storesChecks),
     ...bindChecks({ ...deps, clock: env.clock }, [certificateExpiry]),
     ...bindChecks(diskDeps(env, deps), diskChecks),
+    ...bindChecks(env, [memoryBudgetSpent]),
     ...(deps.records.clusterChecks ?? []),
   ];
 }

@@ -11,6 +11,7 @@
 
 import type { Server, ServerResponse } from "node:http";
 import { err, ok, type Result } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import type { NodeEnv } from "@sampan/env/node";
 import {
   createAccessLog,
@@ -28,7 +29,8 @@ import type { ScheduledBackupDeps, ScheduledBackups } from "../backup/scheduled-
 import { Closers } from "../closers.ts";
 import { formatBucketLocation } from "../config/blob-location.ts";
 import { type Address, type Config, isLoopback, localUrl, schemeOf } from "../config/config.ts";
-import { planMemory, readMemoryLimit } from "../config/memory.ts";
+import { planMemory } from "../config/memory.ts";
+import { readMemoryLimit } from "../config/memory-limit.ts";
 import { followPreheatToken } from "../config/secret-file.ts";
 import { unusedByRegistry } from "../config/unused.ts";
 import { readBackupFiles } from "../data-directory/backup-files.ts";
@@ -96,7 +98,10 @@ export async function runRegistry(
   for (const warning of unusedByRegistry(role.config, role.withSupernode)) env.log.warn(warning);
   const limitBytes = readMemoryLimit();
   const memory = planMemory(role.config, limitBytes);
-  if (limitBytes !== null) env.log.info("following the memory limit", { limitBytes, ...memory });
+  if (limitBytes !== null) {
+    const budgetBytes = memoryBudget(env).bytes;
+    env.log.info("following the memory limit", { limitBytes, budgetBytes, ...memory });
+  }
   scaleCaches(memory.cacheFactor);
   const closers = new Closers(env.log);
   try {

@@ -9,6 +9,7 @@
 // attempt with the wrong bucket, the location can still be changed.
 
 import { access, constants, lstat, readFile, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
 import type { BlobStore, ClaimList } from "@sampan/registry/blobs";
@@ -204,6 +205,7 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   let claimant = await describeClaimant(start, { place, name: place, owner });
   const opened = await openBucket(env, start, {
     owner,
+    temporaryDirectories: [tmpdir(), directory.path],
     async inspect(bucket) {
       if (start.takeOver === true) {
         const prepared = await prepareTakeOver(env, { store, ...bucket }, claimant);
@@ -278,7 +280,7 @@ async function describeClaimant(
 async function openBucket(
   env: Env,
   start: Pick<S3Start, "config" | "place">,
-  claim: Pick<OpenS3Options, "owner" | "inspect">,
+  writing: Pick<OpenS3Options, "owner" | "inspect" | "temporaryDirectories">,
 ): Promise<Result<S3Blobs, string>> {
   const { config } = start;
   const keys = await followS3Keys(env, config, "blobs");
@@ -299,7 +301,7 @@ async function openBucket(
     place: { ...target, region: await chooseRegion(env, location) },
     prefix,
     redirectSeconds: config.s3Redirect === null ? null : Math.floor(config.s3Redirect / 1000),
-    ...claim,
+    ...writing,
     checksums: checksumsOf(config),
     conditionalWrites: config.s3ConditionalWrites,
     partBytes: config.s3PartSize,

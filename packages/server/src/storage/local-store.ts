@@ -21,6 +21,7 @@ export interface LocalStoreOptions {
   readonly data: DataDirectoryOptions;
   /** The size of RocksDB's block cache. */
   readonly cacheBytes: number;
+  readonly memtableBytes?: number;
 }
 
 /** The error is one line for the operator. */
@@ -42,7 +43,8 @@ export async function openLocalStore(
       );
     }
     const { kv } = directory.value;
-    const engine = await openRocksEngine(env, { directory: kv, cacheBytes: options.cacheBytes });
+    const { cacheBytes, memtableBytes } = options;
+    const engine = await openRocksEngine(env, { directory: kv, cacheBytes, memtableBytes });
     closers.add("engine", () => engine.close());
     const store = await openEmbeddedStore(env, { engine }, {});
     closers.add("store", () => store.close());

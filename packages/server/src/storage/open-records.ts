@@ -30,7 +30,8 @@ export async function openRecords(
 async function openUntraced(env: Env, options: OpenOptions): Promise<Result<Records, string>> {
   const { data, config, signal } = options;
   if (config.store === null) {
-    return openLocalStore(env, { data, cacheBytes: planMemory(config).blockCacheBytes });
+    const { blockCacheBytes, memtableBytes } = planMemory(config);
+    return openLocalStore(env, { data, cacheBytes: blockCacheBytes, memtableBytes });
   }
   // The clients are loaded on demand, to save memory and startup time with the other stores.
   if ("url" in config.store) {

@@ -7,6 +7,7 @@ import type { NodeEnv } from "@sampan/env/node";
 import { createChildEnv } from "../child/child-env.ts";
 import { heartbeatMs } from "../child/supervision.ts";
 import { limitHeap } from "../config/heap.ts";
+import { withMemoryBudget } from "../config/memory-budget.ts";
 import { planMemory } from "../config/memory.ts";
 import { withTracing } from "../tracing/tracing.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
@@ -50,7 +51,8 @@ async function run(start: WorkerStart): Promise<void> {
   keepNextTickFast();
   setInterval(() => void send({ type: "heartbeat" }), heartbeatMs);
   const plain = createChildEnv("registry", start.config, { worker: start.worker });
-  env = await withTracing(plain, { service: "registry", version: start.version });
+  const budgeted = withMemoryBudget(plain, start.config.workers);
+  env = await withTracing(budgeted, { service: "registry", version: start.version });
   const ended = await runWorker(
     env,
     {

@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, IoError, ok, type Result, withAnySignal } from "@sampan/env";
+import type { MemoryBudget } from "@sampan/env/memory";
 import {
   type ByteRange,
   computeDigest,
@@ -15,7 +16,6 @@ import {
   multipartOf,
   ollamaDownloadQuery,
   parseRanges,
-  type ReadAheadBudget,
 } from "@sampan/oci/model";
 import type { Refusal } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
@@ -40,7 +40,7 @@ export interface BlobResponseDeps extends BodyDeps {
   readonly access: Access;
   readonly earlyHeaders: EarlyHeaders;
   readonly starts: Pick<Starts, "watch">;
-  readonly readAhead: ReadAheadBudget;
+  readonly readAhead: MemoryBudget;
 }
 
 /** Writes the best headers known so far. Null if there are none. */

@@ -4,7 +4,8 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import { createReadAheadBudget, isOllama, ollamaPullDenial } from "@sampan/oci/model";
+import { memoryBudget } from "@sampan/env/memory";
+import { isOllama, ollamaPullDenial } from "@sampan/oci/model";
 import { SourceWait } from "../../files/waits.ts";
 import { isDefinite } from "../../source/refusals.ts";
 import type { UpstreamHost } from "../../source/registry-location.ts";
@@ -59,7 +60,7 @@ export function createMirror(
   options: MirrorOptions,
 ): HttpHandler {
   const earlyHeaders = new EarlyHeaders(env.clock);
-  const blobDeps = { ...given, earlyHeaders, readAhead: createReadAheadBudget() };
+  const blobDeps = { ...given, earlyHeaders, readAhead: memoryBudget(env) };
   const deps = { ...blobDeps, mounts: new LazyMounts(env, blobDeps, given.mountKey) };
   const answers = env.metrics.counter("sampan_agent_requests_total", {
     help: "Responses to container runtimes, by request kind and HTTP status.",

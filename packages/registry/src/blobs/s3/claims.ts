@@ -13,14 +13,14 @@
 // listings that include every completed write.
 
 import { createHash } from "node:crypto";
-import type { S3Objects } from "@sampan/oci/s3";
+import type { ChunkedBody, S3Objects } from "@sampan/oci/s3";
 
 /** Follows the blob's key in the key of a claim. */
 export const claimInfix = ".upload.";
 
 /** The key of the claim to write `bytes` with a single PUT. */
-export function claimForBytes(objectKey: string, bytes: Uint8Array): string {
-  return `${objectKey}${claimInfix}b${sha256(bytes)}`;
+export async function claimForBytes(objectKey: string, bytes: ChunkedBody): Promise<string> {
+  return `${objectKey}${claimInfix}b${await hashOfPart(bytes)}`;
 }
 
 /** A part is identified by the hash of its bytes, or else by its ETag. */
@@ -33,8 +33,10 @@ export interface ClaimedPart {
  * Identifies a part that a retry may send again. Its ETag would not do: with SSE-KMS, the same bytes
  * get another one each time, and the retry would contest the claim of the first attempt.
  */
-export function hashOfPart(bytes: Uint8Array): string {
-  return sha256(bytes);
+export async function hashOfPart(bytes: ChunkedBody): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const chunk of bytes.chunks()) hash.update(chunk);
+  return hash.digest("hex");
 }
 
 /** The key of the claim to complete a multipart upload. The service checks the parts' ETags. */
@@ -61,6 +63,6 @@ export async function claimObject(
   return more || keys.some((key) => key !== claimKey) ? "contested" : "granted";
 }
 
-function sha256(content: Uint8Array | string): string {
+function sha256(content: string): string {
   return createHash("sha256").update(content).digest("hex");
 }

@@ -1,29 +1,66 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { PartBuffer, PartMemory } from "./part-buffer.ts";
+import { randomBytes } from "node:crypto";
+import { tmpdir } from "node:os";
+import { type TestContext, test } from "node:test";
+import { setMemoryBudget } from "@sampan/env/memory";
+import { createNodeEnv } from "@sampan/env/node";
+import { beginUpload, resumeUpload, startS3World } from "../testing/s3-world.ts";
 import { partBytesMin } from "./parts.ts";
 
-test("memory that was given back is used again, and not while it is in use", () => {
-  const memory = new PartMemory();
-  const first = memory.take(partBytesMin);
-  const second = memory.take(partBytesMin);
-  assert.notEqual(first.buffer, second.buffer);
-  memory.give(first);
-  assert.equal(memory.take(partBytesMin).buffer, first.buffer);
-  assert.notEqual(memory.take(partBytesMin).buffer, first.buffer);
-  assert.equal(memory.take(100).byteLength, 100);
+const MiB = 1024 * 1024;
+const content = randomBytes(partBytesMin + 700_001);
+const start = content.subarray(0, MiB + 1);
+const disks = [tmpdir(), "/var/tmp"];
+
+async function begin(t: TestContext, budgetBytes: number, temporaryDirectories: string[]) {
+  const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+  const budget = setMemoryBudget(env, budgetBytes);
+  const world = await startS3World(t);
+  return { world, budget, blobs: await world.open({ temporaryDirectories }, env) };
+}
+
+test("parts larger than the budget go through a file, also for a retry", async (t) => {
+  const { world, budget, blobs } = await begin(t, MiB, ["/no/such/directory", ...disks]);
+  let parts = 0;
+  world.s3.fault = ({ operation }) =>
+    operation === "UploadPart" && ++parts === 1
+      ? { type: "refuse", status: 503, code: "SlowDown" }
+      : null;
+  const location = await beginUpload(blobs, start);
+  const upload = await resumeUpload(blobs, location, content.subarray(start.length));
+  assert.ok(budget.usedBytes <= MiB / 2);
+  await upload.commit();
+  assert.ok(world.stored(location)?.equals(content));
+  assert.deepEqual([parts, budget.usedBytes], [3, 0]);
 });
 
-test("a part takes what there is room for, and what was taken stays as it was", () => {
-  const memory = new PartMemory();
-  const part = new PartBuffer(memory);
-  assert.equal(part.add(Buffer.alloc(70_000, 1), 100_000), 70_000);
-  assert.equal(part.add(Buffer.alloc(70_000, 2), 100_000), 30_000);
-  assert.equal(part.add(Buffer.alloc(70_000, 3), 100_000), 0);
-  const taken = part.take();
-  assert.equal(part.bytes, 0);
-  assert.equal(part.add(Buffer.alloc(10, 4), 100_000), 10);
-  const expected = Buffer.concat([Buffer.alloc(70_000, 1), Buffer.alloc(30_000, 2)]);
-  assert.ok(taken.equals(expected));
-  assert.ok(part.take().equals(Buffer.alloc(10, 4)));
+test("without a disk, uploads take turns", async (t) => {
+  const { world, budget, blobs } = await begin(t, partBytesMin, []);
+  const push = async () => {
+    const upload = await blobs.create();
+    await upload.append(content);
+    assert.ok(budget.usage("part").bytes <= partBytesMin);
+    await upload.commit();
+    assert.ok(world.stored(upload.location)?.equals(content));
+  };
+  await Promise.all([push(), push(), push()]);
+  assert.equal(budget.usedBytes, 0);
+});
+
+test("a part that fits nowhere is refused, and leaves no memory taken", async (t) => {
+  const { budget, blobs } = await begin(t, MiB, []);
+  await assert.rejects((await blobs.create()).append(start), { code: "unavailable" });
+  assert.equal(budget.usedBytes, 0);
+});
+
+test("an upload that is deleted, or that S3 rejects, returns its memory", async (t) => {
+  const { world, budget, blobs } = await begin(t, MiB, disks);
+  const deleted = await blobs.create();
+  await deleted.append(start);
+  await blobs.delete(deleted.location);
+  assert.equal(budget.usedBytes, 0);
+  await assert.rejects(deleted.commit(), { code: "upload-conflict" });
+  world.s3.fault = () => ({ type: "refuse", status: 400, code: "BadRequest" });
+  await assert.rejects(beginUpload(blobs, start));
+  assert.equal(budget.usedBytes, 0);
 });

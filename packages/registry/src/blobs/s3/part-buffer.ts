@@ -1,69 +1,108 @@
-// Buffers the bytes of one part. The first part's buffer grows as needed, because most blobs are
-// much smaller than a part. Later parts allocate a full buffer, which is reused after the part is
-// uploaded: allocating fresh memory costs a third of a push.
+// Collects the bytes of one part. A client decides how long that takes, so a part uses only memory that
+// the budget can spare, and continues in a temporary file. Without a usable disk, it waits for the memory
+// of its whole rest at once: parts that waited block by block could all be stuck half full.
 
-import { assert } from "@sampan/env";
-import { partBytesMin } from "./parts.ts";
+import { assert, errorMessage, IoError } from "@sampan/env";
+import type { MemoryGrant } from "@sampan/env/memory";
+import type { ChunkedBody } from "@sampan/oci/s3";
+import { uploadConflict } from "../blobs.ts";
+import { blockBytes, type PartFile, type PartSpace } from "./part-space.ts";
 
-const bytesAtFirst = 64 * 1024;
-/** The number of minimum-size part buffers that are pooled between pushes. */
-const sparesMax = 8;
+/** Every upload may be reading its file, so a read is small. */
+const readBytes = 64 * 1024;
 
-/** A pool of minimum-size part buffers, shared by all uploads. Other sizes are not pooled. */
-export class PartMemory {
-  readonly #spares: Buffer[] = [];
+export class PartBuffer implements ChunkedBody {
+  byteLength = 0;
+  readonly #space: PartSpace;
+  readonly #blocks: Buffer[] = [];
+  readonly #grants: MemoryGrant[] = [];
+  #hasWholeGrant = false;
+  /** Holds the bytes that follow the blocks. */
+  #file: PartFile | null = null;
+  #isReleased = false;
 
-  take(bytes: number): Buffer {
-    const spare = bytes === partBytesMin ? this.#spares.pop() : undefined;
-    return spare ?? Buffer.allocUnsafeSlow(bytes);
+  constructor(space: PartSpace) {
+    this.#space = space;
   }
 
-  /** Returns a buffer to the pool. It must not be read or written afterwards. */
-  give(memory: Buffer): void {
-    const isWhole = memory.byteLength === partBytesMin;
-    if (isWhole && this.#spares.length < sparesMax) this.#spares.push(memory);
-  }
-}
-
-export class PartBuffer {
-  bytes = 0;
-  readonly #source: PartMemory;
-  #memory: Buffer = Buffer.alloc(0);
-  #isFirst = true;
-
-  constructor(source: PartMemory) {
-    this.#source = source;
-  }
-
-  /**
-   * Copies from the start of `chunk` until the buffer holds `bytesMax`. Returns the bytes copied.
-   */
-  add(chunk: Uint8Array, bytesMax: number): number {
-    const count = Math.min(chunk.byteLength, bytesMax - this.bytes);
+  /** Copies from the start of `chunk` until the buffer holds `bytesMax`. Returns the bytes copied. */
+  async add(chunk: Uint8Array, bytesMax: number): Promise<number> {
+    const count = Math.min(chunk.byteLength, bytesMax - this.byteLength);
     assert(count >= 0, "a part does not grow beyond its size");
-    if (count > 0) this.#reserve(this.bytes + count, bytesMax);
-    this.#memory.set(chunk.subarray(0, count), this.bytes);
-    this.bytes += count;
+    for (let from = 0; from < count; ) {
+      const offset = this.byteLength % blockBytes;
+      if (this.#file === null && offset === 0) await this.#grow(bytesMax - this.byteLength);
+      this.#checkHeld();
+      const file = this.#file;
+      const end = file === null ? Math.min(count, from + blockBytes - offset) : count;
+      const bytes = chunk.subarray(from, end);
+      if (file === null) this.#blocks.at(-1)?.set(bytes, offset);
+      else await file.handle.appendFile(bytes).catch(failFile);
+      this.byteLength += bytes.byteLength;
+      from = end;
+    }
     return count;
   }
 
-  /**
-   * Empties the buffer and hands its content to the caller, who returns a full part to the pool.
-   */
-  take(): Buffer {
-    const taken = this.#memory.subarray(0, this.bytes);
-    this.#memory = Buffer.alloc(0);
-    this.bytes = 0;
-    this.#isFirst = false;
-    return taken;
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    for (let at = 0; at < this.byteLength; ) {
+      this.#checkHeld();
+      const block = this.#blocks[at / blockBytes];
+      const chunk = block?.subarray(0, this.byteLength - at) ?? (await this.#readFile(at));
+      at += chunk.byteLength;
+      yield chunk;
+    }
   }
 
-  #reserve(bytes: number, bytesMax: number): void {
-    if (bytes <= this.#memory.byteLength) return;
-    const doubled = Math.max(bytes, this.#memory.byteLength * 2, bytesAtFirst);
-    const larger = this.#source.take(this.#isFirst ? Math.min(doubled, bytesMax) : bytesMax);
-    this.#memory.copy(larger, 0, 0, this.bytes);
-    this.#source.give(this.#memory);
-    this.#memory = larger;
+  /** Like `release`, after the part was sent. A failed request, however, may still read its blocks. */
+  recycle(): void {
+    for (const block of this.#blocks) this.#space.giveBlock(block);
+    this.release();
   }
+
+  /** Frees the memory and the file. It may be called at any time, and again. */
+  release(): void {
+    this.#isReleased = true;
+    this.#blocks.length = 0;
+    for (const grant of this.#grants.splice(0)) grant.release();
+    void this.#file?.close();
+    this.#file = null;
+  }
+
+  async #grow(restBytes: number): Promise<void> {
+    const { budget } = this.#space;
+    if (!this.#hasWholeGrant) {
+      let grant = budget.tryTake(blockBytes);
+      if (grant === null) {
+        this.#file = await this.#space.openFile(restBytes);
+        if (this.#file !== null) return;
+        if (restBytes > budget.bytes) throw budget.refuse();
+        grant = await budget.take("part", restBytes);
+        this.#hasWholeGrant = true;
+      }
+      this.#grants.push(grant);
+    }
+    this.#blocks.push(this.#space.takeBlock());
+  }
+
+  async #readFile(at: number): Promise<Buffer> {
+    assert(this.#file !== null, "the bytes after the blocks are in the file");
+    const buffer = Buffer.allocUnsafe(Math.min(readBytes, this.byteLength - at));
+    const position = at - this.#blocks.length * blockBytes;
+    const { bytesRead } = await this.#file.handle.read({ buffer, position }).catch(failFile);
+    return bytesRead > 0 ? buffer.subarray(0, bytesRead) : failFile("it is truncated");
+  }
+
+  #checkHeld(): void {
+    if (!this.#isReleased) return;
+    // A call that was waiting during the release has taken something since.
+    this.release();
+    throw new IoError(uploadConflict, "the upload was closed or deleted");
+  }
+}
+
+/** The acknowledged bytes are in S3, so the client may retry. */
+function failFile(error: unknown): never {
+  const message = `cannot use the temporary file of a part: ${errorMessage(error)}`;
+  throw new IoError("unavailable", message, error);
 }

@@ -1,6 +1,6 @@
 // The sizes of the parts of a multipart upload. S3 allows 10,000 parts, each of at least 5 MiB except
 // the last. Cloudflare R2 also requires all parts except the last to have the same size. The length of
-// an upload is not known in advance, and each part is buffered in memory.
+// an upload is not known in advance, and each part is buffered (part-buffer.ts).
 //
 // By default the first 8,000 parts (39 GiB) have 5 MiB, which every service accepts. Later parts are
 // larger, so that a blob can reach 546 GiB. With a configured size all parts are equal.

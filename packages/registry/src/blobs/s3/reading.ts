@@ -4,6 +4,7 @@
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import type { ObjectContent, S3Objects } from "@sampan/oci/s3";
+import type { BlobStream } from "../blobs.ts";
 
 /** The limit on consecutive failures without a byte of progress. */
 const breaksMax = 5;
@@ -23,9 +24,10 @@ export async function openObject(
   env: Env,
   objects: S3Objects,
   range: ObjectRange,
-): Promise<AsyncIterable<Uint8Array>> {
+): Promise<BlobStream> {
   if (range.start === range.end) return noBytes();
-  return read(env, { objects, range, first: await objects.get(range.key, range) });
+  const first = await objects.get(range.key, range);
+  return Object.assign(read(env, { objects, range, first }), { hasOwnChunks: true });
 }
 
 async function* noBytes(): AsyncGenerator<Uint8Array> {}

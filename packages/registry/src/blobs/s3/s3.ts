@@ -7,22 +7,21 @@
 // upload.ts describes what a crash can leave.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import type { ObjectStat, S3Objects } from "@sampan/oci/s3";
+import { type ObjectStat, type S3Objects, s3Error } from "@sampan/oci/s3";
 import type { BlobBody, BlobLocation, BlobStat, BlobStore, BlobUpload } from "../blobs.ts";
 import { checkBlobLocation, newBlobLocation, parseBlobLocation } from "../location.ts";
 import type { SideFiles } from "../side-files.ts";
 import { claimInfix } from "./claims.ts";
-import { parseNote } from "./note.ts";
-import { PartMemory } from "./part-buffer.ts";
+import { parseNote, type TakeTail, type UploadNote } from "./note.ts";
+import { PartBuffer } from "./part-buffer.ts";
 import { PartSlots } from "./part-slots.ts";
+import { PartSpace } from "./part-space.ts";
+import { partBytes } from "./parts.ts";
 import { openObject } from "./reading.ts";
 import { createS3SideFiles } from "./side-files.ts";
 import { S3Upload, type StoredUpload, uploadedBytesField } from "./upload.ts";
 
-/**
- * Parts in flight across all uploads. These, plus the one part that each open upload buffers (5 MiB
- * by default), bound the memory that pushes use.
- */
+/** Parts in flight across all uploads. */
 const partsOnTheWayMax = 16;
 /** The suffix of a note's key, which sorts after its blob's key and before the next blob's. */
 const noteEnding = ".upload";
@@ -38,6 +37,8 @@ export interface S3BlobsOptions {
   readonly redirectSeconds: number | null;
   /** The size of every part of a multipart upload. If null or absent, parts.ts chooses. */
   readonly partBytes?: number | null;
+  /** Parts that do not fit in memory go to the first of these that is on a disk with room. */
+  readonly temporaryDirectories?: readonly string[];
 }
 
 /** Sends no request. `openS3Blobs` (open.ts) also checks that the bucket is usable. */
@@ -59,13 +60,14 @@ class S3BlobStore implements BlobStore {
   readonly #redirectSeconds: number | null;
   readonly #partBytes: number | null;
   readonly #slots = new PartSlots(partsOnTheWayMax);
-  readonly #memory = new PartMemory();
+  readonly #space: PartSpace;
   /** The uploads open in this process, whose latest bytes are not in a note yet. */
   readonly #uploads = new Map<BlobLocation, S3Upload>();
 
   constructor(env: Env, objects: S3Objects, options: S3BlobsOptions) {
     this.sideFiles = createS3SideFiles(objects, options.prefix);
     this.#env = env;
+    this.#space = new PartSpace(env, options.temporaryDirectories ?? []);
     this.#objects = objects;
     this.#root = `${options.prefix}blobs/`;
     this.#redirectSeconds = options.redirectSeconds;
@@ -86,17 +88,25 @@ class S3BlobStore implements BlobStore {
 
   async open(location: BlobLocation): Promise<BlobUpload | null> {
     const keys = this.#keysOf(location);
-    return await about("open", location, async () => {
-      // The order matters: a concurrent commit writes the object before it deletes the note.
-      const note = await this.#objects.read(keys.note);
-      const complete = await this.#objects.head(keys.object);
-      if (complete !== null) {
-        const { bytes } = complete;
-        return this.#upload(location, { type: "complete", bytes, hasNote: note !== null });
-      }
-      if (note === null) return null;
-      return this.#upload(location, { type: "note", note: parseNote(note) });
-    });
+    const tail = new PartBuffer(this.#space);
+    let stored: StoredUpload | null = null;
+    try {
+      stored = await about("open", location, async (): Promise<StoredUpload | null> => {
+        // The order matters: a concurrent commit writes the object before it deletes the note.
+        const note = await readNote(this.#objects, keys.note, (chunk, { parts, tailBytes }) => {
+          const sizing = { configuredBytes: this.#partBytes, firstBytes: parts[0]?.bytes ?? null };
+          return tail.add(chunk, Math.max(tailBytes, partBytes(parts.length + 1, sizing)));
+        });
+        const complete = await this.#objects.head(keys.object);
+        if (complete !== null)
+          return { type: "complete", bytes: complete.bytes, hasNote: note !== null };
+        if (note instanceof IoError) throw note;
+        return note && { type: "note", note, tail };
+      });
+      return stored && this.#upload(location, stored);
+    } finally {
+      if (stored?.type !== "note") tail.release();
+    }
   }
 
   async stat(location: BlobLocation): Promise<BlobStat | null> {
@@ -139,7 +149,7 @@ class S3BlobStore implements BlobStore {
 
   async delete(location: BlobLocation): Promise<void> {
     const keys = this.#keysOf(location);
-    this.#uploads.delete(location);
+    this.#forget(location);
     await about("delete", location, async () => {
       await abortMultiparts(this.#objects, keys.object);
       for await (const claims of this.#objects.pages(keys.object + claimInfix)) {
@@ -154,7 +164,7 @@ class S3BlobStore implements BlobStore {
   /** Deletes only the objects. `list` still finds a location that has a note or a claim. */
   async deleteAll(locations: readonly BlobLocation[]): Promise<void> {
     const valid = locations.filter((location) => parseBlobLocation(location) !== null);
-    for (const location of valid) this.#uploads.delete(location);
+    for (const location of valid) this.#forget(location);
     await this.#objects.deleteAll(valid.map((location) => this.#keysOf(location).object));
     for (const location of locations) checkBlobLocation(location);
   }
@@ -174,6 +184,12 @@ class S3BlobStore implements BlobStore {
     return { object, note: object + noteEnding };
   }
 
+  /** A writer may delete its upload without closing it. */
+  #forget(location: BlobLocation): void {
+    this.#uploads.get(location)?.releaseTail();
+    this.#uploads.delete(location);
+  }
+
   #upload(location: BlobLocation, stored: StoredUpload): BlobUpload {
     const upload = new S3Upload({
       log: this.#env.log,
@@ -182,7 +198,7 @@ class S3BlobStore implements BlobStore {
       keys: this.#keysOf(location),
       stored,
       slots: this.#slots,
-      memory: this.#memory,
+      space: this.#space,
       partBytes: this.#partBytes,
       now: () => this.#env.clock.now(),
       newRevision: () => this.#env.random.uuid(),
@@ -252,12 +268,24 @@ async function abortMultiparts(objects: S3Objects, object: string): Promise<void
   for (const id of await objects.multiparts(object)) await objects.abort(object, id);
   if (objects.listsMultiparts) return;
   // Without a listing, only the note names an upload that another process has started.
-  const note = await objects.read(object + noteEnding);
+  const note = await readNote(objects, object + noteEnding);
+  if (note === null || note instanceof IoError || note.uploadId === null) return;
+  await objects.abort(object, note.uploadId);
+}
+
+/** Returns null if there is no note, and the error if it is damaged. */
+async function readNote(
+  objects: S3Objects,
+  key: string,
+  takeTail?: TakeTail,
+): Promise<UploadNote | IoError | null> {
   try {
-    const id = note === null ? null : parseNote(note).uploadId;
-    if (id !== null) await objects.abort(object, id);
-  } catch (error) {
-    if (errorCode(error) !== "corrupt") throw error;
+    return await parseNote((await objects.get(key, null)).body, takeTail);
+  } catch (cause) {
+    const error = s3Error("read", cause);
+    if (error.code === "not-found") return null;
+    if (error.code === "corrupt") return error;
+    throw error;
   }
 }
 

@@ -11,12 +11,13 @@
 // If the object exists, only the object counts. A note or claim next to it is a leftover.
 
 import { assert, errorCode, errorMessage, IoError, type Log } from "@sampan/env";
-import type { S3Objects } from "@sampan/oci/s3";
+import type { ChunkedBody, S3Objects } from "@sampan/oci/s3";
 import { type BlobLocation, type BlobUpload, uploadConflict } from "../blobs.ts";
 import { claimForBytes, claimForParts, claimObject, hashOfPart } from "./claims.ts";
 import { encodeNote, noteBytes, type StoredPart, type UploadNote } from "./note.ts";
-import { PartBuffer, type PartMemory } from "./part-buffer.ts";
+import { PartBuffer } from "./part-buffer.ts";
 import type { PartSlots } from "./part-slots.ts";
+import type { PartSpace } from "./part-space.ts";
 import { partBytes, partBytesMin, partsInFlightMax, partsMax } from "./parts.ts";
 
 export interface UploadDeps {
@@ -28,7 +29,7 @@ export interface UploadDeps {
   /** What S3 held when the upload was opened: nothing, a note or the complete object. */
   readonly stored: StoredUpload;
   readonly slots: PartSlots;
-  readonly memory: PartMemory;
+  readonly space: PartSpace;
   /** The configured size of all parts, or null for the default (parts.ts). */
   readonly partBytes: number | null;
   readonly now: () => number;
@@ -39,7 +40,7 @@ export interface UploadDeps {
 
 export type StoredUpload =
   | { readonly type: "nothing" }
-  | { readonly type: "note"; readonly note: UploadNote }
+  | { readonly type: "note"; readonly note: UploadNote; readonly tail: PartBuffer }
   | { readonly type: "complete"; readonly bytes: number; readonly hasNote: boolean };
 
 interface SentPart {
@@ -53,6 +54,8 @@ export const uploadedBytesField = "sampan-bytes";
 /** The metadata field that repeats the revision of a note. */
 const revisionField = "sampan-revision";
 
+const noTail: ChunkedBody = { byteLength: 0, chunks: () => [] };
+
 export class S3Upload implements BlobUpload {
   readonly location: BlobLocation;
   bytes: number;
@@ -60,7 +63,7 @@ export class S3Upload implements BlobUpload {
   modifiedMs: number;
   revision: string;
   readonly #outside: UploadDeps;
-  readonly #tail: PartBuffer;
+  #tail: PartBuffer;
   readonly #parts: SentPart[] = [];
   readonly #onTheWay = new Set<Promise<void>>();
   #uploadId: string | null = null;
@@ -77,7 +80,7 @@ export class S3Upload implements BlobUpload {
     const { stored } = outside;
     this.location = outside.location;
     this.#outside = outside;
-    this.#tail = new PartBuffer(outside.memory);
+    this.#tail = stored.type === "note" ? stored.tail : new PartBuffer(outside.space);
     this.#complete = stored.type === "complete";
     this.#hasNote = stored.type === "note" || (stored.type === "complete" && stored.hasNote);
     this.#changed = stored.type === "nothing";
@@ -91,7 +94,6 @@ export class S3Upload implements BlobUpload {
     this.bytes = noteBytes(note);
     this.#uploadId = note.uploadId;
     this.#parts.push(...note.parts);
-    this.#tail.add(note.tail, Math.max(note.tail.byteLength, this.#nextPartBytes));
   }
 
   async append(chunk: Uint8Array): Promise<void> {
@@ -100,9 +102,9 @@ export class S3Upload implements BlobUpload {
       if (this.#complete) throw new IoError(uploadConflict, "the upload is already complete");
       this.#changed = true;
       for (let from = 0; from < chunk.byteLength; ) {
-        const bytesMax = Math.max(this.#nextPartBytes, this.#tail.bytes);
-        from += this.#tail.add(chunk.subarray(from), bytesMax);
-        if (this.#tail.bytes === bytesMax) await this.#sendPart();
+        const bytesMax = Math.max(this.#nextPartBytes, this.#tail.byteLength);
+        from += await this.#tail.add(chunk.subarray(from), bytesMax);
+        if (this.#tail.byteLength === bytesMax) await this.#sendPart();
       }
       this.bytes += chunk.byteLength;
       this.modifiedMs = wholeSecond(this.#outside.now());
@@ -146,7 +148,7 @@ export class S3Upload implements BlobUpload {
       if (this.#failure === null && this.#changed) {
         // A short part keeps the note small, but only where parts may differ in size anyway.
         const mayDiffer = this.#nextPartBytes !== this.#partBytes(1);
-        if (mayDiffer && this.#tail.bytes >= partBytesMin) await this.#sendPart();
+        if (mayDiffer && this.#tail.byteLength >= partBytesMin) await this.#sendPart();
         await this.#writeNote();
       }
     } catch (error) {
@@ -157,8 +159,14 @@ export class S3Upload implements BlobUpload {
     if (this.#failure !== null) throw this.#failure;
   }
 
+  /** Frees the buffered bytes. Whatever needs them afterwards fails. */
+  releaseTail(): void {
+    this.#tail.release();
+  }
+
   async #release(): Promise<void> {
     this.#closed = true;
+    this.releaseTail();
     await Promise.all(this.#onTheWay);
     this.#outside.onClose();
   }
@@ -171,6 +179,7 @@ export class S3Upload implements BlobUpload {
     try {
       await work();
     } catch (error) {
+      this.releaseTail();
       throw this.#fail(verb, error);
     } finally {
       this.#busy = false;
@@ -205,12 +214,14 @@ export class S3Upload implements BlobUpload {
     const inFlightMax = partsInFlightMax(this.#nextPartBytes);
     while (this.#onTheWay.size >= inFlightMax) await Promise.race(this.#onTheWay);
     if (this.#failure !== null) throw this.#failure;
-    await this.#outside.slots.acquire();
-    const bytes = this.#tail.take();
+    const bytes = this.#tail;
     const part: SentPart = { bytes: bytes.byteLength, etag: null };
     const { stored } = this.#outside;
     // A retry continues only the multipart upload that the note names.
-    if (stored.type === "note" && stored.note.uploadId === uploadId) part.hash = hashOfPart(bytes);
+    if (stored.type === "note" && stored.note.uploadId === uploadId)
+      part.hash = await hashOfPart(bytes);
+    await this.#outside.slots.acquire();
+    this.#tail = new PartBuffer(this.#outside.space);
     this.#parts.push(part);
     const sending = this.#putPart(part, { uploadId, number, bytes });
     this.#onTheWay.add(sending);
@@ -220,15 +231,15 @@ export class S3Upload implements BlobUpload {
   /** Never rejects: a failure is stored and thrown by the next call. */
   async #putPart(
     part: SentPart,
-    what: { readonly uploadId: string; readonly number: number; readonly bytes: Buffer },
+    what: { readonly uploadId: string; readonly number: number; readonly bytes: PartBuffer },
   ): Promise<void> {
-    const { objects, keys, memory, slots } = this.#outside;
+    const { objects, keys, slots } = this.#outside;
     let failure: unknown = null;
     try {
       part.etag = await objects.putPart(keys.object, what);
-      // After a failure the buffer is not reused, because an abandoned request may still read it.
-      memory.give(what.bytes);
+      what.bytes.recycle();
     } catch (error) {
+      what.bytes.release();
       failure = error;
       const isGone = errorCode(error) === "not-found";
       const gone = "its multipart upload was completed or aborted by another request";
@@ -240,7 +251,7 @@ export class S3Upload implements BlobUpload {
 
   async #startMultipart(): Promise<string> {
     if (this.#uploadId !== null) return this.#uploadId;
-    if (!this.#hasNote) await this.#put({ uploadId: null, parts: [], tail: Buffer.alloc(0) });
+    if (!this.#hasNote) await this.#put({ uploadId: null, parts: [] }, noTail);
     this.#uploadId = await this.#outside.objects.startMultipart(this.#outside.keys.object);
     return this.#uploadId;
   }
@@ -257,7 +268,8 @@ export class S3Upload implements BlobUpload {
   async #writeNote(): Promise<void> {
     const parts = await this.#sentParts();
     await this.#checkNoteUnchanged();
-    await this.#put({ uploadId: this.#uploadId, parts, tail: this.#tail.take() });
+    await this.#put({ uploadId: this.#uploadId, parts }, this.#tail);
+    this.#tail.recycle();
   }
 
   /**
@@ -276,11 +288,12 @@ export class S3Upload implements BlobUpload {
     throw new IoError(uploadConflict, "another request has changed the upload");
   }
 
-  async #put(note: UploadNote): Promise<void> {
+  async #put(note: Pick<UploadNote, "uploadId" | "parts">, tail: ChunkedBody): Promise<void> {
     const { objects, keys } = this.#outside;
     const revision = this.#outside.newRevision();
-    const metadata = { [uploadedBytesField]: String(noteBytes(note)), [revisionField]: revision };
-    await objects.put(keys.note, encodeNote({ ...note, revision }), { metadata });
+    const bytes = noteBytes({ ...note, tailBytes: tail.byteLength });
+    const metadata = { [uploadedBytesField]: String(bytes), [revisionField]: revision };
+    await objects.put(keys.note, encodeNote({ ...note, revision }, tail), { metadata });
     this.revision = revision;
     this.#hasNote = true;
   }
@@ -289,15 +302,16 @@ export class S3Upload implements BlobUpload {
     if (this.#complete) return;
     const { objects, keys } = this.#outside;
     if (this.#uploadId === null) {
-      const bytes = this.#tail.take();
+      const bytes = this.#tail;
       await this.#claim(() => claimForBytes(keys.object, bytes));
       // The service has verified the checksum of what it accepts, so a success needs no check.
-      await objects
-        .put(keys.object, bytes, { onlyNew: true })
-        .catch((error: unknown) => this.#checkObject(error));
+      await objects.put(keys.object, bytes, { onlyNew: true }).then(
+        () => bytes.recycle(),
+        (error: unknown) => this.#checkObject(error),
+      );
     } else {
       const uploadId = this.#uploadId;
-      if (this.#tail.bytes > 0) await this.#sendPart();
+      if (this.#tail.byteLength > 0) await this.#sendPart();
       const parts = await this.#sentParts();
       await this.#claim(() => claimForParts(keys.object, uploadId, this.#parts));
       await this.#completeMultipart(uploadId, parts).then(
@@ -311,11 +325,11 @@ export class S3Upload implements BlobUpload {
   }
 
   /** Fails unless this writer's content is the only one that can be written to the object. */
-  async #claim(claimKey: () => string): Promise<void> {
+  async #claim(claimKey: () => string | Promise<string>): Promise<void> {
     const { objects, keys, stored } = this.#outside;
     // No other writer can know a location that this one created and has never closed.
     if (stored.type === "nothing") return;
-    this.#claimKey = claimKey();
+    this.#claimKey = await claimKey();
     const outcome = await claimObject(objects, keys.object, this.#claimKey);
     if (outcome === "granted") return;
     if (outcome === "object-exists") {

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
+import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import type { BlobLocation, BlobStore, BlobUpload } from "../blobs.ts";
 import { type OpenS3Options, openS3Blobs } from "../s3/open.ts";
@@ -15,7 +16,7 @@ export interface S3World {
   readonly s3: TestS3Server;
   readonly place: OpenS3Options["place"];
   /** Throws the message for the operator if the store cannot be opened. */
-  open(options?: Partial<OpenS3Options>): Promise<BlobStore>;
+  open(options?: Partial<OpenS3Options>, processEnv?: Env): Promise<BlobStore>;
   /** Returns the bytes of the blob's object, read from the bucket directly. */
   stored(location: BlobLocation): Buffer | undefined;
   /** Returns the keys under blobs/. */
@@ -39,8 +40,8 @@ export async function startS3World(context: TestContext): Promise<S3World> {
   return {
     s3,
     place,
-    async open(options = {}): Promise<BlobStore> {
-      const opened = await openS3Blobs(env, {
+    async open(options = {}, processEnv = env): Promise<BlobStore> {
+      const opened = await openS3Blobs(processEnv, {
         place,
         prefix: "",
         owner: "test",

@@ -2,6 +2,7 @@
 // hot path
 
 import { IoError } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import type { Reader } from "@sampan/kv/txn";
 import {
   type ByteRange,
@@ -138,7 +139,7 @@ export function rangesOf(
 
 /** Builds the response for a blob, applying the request's conditions and ranges. */
 export async function blobReply(
-  { readAhead }: DistributionContext,
+  { env }: DistributionContext,
   call: Call,
   blob: ServedBlob,
   wanted: RangesRequest = rangesOf(call, blob),
@@ -169,7 +170,8 @@ export async function blobReply(
   if (wanted.type === "multipart" && bodyOf !== null) {
     // This is never redirected, because S3 answers several ranges with the whole object.
     const { type, bytes, chunks } = multipartOf(blob, wanted.ranges);
-    const open = () => begin(chunks((range) => streamBlobBody(bodyOf(range)), readAhead));
+    const budget = memoryBudget(env);
+    const open = () => begin(chunks((range) => streamBlobBody(bodyOf(range), budget), budget));
     return contentReply(206, { type, bytes, body: { type: "stream", bytes, open } }, answer);
   }
   const whole: ByteRange = { start: 0, end: blob.bytes };

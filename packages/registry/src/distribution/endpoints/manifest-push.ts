@@ -3,6 +3,7 @@
 // referrers.
 
 import { IoError, trustedTime } from "@sampan/env";
+import { type MemoryGrant, memoryBudget } from "@sampan/env/memory";
 import {
   computeDigest,
   type Digest,
@@ -60,7 +61,10 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
   if (permits > permitsMax) return tooLarge();
   if (!context.manifestBodies.enter(permits))
     return tooBusyReply("too many concurrent manifest pushes");
+  let grant: MemoryGrant | undefined;
   try {
+    // A manifest of the usual size has arrived with its headers, so waiting would save nothing.
+    if (permits > 1) grant = await memoryBudget(context.env).take("upload", permits * permitBytes);
     const bytes = await readWhole(call.request.body, manifestBytesMax);
     if (bytes === null) return tooLarge();
     const refusal = await context.checkPush?.(call.repository);
@@ -77,6 +81,7 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
     const identity = checked?.value ?? call.identity;
     return await push(context, { ...call, identity }, { target, bytes });
   } finally {
+    grant?.release();
     context.manifestBodies.leave(permits);
   }
 }

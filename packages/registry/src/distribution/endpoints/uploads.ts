@@ -39,6 +39,7 @@ import {
 } from "../reply.ts";
 import { type Call, headerOf, queryOf, type RequestBody } from "../request.ts";
 import { UploadAllowance } from "../uploads/allowance.ts";
+import { takeUploadMemory } from "../uploads/intake.ts";
 import { verifyExistingBlob } from "../uploads/repair.ts";
 import { withRoomForRetry } from "../uploads/room-for-retry.ts";
 import type { UploadSession } from "../uploads/sessions.ts";
@@ -280,6 +281,7 @@ async function withUpload(
   const entry = context.uploadBodies.enter(who);
   if (entry === "no-share") return tooBusyReply("too many concurrent uploads from this client");
   if (entry === "full") return tooBusyReply("too many concurrent uploads");
+  const isFirst = context.uploadBodies.shareOf(who) === 1;
   // The request that holds the session may change the staged bytes.
   const isStale = upload.staged !== undefined && context.sessions.isBusy(upload.id);
   const session = await context.sessions.enter(upload.id);
@@ -287,7 +289,8 @@ async function withUpload(
     const current = isStale ? await findAgain(context, upload) : upload;
     if (current === null) return unknownUpload(upload.id);
     if (session === null) return await refuseSecondWriter(context, call, current);
-    return await withFile(context, { upload: current, session }, work);
+    const grant = await takeUploadMemory(context.env, call.request.body, isFirst);
+    return await withFile(context, { upload: current, session }, work).finally(grant.release);
   } catch (error) {
     if (error instanceof UnrecordedError)
       return tryAgainReply("the metadata store is busy; try again");

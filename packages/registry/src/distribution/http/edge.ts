@@ -3,8 +3,8 @@
 
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { AssertionError, type Env, errorCode, errorMessage } from "@sampan/env";
-import { createChunkRelease } from "@sampan/env/chunk-release";
-import { memoryBudget } from "@sampan/env/memory";
+import { type ChunkRelease, createChunkRelease } from "@sampan/env/chunk-release";
+import { MemorySpentError, memoryBudget } from "@sampan/env/memory";
 import { statusTextWith } from "@sampan/oci/model";
 import { isCrossSite } from "../../http/cross-site.ts";
 import type { OriginOf } from "../../http/origin.ts";
@@ -13,7 +13,7 @@ import type { Distribution } from "../distribution.ts";
 import type { Match } from "../matcher.ts";
 import type { Reply } from "../reply.ts";
 import { failureReply, storageUnavailableReply, tryAgainReply } from "../reply.ts";
-import { sendStream } from "./body-sender.ts";
+import { sendStream, streamMemoryBytes, waitForConnection } from "./body-sender.ts";
 import { Exchange } from "./exchange.ts";
 import { FileResponses } from "./file-responses.ts";
 import { createRequestBatches } from "./request-batch.ts";
@@ -73,7 +73,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       else if (isCrossSite(exchange.method, request.headers, originOf)) reply = crossSiteReply();
       else reply = await distribution.answer(match, exchange);
       status = reply.status;
-      await send(env, { request, response, exchange, reply }, files);
+      await send(env, { request, response, exchange, reply }, files, chunks);
       metrics.sent(reply);
     } catch (error) {
       if (error instanceof AssertionError) throw error;
@@ -155,7 +155,12 @@ interface Answer {
   readonly reply: Reply;
 }
 
-async function send(env: Env, answer: Answer, files: FileResponses): Promise<void> {
+async function send(
+  env: Env,
+  answer: Answer,
+  files: FileResponses,
+  chunks: ChunkRelease,
+): Promise<void> {
   const { request, response, exchange, reply } = answer;
   const { body } = reply;
   if (exchange.holdsBack) response.shouldKeepAlive = false;
@@ -170,6 +175,7 @@ async function send(env: Env, answer: Answer, files: FileResponses): Promise<voi
     response.writeHead(reply.status, reply.headers as string[]);
     sendBytes(response, body.bytes);
   } else if (body.type === "file") {
+    if (response.socket === null) await waitForConnection(response);
     // A wait for memory must not count as a stalled client.
     exchange.waitsForClient = false;
     await files.send(response, body, {
@@ -180,12 +186,18 @@ async function send(env: Env, answer: Answer, files: FileResponses): Promise<voi
     });
     response.end();
   } else {
-    // A blob store that hangs must not count as a stalled client.
+    if (response.socket === null) await waitForConnection(response);
+    // Neither a wait for memory nor a blob store that hangs must count as a stalled client.
     exchange.waitsForClient = false;
-    const stream = await body.open();
-    exchange.waitsForClient = true;
-    response.writeHead(reply.status, reply.headers as string[]);
-    await sendStream(response, stream);
+    const grant = await memoryBudget(env).take("download", Math.min(body.bytes, streamMemoryBytes));
+    try {
+      const stream = await body.open();
+      exchange.waitsForClient = true;
+      response.writeHead(reply.status, reply.headers as string[]);
+      await sendStream(response, stream, chunks);
+    } finally {
+      grant.release();
+    }
     response.end();
   }
   if (!request.complete) linger(env, request, exchange);
@@ -217,6 +229,7 @@ function linger(env: Env, request: IncomingMessage, exchange: Exchange): void {
 }
 
 function transferFailureReply(error: unknown): Reply {
+  if (error instanceof MemorySpentError) return tryAgainReply(error.message);
   return errorCode(error) === "unavailable" ? storageUnavailableReply() : failureReply("unknown");
 }
 

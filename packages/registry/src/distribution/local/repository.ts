@@ -2,6 +2,7 @@
 // Both ends are the code that serves any other push or pull, so the same rules apply.
 
 import { type Env, err, errorCode, ok } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import type { Digest } from "@sampan/oci/model";
 import { createRemote, type RemoteRepository } from "@sampan/oci/remote";
 import type { Identity } from "../../auth/auth.ts";
@@ -25,7 +26,7 @@ export function createLocalRepositories(
   context: DistributionContext,
 ): OpenLocalRepository {
   return (name, actor) => {
-    const http = createLocalTransport(distributionFor(context, actor));
+    const http = createLocalTransport(distributionFor(context, actor), memoryBudget(env));
     const remote = createRemote(env, { credentials: null, http }, clientOptions);
     return reportingDamage(context, remote.repository(name));
   };
@@ -65,7 +66,6 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     sparseIndexes: context.sparseIndexes,
     isLocal: true,
     pool: context.pool,
-    readAhead: context.readAhead,
     hashes: context.hashes,
     pieceHashing: context.pieceHashing,
     damage: context.damage,

@@ -1,13 +1,14 @@
 // An HTTP client that passes each request directly to the /v2/ handlers of this process.
 
 import { IoError } from "@sampan/env";
+import type { MemoryBudget } from "@sampan/env/memory";
 import type { HttpClient, HttpRequest, HttpResponse } from "@sampan/oci/remote";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import type { Distribution } from "../distribution.ts";
 import { type Reply, replyHeader } from "../reply.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
 
-export function createLocalTransport(distribution: Distribution): HttpClient {
+export function createLocalTransport(distribution: Distribution, budget: MemoryBudget): HttpClient {
   return {
     async send(request: HttpRequest): Promise<HttpResponse> {
       const { method, url, headers, signal } = request;
@@ -25,7 +26,7 @@ export function createLocalTransport(distribution: Distribution): HttpClient {
           clientAddress: null,
           body,
         });
-        return responseOf(request, reply);
+        return responseOf(request, reply, budget);
       } catch (error) {
         throw body.failure === null ? error : body.failure.error;
       }
@@ -67,10 +68,14 @@ class LocalBody implements RequestBody {
   }
 }
 
-function responseOf({ method, signal }: HttpRequest, reply: Reply): HttpResponse {
+function responseOf(
+  { method, signal }: HttpRequest,
+  reply: Reply,
+  budget: MemoryBudget,
+): HttpResponse {
   async function* stream(): AsyncGenerator<Uint8Array> {
     if (reply.body === null || method === "HEAD") return;
-    for await (const chunk of streamBlobBody(reply.body)) {
+    for await (const chunk of streamBlobBody(reply.body, budget)) {
       signal?.throwIfAborted();
       yield chunk;
     }

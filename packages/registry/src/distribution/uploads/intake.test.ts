@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { computeDigest } from "@sampan/oci/model";
 import type { BlobUpload } from "../../blobs/blobs.ts";
@@ -47,7 +48,7 @@ async function receive(
   const upload = await blobs.create();
   const file = options.file?.(upload) ?? upload;
   const hash = new HashPool(env, { workersMax: 0 }).start("sha256");
-  const intake = createUploadIntake(env, { pool: new BufferPool() });
+  const intake = createUploadIntake(env, { pool: new BufferPool(memoryBudget(env)) });
   const bytesMax = options.bytesMax ?? Number.MAX_SAFE_INTEGER;
   let error: unknown = null;
   let bytes = 0;

@@ -3,14 +3,17 @@
 // one fills. If all buffers are busy, the client gets backpressure. Hot path.
 
 import { type Env, IoError } from "@sampan/env";
+import { type MemoryGrant, memoryBudget } from "@sampan/env/memory";
 import type { BlobUpload } from "../../blobs/blobs.ts";
 import type { BufferPool, PooledBuffer } from "../buffer-pool.ts";
-import { bufferBytesMax, copyInto } from "../buffer-pool.ts";
+import { bufferBytesMax, copyInto, smallestBytes } from "../buffer-pool.ts";
 import type { RequestBody } from "../request.ts";
 import type { StreamHash } from "./hash-pool.ts";
 
 /** Buffers of one upload that are written and hashed while one more fills. */
 const buffersBusyMax = 3;
+/** What an upload takes from the budget: one of the smallest buffers, and its connections' queues. */
+const uploadMemoryBytes = 4 * smallestBytes;
 
 export interface UploadIntake {
   /**
@@ -26,6 +29,21 @@ export interface IntakeTarget {
   readonly file: BlobUpload;
   readonly hash: StreamHash | null;
   readonly bytesMax: number;
+}
+
+/**
+ * A client's first upload does not queue, so that the slow uploads of other clients cannot lock it out.
+ * Nor does a small body, which has arrived already. The limit on concurrent uploads bounds both.
+ */
+export async function takeUploadMemory(
+  env: Env,
+  { bytes }: RequestBody,
+  isFirstOfClient: boolean,
+): Promise<MemoryGrant> {
+  const budget = memoryBudget(env);
+  const isSmall = bytes !== null && bytes <= smallestBytes;
+  if (isFirstOfClient || isSmall) return budget.charge("upload", uploadMemoryBytes);
+  return await budget.take("upload", uploadMemoryBytes);
 }
 
 export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }): UploadIntake {
@@ -57,6 +75,7 @@ class Intake {
   #filling: PooledBuffer | null = null;
   #filled = 0;
   #busy = 0;
+  #busyMax = buffersBusyMax;
   #appends: Promise<void> = Promise.resolve();
   #failure: { readonly error: unknown } | null = null;
   #onFree: (() => void) | null = null;
@@ -93,9 +112,10 @@ class Intake {
     let from = 0;
     while (from < chunk.byteLength) {
       if (this.#filling === null) {
-        if (this.#busy === buffersBusyMax) return chunk.subarray(from);
+        if (this.#busy >= this.#busyMax) return chunk.subarray(from);
         this.#filling = this.#pool.take(this.#wanted);
         this.#filled = 0;
+        this.#busyMax = this.#filling.bytes.byteLength > smallestBytes ? buffersBusyMax : 1;
       }
       const room = this.#filling.bytes.byteLength - this.#filled;
       const end = Math.min(from + room, chunk.byteLength);

@@ -7,6 +7,7 @@
 // An upload that has moved to the blob store stays there, and is continued like any other.
 
 import { type Env, IoError } from "@sampan/env";
+import { type MemoryGrant, memoryBudget } from "@sampan/env/memory";
 import type { Store } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
 import {
@@ -40,6 +41,7 @@ export class StagedUpload implements BlobUpload {
   /** The bytes that follow them. */
   readonly #appended: Uint8Array[] = [];
   #heldBytes: number;
+  readonly #grants: MemoryGrant[] = [];
   /** Set once the bytes are in the blob store. */
   #file: BlobUpload | null = null;
   #isClosed = false;
@@ -80,9 +82,8 @@ export class StagedUpload implements BlobUpload {
 
   append(chunk: Uint8Array): Promise<void> {
     return this.#step(async () => {
-      if (this.#file === null && this.#heldBytes + chunk.byteLength > heldBytesMax) {
+      if (this.#file === null && !this.#tryHold(chunk.byteLength))
         await this.#continueInBlobStore();
-      }
       if (this.#file !== null) return await this.#file.append(chunk);
       this.#appended.push(Buffer.from(chunk));
       this.#heldBytes += chunk.byteLength;
@@ -100,7 +101,25 @@ export class StagedUpload implements BlobUpload {
     });
   }
 
-  async close(): Promise<void> {
+  /** It must follow a commit too, because it releases the memory. */
+  close(): Promise<void> {
+    return this.#close().finally(() => this.#releaseMemory());
+  }
+
+  #tryHold(bytes: number): boolean {
+    if (this.#heldBytes + bytes <= stagedBytesMax) return true;
+    if (this.#heldBytes + bytes > heldBytesMax) return false;
+    // `held` makes a second copy.
+    const grant = memoryBudget(this.#deps.env).tryTake(2 * bytes);
+    if (grant !== null) this.#grants.push(grant);
+    return grant !== null;
+  }
+
+  #releaseMemory(): void {
+    for (const grant of this.#grants.splice(0)) grant.release();
+  }
+
+  async #close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     await this.#file?.close();
@@ -137,6 +156,7 @@ export class StagedUpload implements BlobUpload {
     }
     this.#file = file;
     for (const chunk of this.#appended.splice(0)) await file.append(chunk);
+    this.#releaseMemory();
   }
 
   /** The bytes are stored before the record names them. The sweep removes what a failure leaves. */

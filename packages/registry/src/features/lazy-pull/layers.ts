@@ -4,6 +4,7 @@
 
 import type { Env } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { memoryBudget } from "@sampan/env/memory";
 import { convertLayer, type ImageLayer, type LayerConversion } from "@sampan/oci/layers";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { findBlob, listBlobRepositories, mountBlob } from "../../content/blobs/blob-links.ts";
@@ -121,6 +122,9 @@ async function release(run: Run, layer: ImageLayer, done: LayerRecord["done"]): 
   });
 }
 
+/** What the thread of a conversion and its buffers usually take. */
+const conversionBytes = 48 * 1024 * 1024;
+
 async function convert(run: Run, layer: ImageLayer, uploadId: string) {
   const { store, blobs, repository, signal } = run;
   const stored = await withSnapshot(store, (reader) => findBlob(reader, repository, layer.digest));
@@ -128,6 +132,7 @@ async function convert(run: Run, layer: ImageLayer, uploadId: string) {
     await checkRun(run);
     throw new FinalJobError(`the repository does not have the layer ${layer.digest}`);
   }
+  const grant = await memoryBudget(run.env).take("job", conversionBytes, signal);
   return storeBlob(run, uploadId, async (upload) => {
     const source = streamBlobBody(blobs.body(stored.location, { start: 0, end: stored.bytes }));
     const write = async (chunks: AsyncIterable<Uint8Array>): Promise<void> => {
@@ -140,5 +145,5 @@ async function convert(run: Run, layer: ImageLayer, uploadId: string) {
     );
     const conversion = result.ok ? result.value : null;
     return { digest: conversion?.type === "converted" ? conversion.digest : null, result };
-  });
+  }).finally(grant.release);
 }

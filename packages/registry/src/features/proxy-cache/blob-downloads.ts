@@ -5,7 +5,11 @@
 import { type Env, err, ok } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
+import { memoryBudget } from "@sampan/env/memory";
 import type { ByteRange, Digest } from "@sampan/oci/model";
+import { streamBlobBody } from "../../blobs/body-stream.ts";
+import { findBlob } from "../../content/blobs/blob-links.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { createBlobTransfers, newState, type Wanted } from "./blob-transfers.ts";
 import type { Spool } from "./spool.ts";
 import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
@@ -39,7 +43,7 @@ export interface BlobDownloads {
 /** The limit of running and queued downloads. Further misses get a 429. */
 const downloadsMax = 512;
 /** A finished download stays readable for this long, for requests that have just joined it. */
-const lingerMs = 5_000;
+export const lingerMs = 5_000;
 /**
  * A blob that could not be stored stays this much longer if ranges of it were requested, because each
  * further range would cost another download. Only `keptMax` blobs do so at a time.
@@ -70,6 +74,14 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
       announce = resolve;
     });
     async function* read({ start, end }: ByteRange): AsyncGenerator<Uint8Array> {
+      // A response that has waited for memory can start after the spool is gone.
+      if (spool?.isClosed === true && (await stored).ok) {
+        const blob = await withSnapshot(deps.store, (reader) =>
+          findBlob(reader, repository.name, digest),
+        );
+        const body = blob && deps.blobs.body(blob.location, { start, end });
+        if (body !== null) return yield* streamBlobBody(body, memoryBudget(env));
+      }
       let position = start;
       try {
         for await (const chunk of spool?.read({ start, end }) ?? []) {

@@ -3,6 +3,7 @@
 
 import { type Env, err, IoError, ok } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
+import { memoryBudget } from "@sampan/env/memory";
 import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { RemoteBlob } from "@sampan/oci/remote";
 import type { BlobUpload } from "../../blobs/blobs.ts";
@@ -165,7 +166,7 @@ export function createBlobTransfers(env: Env, { store, blobs }: CacheDeps): Blob
   ): Promise<void> {
     const spool = await Spool.open(env, blobs, { upload, bytes: blob.bytes });
     transfer.onStart(spool);
-    await spool.fill(receive(transfer, blob));
+    await spool.fill(receive(transfer, blob), memoryBudget(env));
     transfer.state.isVerified = true;
   }
 

@@ -6,7 +6,10 @@ import { get as httpGet, type IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { IoError } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import { checkParts } from "@sampan/oci/testing";
+import { lingerMs } from "./blob-downloads.ts";
+import { Spool } from "./spool.ts";
 import { layerOf, openProxyWorld, type ProxyWorldOptions } from "./testing/proxy-world.ts";
 
 const layer = layerOf("a layer that is read lazily", 100_000);
@@ -67,4 +70,20 @@ test("if the storage fails, a range gets the whole layer, which can be verified"
   // Ollama ignores the status, and checks the digest itself.
   const part = await send("GET", `${path}?client=ollama`, { headers: { range: "bytes=10-19" } });
   assert.deepEqual(part.body, layer.bytes.subarray(10, 20));
+});
+
+test("a pull that waits for memory until the download has ended gets the stored layer", async (context) => {
+  const { env, send, upstream } = await open(context);
+  const budget = memoryBudget(env);
+  const all = await budget.take("download", budget.bytes);
+  const sleep = env.clock.sleep.bind(env.clock);
+  context.mock.method(env.clock, "sleep", (ms: number, signal?: AbortSignal) =>
+    sleep(ms === lingerMs ? 0 : ms, signal),
+  );
+  const { release } = Spool.prototype;
+  context.mock.method(Spool.prototype, "release", function (this: Spool) {
+    return release.call(this).finally(all.release);
+  });
+  assert.ok((await send("GET", path)).body.equals(layer.bytes));
+  assert.deepEqual(upstream.requests, [`GET ${remotePath}`]);
 });

@@ -6,10 +6,12 @@ import { open, unlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Env, IoError } from "@sampan/env";
+import type { MemoryBudget } from "@sampan/env/memory";
 import type { ByteRange } from "@sampan/oci/model";
 import type { BlobStore, BlobUpload } from "../../blobs/blobs.ts";
 
-const readBytesMax = 512 * 1024;
+/** This is what a download takes from the memory budget. */
+const readBytesMax = 256 * 1024;
 /** The download pauses while this much waits to be written. */
 const queuedBytesMax = 1024 * 1024;
 /** A blob up to this size, such as most configs, needs no temporary file. */
@@ -76,7 +78,7 @@ export class Spool {
    * Appends the chunks to the upload and makes them readable. Chunks that arrive during a write are
    * written together, because a write for each one would limit the download's speed.
    */
-  async fill(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async fill(chunks: AsyncIterable<Uint8Array>, budget: MemoryBudget): Promise<void> {
     const queue: Uint8Array[] = [];
     let queuedBytes = 0;
     let isWriting = false;
@@ -89,6 +91,8 @@ export class Spool {
       // After a failure this stays true, so nothing more is written and the next wait throws.
       isWriting = false;
     };
+    // One queue fills while another is written.
+    const grant = budget.tryTake(Math.min(this.bytes, 2 * queuedBytesMax));
     try {
       for await (const chunk of chunks) {
         queue.push(chunk);
@@ -98,10 +102,10 @@ export class Spool {
           writing = drain();
           writing.catch(() => {});
         }
-        if (queuedBytes >= queuedBytesMax) await writing;
+        if (grant === null || queuedBytes >= queuedBytesMax) await writing;
       }
     } finally {
-      await writing;
+      await writing.finally(() => grant?.release());
     }
   }
 
@@ -123,9 +127,13 @@ export class Spool {
     if (this.#users === 0) await this.#file.close();
   }
 
+  get isClosed(): boolean {
+    return this.#users === 0;
+  }
+
   /** Must first be iterated before `release`. Throws if the download fails. */
   async *read({ start, end }: ByteRange): AsyncGenerator<Uint8Array> {
-    if (this.#users === 0) throw new IoError("interrupted", "the download is no longer available");
+    if (this.isClosed) throw new IoError("unavailable", "the download is no longer available");
     this.#users += 1;
     try {
       for (let position = start; position < end; ) {
