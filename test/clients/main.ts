@@ -35,6 +35,7 @@ import { mirror } from "./replication/mirror.ts";
 import { replication } from "./replication/replication.ts";
 import { scanPeers } from "./scan/peers/peers.ts";
 import { scan } from "./scan/scan.ts";
+import { memoryLimit } from "./servers/memory-limit.ts";
 import { minio } from "./servers/minio.ts";
 import { traefik } from "./servers/traefik.ts";
 import { goes, runSuite, type Score } from "./suite.ts";
@@ -57,7 +58,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
     ...[crane, oras, orasPy, helm, helmRepository, regctl, ollama],
     ...[goClient, harborCli, doctor],
     chart,
-    ...[minio, traefik, ...recovery],
+    ...[minio, memoryLimit, traefik, ...recovery],
   ],
   swarm: [
     ...[agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
@@ -92,6 +93,7 @@ Clients: ${clients.map((client) => client.name).join(", ")}.
 By default all of them run. The name kv selects all clients of the key-value store.
 The name chart lints the Helm chart and checks the manifests that it renders.
 The names minio and traefik put those servers behind and before a registry; --short omits them.
+The name memory-limit runs MEMORY_TRANSFERS (200) pushes and pulls in 256 MiB; --short omits it.
 The name doctor runs sampan doctor and sampan login behind a misconfigured nginx.
 The name dfget downloads files from HTTP, FTP and S3 servers, directly and through the swarm.
 The name scan compares the findings for a Debian image with Trivy's, and tests the pull gate.

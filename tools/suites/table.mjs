@@ -120,7 +120,7 @@ const suites = [
   { name: "slow-tests", command: "npm test -- --slow", soak: soakTests.join(" "), ...testFiles },
   ...["features", "registry", "swarm"].map((part) => ({
     name: `clients-${part}`,
-    command: `${clients} --part ${part} --except portal`,
+    command: `${clients} --part ${part} ${except("portal", "memory-limit")}`,
     ci: shortClients,
     soak: "",
   })),
@@ -187,6 +187,8 @@ const suites = [
   // Slow clients and login storms must not delay other requests.
   { name: "stalls", command: "npm run --silent stalls", ...soakAlone },
   { name: "stalls-logins", command: "npm run --silent stalls -- logins", ...soakAlone },
+  // 200 pushes and 200 pulls at once, on MinIO and in a cgroup of 256 MiB. It needs root.
+  { name: "memory-limit", command: `${clients} memory-limit`, ...soakAlone },
   // No process may keep growing under a steady load.
   {
     name: "endurance",
