@@ -31,6 +31,10 @@ export function asInstallation({ unpacked }: ReleaseUnderTest): Installation {
 export async function checkContents({ archive, unpacked }: ReleaseUnderTest): Promise<void> {
   const { size } = await stat(archive);
   ok(size < archiveBytesMax, `the archive has ${size} bytes`);
+  // Without this addon, the servers would silently copy every blob.
+  const sendfile = join(unpacked, "lib/sampan/dist/node_modules/@sampan/env/dist/node/sendfile.js");
+  const loads = `require(${JSON.stringify(sendfile)}).sendfileAddon() !== null`;
+  match(await run(join(unpacked, "libexec", "node"), ["-p", loads]), /true/);
   const buildPaths = ["-e", join(root, "packages"), "-e", "/sampan/toolchain-"];
   deepEqual(await tryRun("grep", ["-rlF", ...buildPaths, unpacked]), {
     code: 1,

@@ -16,9 +16,8 @@ export class CachedReader {
   readonly #addon: SendfileAddon;
   readonly #sink: number;
   readonly #file: number;
-  #loadedEnd = 0;
 
-  /** Returns null without the addon. `file` must stay open while a read is in flight. */
+  /** Returns null without the addon. `file` must stay open while a load is in flight. */
   static of(file: number): CachedReader | null {
     const addon = sendfileAddon();
     if (addon === null) return null;
@@ -36,19 +35,17 @@ export class CachedReader {
     this.#file = file;
   }
 
+  /** Loads the start of [start, end) into the page cache. Returns the number of bytes, or 0 on failure. */
+  async load(start: number, end: number): Promise<number> {
+    const bytes = Math.min(end - start, windowBytes);
+    return Math.max(await this.#addon.sendFile(this.#sink, this.#file, start, bytes), 0);
+  }
+
   /**
-   * Reads the start of [start, end), which follows the previous read, and returns the number of bytes. It
-   * returns 0 if an ordinary read is needed: the filesystem lacks support, the kernel has evicted the
-   * window, or the file is damaged.
+   * Reads loaded bytes, and returns their number. It returns 0 if an ordinary read is needed: the
+   * filesystem lacks support, the kernel has evicted the bytes, or the file has shrunk.
    */
-  async read(into: Uint8Array, start: number, end: number): Promise<number> {
-    if (start >= this.#loadedEnd) {
-      const bytes = Math.min(end - start, windowBytes);
-      const loaded = await this.#addon.sendFile(this.#sink, this.#file, start, bytes);
-      if (loaded <= 0) return 0;
-      this.#loadedEnd = start + loaded;
-    }
-    const part = into.subarray(0, this.#loadedEnd - start);
-    return Math.max(this.#addon.readCached(this.#file, start, part), 0);
+  read(into: Uint8Array, position: number): number {
+    return Math.max(this.#addon.readCached(this.#file, position, into), 0);
   }
 }

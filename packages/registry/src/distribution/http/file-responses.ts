@@ -10,8 +10,8 @@ import type { BlobBody } from "../../blobs/blobs.ts";
 import { sendPart } from "./body-sender.ts";
 import { SendBuffers } from "./send-buffers.ts";
 
-/** node:tls holds as much again for the encrypted copy. */
-const tlsBufferBytes = 128 * 1024;
+/** A TLS response leaves its own buffer untouched unless it must copy, but node:tls holds as much. */
+const tlsBufferBytes = 256 * 1024;
 /** Larger reads cost less CPU time, so the first few copies get them. */
 const copying = { largeBytes: 1024 * 1024, largeStreamsMax: 8, bytes: 256 * 1024 };
 
@@ -36,6 +36,8 @@ interface Transfer {
 export class FileResponses {
   readonly #buffers: SendBuffers;
   #copies = 0;
+  /** The plain text of all TLS responses passes through this buffer, so it stays in the CPU's cache. */
+  #shared: Buffer | null = null;
 
   constructor(budget: MemoryBudget) {
     this.#buffers = new SendBuffers(budget);
@@ -55,12 +57,42 @@ export class FileResponses {
       steps.opened();
       const transfer = { response, body, file, buffer: buffer.bytes, position: body.start };
       if (sender !== null) await sendUncopied(transfer, sender);
-      else if (!isSmall) await sendFromCache(transfer);
+      else if (!isSmall) await this.#sendFromCache(transfer);
       await this.#copyRest(transfer);
     } finally {
       buffer.release();
       await file?.close();
     }
+  }
+
+  async #sendFromCache(transfer: Transfer): Promise<void> {
+    const { body, file } = transfer;
+    const reader = CachedReader.of(file.fd);
+    let loadedEnd = transfer.position;
+    while (reader !== null && transfer.position < body.end) {
+      if (transfer.position === loadedEnd) loadedEnd += await reader.load(loadedEnd, body.end);
+      this.#shared ??= Buffer.allocUnsafeSlow(tlsBufferBytes);
+      const into = this.#shared.subarray(0, loadedEnd - transfer.position);
+      const count = reader.read(into, transfer.position);
+      if (count === 0) return;
+      transfer.position += count;
+      await this.#sendShared(transfer.response, into.subarray(0, count));
+    }
+  }
+
+  /**
+   * node:tls normally encrypts a write at once, which frees the buffer for the next response. Without proof
+   * of that, as for a pipelined response that awaits its turn, the write keeps the buffer for good.
+   */
+  #sendShared(response: ServerResponse, part: Buffer): Promise<void> {
+    const wasIdle = response.writableLength === 0 && encryptedBytes(response) === 0;
+    // Unless the socket is corked already, node:http corks it until the next tick.
+    response.socket?.cork();
+    const sent = sendPart(response, part);
+    response.socket?.uncork();
+    const isEncrypted = wasIdle && encryptedBytes(response) > part.length;
+    if (!isEncrypted) this.#shared = null;
+    return sent;
   }
 
   async #copyRest(transfer: Transfer): Promise<void> {
@@ -100,15 +132,11 @@ async function sendUncopied(transfer: Transfer, sender: FileSender): Promise<voi
   }
 }
 
-async function sendFromCache(transfer: Transfer): Promise<void> {
-  const { body, buffer, file, response } = transfer;
-  const reader = CachedReader.of(file.fd);
-  while (reader !== null && transfer.position < body.end) {
-    const count = await reader.read(buffer, transfer.position, body.end);
-    if (count === 0) return;
-    transfer.position += count;
-    await sendPart(response, buffer.subarray(0, count));
-  }
+/** Returns the encrypted bytes that node:tls holds for the response, or NaN if that is unknown. */
+function encryptedBytes({ socket }: ServerResponse): number {
+  if (socket === null || !("encrypted" in socket)) return Number.NaN;
+  const { _handle: handle } = socket as { _handle?: { writeQueueSize?: number } | null };
+  return handle?.writeQueueSize ?? Number.NaN;
 }
 
 /** Fills one half of `memory` while the other is sent. */

@@ -143,6 +143,13 @@ for (const isSecure of [false, true]) {
     },
   );
 
+  test(`concurrent clients each get their own bytes, ${over}`, onLinux, async (t) => {
+    const { get } = await serve(t, { isSecure });
+    const responses = await Promise.all([0, 1, 2].map((start) => get(`/${start}/6000000`)));
+    for (const [start, response] of responses.entries())
+      ok((await buffer(response)).equals(content.subarray(start, 6_000_000)));
+  });
+
   test(`a file that shrinks cuts its response short, ${over}`, onLinux, async (t) => {
     const { get, outcomes, path } = await serve(t, { isSecure });
     const response = await get();
