@@ -15,7 +15,7 @@ export const runPiecesMax = 16;
 const runBytesMax = 4 * 1024 * 1024;
 const sharesMax = 4;
 /** Slots count runs, so this limits the memory of long ones while the disk lags behind. */
-const windowBytes = 2 * runBytesMax;
+const windowBytes = 4 * runBytesMax;
 
 /** A run is at most what the node transfers in this time, so slow links keep single pieces. */
 const runMs = 50;

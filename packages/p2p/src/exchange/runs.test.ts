@@ -124,5 +124,6 @@ test("a node whose disk lags stops requesting long runs, and continues once they
     offer(piece, 1);
     store(piece, 1);
   }
-  assert.deepEqual([offer(60, 4), offer(64, 4), offer(68, 4), store(60, 4)], [1, 1, 0, 1]);
+  for (const piece of [60, 64, 68, 72]) assert.equal(offer(piece, 4), 1);
+  assert.deepEqual([offer(76, 4), store(60, 4)], [0, 1]);
 });
