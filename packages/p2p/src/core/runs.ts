@@ -47,6 +47,17 @@ export function piecesOf({ first, count }: PieceRun): PieceIndex[] {
   return pieces;
 }
 
+/** Returns the pieces in the content of a run. */
+export function splitRun(
+  pieceBytes: number,
+  first: PieceIndex,
+  content: Uint8Array,
+): { readonly piece: PieceIndex; readonly content: Uint8Array }[] {
+  return Array.from({ length: Math.ceil(content.length / pieceBytes) }, (_, at) => {
+    return { piece: first + at, content: content.subarray(at * pieceBytes, (at + 1) * pieceBytes) };
+  });
+}
+
 /** Groups pieces that follow each other, and keeps their order. */
 export function runsOf(pieces: Iterable<PieceIndex>): PieceRun[] {
   const runs: { first: PieceIndex; count: number }[] = [];

@@ -1,6 +1,7 @@
 // This node's membership in one blob's swarm: the owner's API, the mesh's actions, and teardown.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { pieceBytes } from "@sampan/oci/model";
 import type {
   MeshEvent,
   PeerNumber,
@@ -9,10 +10,9 @@ import type {
   PieceSet,
   SwarmNumber,
 } from "../core/index.ts";
-import { piecesOf, runsOf } from "../core/runs.ts";
+import { piecesOf, runsOf, splitRun } from "../core/runs.ts";
 import type { Trust } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
-import { splitRun } from "../source/piece-cutter.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf, PeerAddress } from "../wire/messages.ts";
@@ -266,7 +266,7 @@ export class Swarm implements Membership, TransferHost {
   async fromSource(first: PieceIndex, content: Uint8Array, isCopy = false): Promise<void> {
     if (this.#hasLeft) throw leftError();
     const { held, verifier } = this;
-    const pieces = splitRun(held.bytes, first, content)
+    const pieces = splitRun(pieceBytes(held.bytes), first, content)
       .map((one) => ({ ...one, ...verifier.checkSource(one, this.#isHashNeeded) }))
       .filter(({ piece }) => !held.have.has(piece));
     for (const { piece, isConfirmed } of pieces) if (!isConfirmed) verifier.withhold(piece);

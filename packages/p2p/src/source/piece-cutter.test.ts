@@ -35,7 +35,12 @@ async function cut({ pauseMs, breaksAt, fullAt, budgetBytes = 2 ** 30 }: Stream)
   }
   const lengths: number[] = [];
   let waitMs = 0;
-  const run = { bytes: content.length, first: 0, count: 50, gather: { env, mayJoin: () => true } };
+  const run = {
+    bytes: content.length,
+    first: 0,
+    count: 50,
+    gather: { env, countMax: 16, mayJoin: () => true },
+  };
   const cutting = cutIntoPieces(chunks(), run, async (first, taken) => {
     const arrivedMs = arrivals[Math.floor(((first + 1) * size) / chunkBytes)] ?? Infinity;
     waitMs = Math.max(waitMs, env.clock.monotonic() - arrivedMs);

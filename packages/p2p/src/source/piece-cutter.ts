@@ -5,8 +5,6 @@ import { type Env, IoError, type Timer } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import { longestRun } from "../core/runs.ts";
-import type { PieceContent } from "../pieces/piece-store.ts";
 
 /** A run ends this long after the previous one, so the pieces of a slow stream never wait. */
 export const gatherMs = 25;
@@ -26,6 +24,7 @@ export interface PieceRun {
 
 interface Gathering {
   readonly env: Pick<Env, "clock">;
+  readonly countMax: number;
   /** Returns true if the pieces before this one may wait for it. */
   mayJoin(piece: PieceIndex): boolean;
 }
@@ -43,7 +42,7 @@ export async function cutIntoPieces(
   take: Take,
 ): Promise<void> {
   const size = pieceBytes(run.bytes);
-  const runBytes = Math.min(run.count, longestRun(size)) * size;
+  const runBytes = Math.min(run.count, run.gather?.countMax ?? 1) * size;
   const grant = run.gather && memoryBudget(run.gather.env).tryTake(runBytes);
   const cutter = new Cutter(run, grant ? runBytes : size, take);
   try {
@@ -58,18 +57,6 @@ export async function cutIntoPieces(
     "interrupted",
     `the upstream response ended in the middle of piece ${cutter.next}`,
   );
-}
-
-/** Returns the pieces in the content of a run. */
-export function splitRun(
-  blobBytes: number,
-  first: PieceIndex,
-  content: Uint8Array,
-): PieceContent[] {
-  const size = pieceBytes(blobBytes);
-  return Array.from({ length: Math.ceil(content.length / size) }, (_, at) => {
-    return { piece: first + at, content: content.subarray(at * size, (at + 1) * size) };
-  });
 }
 
 class Cutter {

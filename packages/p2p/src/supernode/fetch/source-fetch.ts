@@ -9,6 +9,7 @@ import { type Clock, type Env, errorCode, errorMessage, withAnySignal } from "@s
 import { backoffMs } from "@sampan/env/backoff";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../../core/index.ts";
+import { longestRun } from "../../core/runs.ts";
 import type { Membership } from "../../exchange/exchange.ts";
 import { isFileCaller, mayExpire } from "../../files/file-caller.ts";
 import { SourceWait } from "../../files/waits.ts";
@@ -489,7 +490,8 @@ export class SourceFetch {
       this.#deps.origin?.release(chunk);
     };
     const mayJoin = (piece: PieceIndex): boolean => this.#mayJoin(cursor, piece);
-    const gather = turn.kind === "wanted" ? undefined : { env: this.#env, mayJoin };
+    const countMax = longestRun(pieceBytes(bytes));
+    const gather = turn.kind === "wanted" ? undefined : { env: this.#env, countMax, mayJoin };
     await cutIntoPieces(
       read.value,
       { bytes, first, count: end - first, onChunk, gather },

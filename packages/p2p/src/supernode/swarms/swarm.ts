@@ -2,11 +2,12 @@
 
 import { setMaxListeners } from "node:events";
 import type { Env } from "@sampan/env";
+import { pieceBytes } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, SourceBudget } from "../../core/index.ts";
+import { splitRun } from "../../core/runs.ts";
 import type { Membership, TrackerMessage } from "../../exchange/exchange.ts";
 import { type Trust, ticketLifeMs } from "../../identity/identity.ts";
 import type { Source } from "../../source/source.ts";
-import { splitRun } from "../../source/piece-cutter.ts";
 import { isFileId } from "../../wire/file-id.ts";
 import type { Link } from "../../wire/link.ts";
 import type { BlobRequest, NodeId } from "../../wire/messages.ts";
@@ -274,7 +275,7 @@ export class Swarm {
     if (this.#check === null || (isWhole && membership.held.proved)) {
       return membership.fromSource(first, run);
     }
-    for (const { piece, content } of splitRun(membership.held.bytes, first, run)) {
+    for (const { piece, content } of splitRun(pieceBytes(membership.held.bytes), first, run)) {
       await this.#check.store(piece, content, async () => {
         if (!isWhole) await part?.sparse?.reserve(piece);
         await membership.fromSource(piece, content);
