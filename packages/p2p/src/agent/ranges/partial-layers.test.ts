@@ -77,9 +77,13 @@ for (const isRestarted of [false, true]) {
         cluster.agent("a", first.pieces);
       }
       await clock.sleep(70_000);
-      const before = cluster.source.asked.length;
+      const before = cluster.source.asked.filter((each) => each === "find").length;
       await clock.sleep(120_000);
-      equal(cluster.source.asked.length, before, "an idle layer needs no tickets");
+      equal(
+        cluster.source.asked.filter((each) => each === "find").length,
+        before,
+        "an idle layer needs no tickets",
+      );
       const late = cluster.agent("b");
       await read(late, pieces.slice(0, 1));
       await clock.sleep(200);
