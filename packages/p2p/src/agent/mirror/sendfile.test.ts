@@ -63,7 +63,7 @@ for (const isRepaired of [false, true]) {
   const even = isRepaired ? ", even after its repair" : "";
   test(`damage to bytes in the socket cuts the response short${even}`, onLinux, async (t) => {
     const { blob, afterFirstCall, damage } = await cached(t);
-    afterFirstCall(() => damage(20_000).then(() => isRepaired && get(blob)));
+    afterFirstCall(() => damage(20_000).then(() => (isRepaired ? get(blob) : null)));
     await rejects(get(blob));
     ok((await get(blob)).body.equals(content));
   });
