@@ -96,12 +96,14 @@ async function runRound(
 }
 
 async function measure(program: KvLoadProgram, cluster: Group, work: Scene["work"]) {
-  const rateAt = async (inFlight: number) => {
-    const times = await program.load(cluster, { work, inFlight, seconds: capacitySeconds });
+  const rateAt = async (inFlight: number, looped = work) => {
+    const times = await program.load(cluster, { work: looped, inFlight, seconds: capacitySeconds });
     return times.count / times.seconds;
   };
   const rates: number[] = [];
-  for (const inFlight of flights) rates.push(await rateAt(inFlight));
+  // One missed deadline would end a closed loop, and the stores do the same work without deadlines.
+  const patient = work === "put with a deadline" ? "put" : work;
+  for (const inFlight of flights) rates.push(await rateAt(inFlight, patient));
   const best = Math.max(...rates);
   const perSecond = Math.round(overloadFactor * best);
   const [{ begun, succeeded }, leaderChanges] = await Promise.all([
