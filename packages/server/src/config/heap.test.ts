@@ -2,7 +2,7 @@ import { equal, ok } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { limitHeap, semiSpaceBytes, trimOnGrowth } from "./heap.ts";
+import { growthPercent, limitHeap, semiSpaceBytes, trimOnGrowth } from "./heap.ts";
 
 const MiB = 1024 * 1024;
 
@@ -23,6 +23,13 @@ test("a second limit adds no listener to the process", () => {
   const listeners = process.listenerCount("worker");
   limitHeap(plan);
   equal(process.listenerCount("worker"), listeners);
+});
+
+test("only a small heap on a starved CPU may grow further than planned", () => {
+  const plan = { heapGrowthPercent: 100, semiSpaceBytes: MiB, starvedGrowthBytes: 120 * MiB };
+  equal(growthPercent(plan, 150, 40 * MiB), 300);
+  equal(growthPercent(plan, 150, 400 * MiB), 100);
+  equal(growthPercent(plan, 5, 40 * MiB), 100);
 });
 
 const situations = {

@@ -1,7 +1,7 @@
 // Limits the memory that V8 and the allocator keep in a server or a long command.
 
-import { PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { createGarbageLimit } from "@sampan/env/garbage";
 import type { MemoryBudget } from "@sampan/env/memory";
 import type { MemoryPlan } from "./memory.ts";
@@ -10,27 +10,54 @@ import type { MemoryPlan } from "./memory.ts";
 const trimStepBytes = 32 * 1024 * 1024;
 const garbageCheckMs = 20;
 
+/** If collections take longer than this on average, the process lacks CPU time. */
+const starvedCollectionMs = 50;
+
+interface HeapLimits extends Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBytes"> {
+  /** How far the heap may grow while CPU time is short. A full collection then stops work for seconds. */
+  readonly starvedGrowthBytes?: number;
+}
+
 /** V8's flags apply to the whole process, so the latest limit replaces any earlier one. */
-let semiSpaceBytesMax: number | null = null;
+let limits: HeapLimits | null = null;
+let meanCollectionMs = 0;
 
 /**
  * Node 24 lets the young generation grow to 128 MiB, and accepts a limit only on its command line. So
  * this switches the growth off at the limit, and on again after V8 has shrunk it.
  */
-export function limitHeap(plan: Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBytes">): void {
+export function limitHeap(plan: HeapLimits): void {
   setFlagsFromString(`--heap-growing-percent=${plan.heapGrowthPercent}`);
   // Collections are reported through the event loop, which does not run while modules load.
   setGrowth(1);
-  const isWatching = semiSpaceBytesMax !== null;
-  semiSpaceBytesMax = plan.semiSpaceBytes;
+  const isWatching = limits !== null;
+  limits = plan;
   if (isWatching) return;
-  afterCollections(adjustGrowth);
+  afterCollections((collections) => {
+    adjustGrowth();
+    adjustToCpu(collections);
+  });
   // Node 20 resets the factor of the whole process whenever a thread starts.
   process.on("worker", (worker) => worker.once("online", adjustGrowth));
 }
 
 function adjustGrowth(): void {
-  setGrowth(semiSpaceBytesMax !== null && semiSpaceBytes() * 1.5 > semiSpaceBytesMax ? 1 : 2);
+  setGrowth(limits !== null && semiSpaceBytes() * 1.5 > limits.semiSpaceBytes ? 1 : 2);
+}
+
+function adjustToCpu(collections: readonly PerformanceEntry[]): void {
+  if (limits?.starvedGrowthBytes === undefined) return;
+  const wasStarved = meanCollectionMs > starvedCollectionMs;
+  for (const { duration } of collections) meanCollectionMs += (duration - meanCollectionMs) / 8;
+  if (!wasStarved && meanCollectionMs <= starvedCollectionMs) return;
+  const percent = growthPercent(limits, meanCollectionMs, getHeapStatistics().used_heap_size);
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
+}
+
+/** Returns how far a heap of this size may grow before its next full collection. */
+export function growthPercent(plan: HeapLimits, collectionMs: number, heapBytes: number): number {
+  const growthBytes = collectionMs > starvedCollectionMs ? (plan.starvedGrowthBytes ?? 0) : 0;
+  return Math.max(plan.heapGrowthPercent, Math.floor((100 * growthBytes) / heapBytes));
 }
 
 function setGrowth(factor: number): void {
@@ -71,6 +98,6 @@ export function limitBufferGarbage(budget: MemoryBudget): void {
   }, garbageCheckMs).unref();
 }
 
-function afterCollections(listener: () => void): void {
-  new PerformanceObserver(listener).observe({ entryTypes: ["gc"] });
+function afterCollections(listener: (collections: readonly PerformanceEntry[]) => void): void {
+  new PerformanceObserver((list) => listener(list.getEntries())).observe({ entryTypes: ["gc"] });
 }

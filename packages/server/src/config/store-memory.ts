@@ -20,6 +20,8 @@ export interface StoreMemoryPlan extends Pick<MemoryPlan, "heapGrowthPercent" | 
   readonly raftBytes: number;
   /** For large coprocessor requests and their threads. */
   readonly queryBytes: number;
+  /** See `HeapLimits`. */
+  readonly starvedGrowthBytes?: number;
 }
 
 /** The settings are for the whole host, whose stores get equal shares. */
@@ -59,5 +61,6 @@ export function planStoreMemory(
     // A follower creates little garbage, yet by default V8 would scan its Raft logs once a second.
     heapGrowthPercent: clamp(Math.round((100 * bytes) / GiB), 50, 200),
     semiSpaceBytes: share(64, 4 * MiB, 64 * MiB),
+    starvedGrowthBytes: share(8, 0, 256 * MiB),
   };
 }
