@@ -24,6 +24,11 @@ export interface Message<Value> {
   readonly name: string;
   /** Bytes fields of the result are views of `bytes`. Unknown fields are skipped. */
   decode(bytes: Uint8Array): Result<Value, DecodeError>;
+  /**
+   * If it is present, a server's stream passes all messages that have arrived as one value. `bounds` has
+   * the start and the end of each.
+   */
+  readonly decodeSeveral?: (bytes: Uint8Array, bounds: readonly number[]) => Value;
   encode(value: Draft<Value>): Buffer;
   /** Reads up to `end`. Used by messages that embed this one. */
   read(reader: WireReader, end: number): Value;

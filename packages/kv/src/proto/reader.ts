@@ -54,7 +54,10 @@ export class WireReader {
       this.offset += 1;
       return first;
     }
-    return this.#varintLow();
+    const second = bytes[this.offset + 1] ?? 0x80;
+    if (second >= 0x80) return this.#varintLow();
+    this.offset += 2;
+    return (first & low7) | (second << 7);
   }
 
   uint64(): bigint {

@@ -113,13 +113,16 @@ export const BatchCommandsRequest = message<BatchCommandsRequest>(
   batchCommandsRequest,
 );
 
-/** A received frame. It is decoded on first use, because an overloaded store skips most of its requests. */
+/** Frames that have arrived together. They stay encoded, because an overloaded store skips most requests. */
 export class ReceivedFrame implements BatchCommandsRequest {
   readonly bytes: Uint8Array;
+  /** The start and the end of each frame. */
+  readonly bounds: readonly number[];
   #decoded: ReturnType<typeof BatchCommandsRequest.decode> | null = null;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, bounds: readonly number[] = [0, bytes.length]) {
     this.bytes = bytes;
+    this.bounds = bounds;
   }
 
   get requests(): BatchCommandsRequest["requests"] {
@@ -131,7 +134,11 @@ export class ReceivedFrame implements BatchCommandsRequest {
   }
 
   #decode(): BatchCommandsRequest {
-    this.#decoded ??= BatchCommandsRequest.decode(this.bytes);
+    const { bytes, bounds } = this;
+    const frameAt = (start: number, at: number) =>
+      at % 2 === 0 ? [bytes.subarray(start, bounds[at + 1])] : [];
+    // In protobuf, joining messages joins their lists.
+    this.#decoded ??= BatchCommandsRequest.decode(Buffer.concat(bounds.flatMap(frameAt)));
     assert(this.#decoded.ok, "the frame is malformed");
     return this.#decoded.value;
   }
@@ -140,6 +147,7 @@ export class ReceivedFrame implements BatchCommandsRequest {
 const RequestFrame: Message<BatchCommandsRequest> = {
   ...orEncoded(BatchCommandsRequest),
   decode: (bytes) => ok(new ReceivedFrame(bytes)),
+  decodeSeveral: (bytes, bounds) => new ReceivedFrame(bytes, bounds),
 };
 
 const batchCommandsResponse = {

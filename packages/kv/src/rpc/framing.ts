@@ -15,6 +15,8 @@ import { CallRefused } from "./handlers.ts";
 export const messageBytesMax = 256 * 2 ** 20;
 /** While the handler is not waiting for a request, the stream is paused at this many unread bytes. */
 const unreadBytesMax = 64 * 1024;
+/** The same for a handler that takes several messages at once. It also limits how much that is. */
+const severalBytesMax = 2 ** 20;
 const prefixBytes = 5;
 
 const decompressors = new Map([
@@ -47,6 +49,7 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   readonly #stream: Readable;
   readonly #message: Message<unknown>;
   readonly #encoding: string;
+  readonly #unreadBytesMax: number;
   #chunks: Buffer[] = [];
   /** The number of bytes of the first chunk that have been read. */
   #offset = 0;
@@ -59,7 +62,9 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
     this.#stream = stream;
     this.#message = message;
     this.#encoding = encoding;
+    this.#unreadBytesMax = message.decodeSeveral === undefined ? unreadBytesMax : severalBytesMax;
     stream.on("data", (chunk: Buffer) => this.#add(chunk));
+    if (message.decodeSeveral !== undefined) this.#takeChunksDirectly();
     stream.on("end", () => {
       if (this.#state === "open") this.#state = "ended";
       this.#serve();
@@ -85,12 +90,27 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
     this.#stream.resume();
   }
 
+  /**
+   * client-go often sends each request in its own HTTP/2 frame. For each, a flowing stream would schedule
+   * a tick and ask its source for more, although the source goes on until `push` returns false.
+   */
+  #takeChunksDirectly(): void {
+    const stream = this.#stream;
+    const push = stream.push.bind(stream);
+    stream.push = (chunk: Buffer | null) => {
+      if (chunk === null || stream.readableFlowing !== true || stream.readableLength > 0)
+        return push(chunk);
+      this.#add(chunk);
+      return true;
+    };
+  }
+
   #add(chunk: Buffer): void {
     if (this.#state === "closed") return;
     this.#chunks.push(chunk);
     this.#unreadBytes += chunk.length;
-    this.#serve();
-    if (this.#reader === null && this.#unreadBytes >= unreadBytesMax) this.#stream.pause();
+    if (this.#reader !== null) this.#serve();
+    if (this.#reader === null && this.#unreadBytes >= this.#unreadBytesMax) this.#stream.pause();
   }
 
   #serve(): void {
@@ -121,14 +141,39 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
       throw new CallRefused("invalid-argument", "the last message of the call is cut short");
     }
     const isCompressed = chunk[this.#offset] === 1;
+    const { decodeSeveral } = this.#message;
+    if (decodeSeveral !== undefined && !isCompressed) {
+      const joined = this.#contiguous(Math.min(this.#unreadBytes, severalBytesMax)) ?? chunk;
+      return { done: false, value: decodeSeveral(joined, this.#takeSeveral(joined)) };
+    }
     const end = this.#offset + prefixBytes + length;
     const bytes = chunk.subarray(end - length, end);
-    this.#unreadBytes -= prefixBytes + length;
+    this.#consume(chunk, end);
+    if (!isCompressed || this.#encoding === "identity") return this.#decode(bytes);
+    return decompress(this.#encoding, bytes).then((plain) => this.#decode(plain));
+  }
+
+  /** Takes the uncompressed messages that are next in the first chunk, and returns their bounds. */
+  #takeSeveral(chunk: Buffer): number[] {
+    const bounds: number[] = [];
+    const limit = Math.min(chunk.length, this.#offset + severalBytesMax);
+    let start = this.#offset;
+    while (start + prefixBytes <= limit && chunk[start] !== 1) {
+      const end = start + prefixBytes + chunk.readUInt32BE(start + 1);
+      if (end > limit && bounds.length > 0) break;
+      bounds.push(start + prefixBytes, end);
+      start = end;
+    }
+    this.#consume(chunk, start);
+    return bounds;
+  }
+
+  /** Marks the first chunk as read up to `end`. */
+  #consume(chunk: Buffer, end: number): void {
+    this.#unreadBytes -= end - this.#offset;
     this.#offset = end === chunk.length ? 0 : end;
     if (this.#unreadBytes === 0) this.#chunks = [];
     else if (end === chunk.length) this.#chunks.shift();
-    if (!isCompressed || this.#encoding === "identity") return this.#decode(bytes);
-    return decompress(this.#encoding, bytes).then((plain) => this.#decode(plain));
   }
 
   /** Returns the first chunk, joined with the others if it has fewer than `count` unread bytes. */

@@ -11,13 +11,11 @@ const periodMs = 500;
 /** A slow disk, network or CPU needs large batches. */
 const perPeriodMin = 256;
 /** On a starved CPU, large batches make every step of a transaction take a second. */
-const starvedPerPeriodMin = 64;
+const starvedPerPeriodMin = 128;
 
 export class RequestLane<Item> {
   readonly group: number | null;
-  /** True if a request was refused on arrival in the current period of a flood. */
-  hasShed = false;
-  /** True in a flood in which the CPU limits the rate, and not a disk or the network. */
+  /** True if the lane is behind because of the CPU, and not because of a disk or the network. */
   isStarved = false;
   /** The items before `#head` have been taken. */
   #items: (Item | null)[] = [];
@@ -43,24 +41,11 @@ export class RequestLane<Item> {
     return this.#inFlight === 0 && this.length === 0;
   }
 
-  /** True if enough work is there to keep the lane busy. More would only grow old. */
-  get isFull(): boolean {
-    const started = this.group === null ? 0 : this.#inFlight;
-    return this.length > 0 && started + this.length > 1.5 * this.#perPeriod;
-  }
-
-  /** The time that the waiting requests need at the recent rate. */
-  get backlogMs(): number {
-    return (this.length / this.#perPeriod) * periodMs;
-  }
-
-  get #perPeriod(): number {
-    if (this.isStarved) return Math.max(starvedPerPeriodMin, this.#completedBefore);
-    return Math.max(perPeriodMin, this.#completed, this.#completedBefore);
-  }
-
   hasRoom(): boolean {
-    return this.group === null || this.#inFlight < this.#perPeriod;
+    if (this.group === null) return true;
+    if (this.isStarved)
+      return this.#inFlight < Math.max(starvedPerPeriodMin, this.#completedBefore);
+    return this.#inFlight < Math.max(perPeriodMin, this.#completed, this.#completedBefore);
   }
 
   push(item: Item): void {

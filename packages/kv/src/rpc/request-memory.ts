@@ -16,8 +16,12 @@ export class RequestMemory {
   #freeBytes = bytesMax;
 
   hasRoom(account: Account): boolean {
-    const bytes = this.#held.get(account) ?? 0;
-    return bytes < this.#freeBytes || (typeof account === "string" && bytes < reserveBytes);
+    return this.#isWithinShare(account, this.#held.get(account) ?? 0);
+  }
+
+  /** A bundle must leave room for the requests of earlier bundles, which grow when they are decoded. */
+  hasRoomForBundle(account: Account): boolean {
+    return this.#isWithinShare(account, 2 * (this.#held.get(account) ?? 0));
   }
 
   hold(account: Account, requestBytes: number): void {
@@ -26,6 +30,10 @@ export class RequestMemory {
 
   release(account: Account, requestBytes: number): void {
     this.#add(account, -requestBytes - overheadBytes);
+  }
+
+  #isWithinShare(account: Account, bytes: number): boolean {
+    return bytes < this.#freeBytes || (typeof account === "string" && bytes < reserveBytes);
   }
 
   #add(account: Account, bytes: number): void {

@@ -136,21 +136,19 @@ for (const [name, stuck] of Object.entries(memoryUsers)) {
   });
 }
 
-queueTest("a flood of writes is refused on arrival, until it ends", async (scene) => {
-  const { burst, clock, submit, taking } = scene;
-  const write = { group: 1, run: taking(1_500) };
-  const first = burst(3_000, write);
-  await clock.sleep(1_100);
-  void submit(write);
-  deepEqual([submit(write), submit({ group: 2 })], ["wait", "served"]);
-  equal((await first).filter((reply) => reply === "served").length, 1.5 * 256);
-  await clock.sleep(2_200);
-  deepEqual(kinds(await burst(700, write)), ["served"]);
+queueTest("bundles leave memory for their own requests", async ({ clock, queue, submit }) => {
+  const results: unknown[] = [];
+  const open = () => results.push(submit({ group: 1 }));
+  const refuse = (refusal: string) => results.push(refusal);
+  for (let at = 0; at < 12; at++)
+    queue.submitBundle({ ...largest, group: 1, count: 1, open, refuse });
+  await clock.sleep(1_000);
+  deepEqual(results, ["memory", ...Array(11).fill("served")]);
 });
 
 queueTest("a flood on a starved CPU is served in batches that end promptly", async (scene) => {
   const { clock, node, spend, submit } = scene;
-  // A write ends two turns later, and each turn costs 4 ms for each write in flight.
+  // A write ends two turns later, and each turn costs 2 ms for each write in flight.
   let steps: (() => void)[] = [];
   const step = () => new Promise<void>((resolve) => steps.push(resolve));
   const run = () =>
@@ -160,23 +158,24 @@ queueTest("a flood on a starved CPU is served in batches that end promptly", asy
   const latencies: number[] = [];
   for (let offered = 0; clock.monotonic() < 20_000; await node.env.clock.sleep(11)) {
     const startMs = clock.monotonic();
-    for (; offered < startMs * 0.625; offered += 1) {
+    for (; offered < startMs * 1.25; offered += 1) {
       void Promise.resolve(submit({ group: 1, run })).then((reply) => {
         if (reply === "served" && startMs > 10_000) latencies.push(clock.monotonic() - startMs);
       });
     }
     const due = steps;
     steps = [];
-    spend(4 * due.length);
+    spend(2 * due.length);
     for (const resolve of due) resolve();
   }
-  const prompt = latencies.filter((ms) => ms < 1_500).length;
-  ok(prompt > 1_000, `${prompt} of 1,250`);
+  const prompt = latencies.filter((ms) => ms < 1_000).length;
+  ok(prompt > 2_000, `${prompt} of 2,500`);
 });
 
-queueTest("streams stop reading in a long turn", async ({ queue, spend, submit }) => {
+queueTest("streams pause between reads while requests wait", async ({ queue, spend, submit }) => {
   submit();
   equal(queue.pauseReading(), null);
   spend(300);
+  void submit();
   ok(queue.pauseReading() !== null);
 });

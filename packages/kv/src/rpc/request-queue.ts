@@ -29,32 +29,48 @@ export interface Work<Reply> {
   readonly refuse: (refusal: Refusal) => Reply | Promise<Reply>;
 }
 
-interface Waiting {
-  readonly work: Work<unknown>;
-  readonly resolve: (reply: unknown) => void;
-  readonly reject: (error: unknown) => void;
+/** New requests for one lane that wait together, and are decoded only if they get their turn. */
+export interface Bundle {
+  readonly group: number | null;
+  readonly count: number;
+  readonly bytes: number;
+  /** Submits the requests. Those that it submits before it returns do not wait again. It must not throw. */
+  open(): void;
+  refuse(refusal: Refusal): void;
+}
+
+interface Arrival {
   /** The arrival on the monotonic clock, and on `#runningMs`. */
   readonly arrivedMs: number;
   readonly queuedMs: number;
 }
 
+interface WaitingBundle extends Arrival {
+  readonly bundle: Bundle;
+}
+
+interface WaitingWork extends Arrival {
+  readonly bundle: null;
+  readonly work: Work<unknown>;
+  readonly resolve: (reply: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+type Waiting = WaitingWork | WaitingBundle;
 type Lane = RequestLane<Waiting>;
 
 const sliceMs = 10;
+const sliceMsMax = 100;
 /** Much of a request's work runs in microtasks. They get a turn after this many starts, and so are timed. */
 const startsPerYield = 32;
-/** A longer turn of the event loop counts as this long, because the process may have been paused. */
+/** Outside an overload, a longer turn counts as this long, because the process may have been paused. */
 const turnMsMax = 500;
 /** If turns take longer than this on average, the process lacks CPU time. */
 const starvedTurnMs = 50;
 /** A lane that is this far behind serves its newest requests first, whose clients still wait. */
 const behindMs = 1_000;
 /** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
-export const waitMsMax = 4_000;
-/** A flood ends after a period of this length in which its lane has refused nothing. */
-const floodMs = 2_000;
-/** Streams stop reading when a turn has taken this long, because decoding takes time too. */
-const readingMsMax = 200;
+const waitMsMax = 4_000;
 
 /** Lock holders share no account with the requests that wait for them, or with new writes. */
 function accountOf({ group, mayWaitForLock, stage }: Work<unknown>): Account {
@@ -72,8 +88,6 @@ export class RequestQueue {
   readonly #groups = new Map<number, Lane>();
   /** The lanes in which new work waits, in the order of their turns. */
   readonly #backlog = new Set<Lane>();
-  /** These lanes take no request while they are full. */
-  readonly #flooded = new Set<Lane>();
   readonly #memory = new RequestMemory();
   /** The monotonic start of the current slice, or null if there is none. */
   #sliceStartMs: number | null = null;
@@ -83,6 +97,8 @@ export class RequestQueue {
   /** The latest reading of the monotonic clock. */
   #nowMs = 0;
   #meanTurnMs = 0;
+  /** The bundle that is submitting its requests. */
+  #opening: WaitingBundle | null = null;
   #isDraining = false;
 
   constructor(env: Env) {
@@ -95,49 +111,53 @@ export class RequestQueue {
     if (work.stage !== "finishing" && !this.#memory.hasRoom(accountOf(work))) {
       return this.#refuse(work, "memory");
     }
-    const lane = this.#laneOf(work);
-    if (this.#sheds(lane)) return this.#refuse(work, "wait");
+    const lane = work.stage === "new" ? this.#laneOf(work.group) : this.#urgent;
+    const opening = this.#opening;
+    if (opening !== null && opening.bundle.group === work.group) {
+      const refusal = this.#whyUnwanted(work, opening);
+      return refusal === null ? this.#start(lane, work) : this.#refuse(work, refusal);
+    }
     if (this.#hasTime() && lane.length === 0 && lane.hasRoom()) return this.#start(lane, work);
     this.#memory.hold(accountOf(work), work.bytes);
     if (lane !== this.#urgent) this.#backlog.add(lane);
     return new Promise<unknown>((resolve, reject) => {
       const arrivedMs = this.#clock.monotonic();
-      lane.push({ work, resolve, reject, arrivedMs, queuedMs: this.#runningMs });
+      lane.push({ bundle: null, work, resolve, reject, arrivedMs, queuedMs: this.#runningMs });
     }) as Promise<Reply>;
   }
 
-  /** Returns true if new work for the group must be refused at once. */
-  sheds(group: number | null): boolean {
+  /** Opens the bundle later, or refuses it. */
+  submitBundle(bundle: Bundle): void {
+    const account = bundle.group ?? "other";
+    if (!this.#memory.hasRoomForBundle(account)) {
+      this.#refuseBundle(bundle, "memory");
+      return;
+    }
+    this.#memory.hold(account, bundle.bytes);
+    const lane = this.#laneOf(bundle.group);
+    lane.push({ bundle, arrivedMs: this.#clock.monotonic(), queuedMs: this.#runningMs });
+    this.#backlog.add(lane);
+    void this.#drain();
+  }
+
+  /** True if new work waits in any lane. */
+  get hasBacklog(): boolean {
+    return this.#backlog.size > 0;
+  }
+
+  /** Returns true if new work for the group would wait behind other work. */
+  hasBacklogIn(group: number | null): boolean {
     const lane = group === null ? this.#shared : this.#groups.get(group);
-    return lane !== undefined && this.#sheds(lane);
+    return lane !== undefined && lane.length > 0;
   }
 
   /** Returns null if a stream may read on, and otherwise a promise for the next turn of the event loop. */
   pauseReading(): Promise<void> | null {
-    const startMs = this.#sliceStartMs;
-    if (startMs === null || this.#clock.monotonic() - startMs < readingMsMax) return null;
-    return this.#clock.sleep(0);
+    // Frames that gather meanwhile are read together, which costs much less.
+    return this.hasBacklog || this.#urgent.length > 0 ? this.#clock.sleep(0) : null;
   }
 
-  #sheds(lane: Lane): boolean {
-    if (!this.#flooded.has(lane) || !lane.isFull) return false;
-    lane.hasShed = true;
-    return true;
-  }
-
-  #markFlooded(lane: Lane): void {
-    this.#flooded.add(lane);
-    lane.hasShed = false;
-    this.#clock.timer(floodMs, () => {
-      if (lane.hasShed) return this.#markFlooded(lane);
-      this.#flooded.delete(lane);
-      lane.isStarved = false;
-      this.#forgetIfIdle(lane);
-    });
-  }
-
-  #laneOf({ group, stage }: Work<unknown>): Lane {
-    if (stage !== "new") return this.#urgent;
+  #laneOf(group: number | null): Lane {
     if (group === null) return this.#shared;
     let lane = this.#groups.get(group);
     if (lane === undefined) {
@@ -161,20 +181,16 @@ export class RequestQueue {
   #endSlice(startMs: number): void {
     this.#sliceStartMs = null;
     const turnMs = this.#clock.monotonic() - startMs;
-    this.#runningMs += Math.min(turnMs, turnMsMax);
+    const { isOverloaded } = this.meter;
+    this.#runningMs += isOverloaded ? turnMs : Math.min(turnMs, turnMsMax);
     this.#meanTurnMs += (Math.min(turnMs, turnMsMax) - this.#meanTurnMs) / 8;
     // If reading and refusing make the turns long, useful work must still get its part of each.
-    const shareMs = this.meter.isOverloaded ? Math.min(turnMs / 2, readingMsMax / 2) : 0;
-    this.#sliceMs = Math.max(sliceMs, shareMs);
-    const isStarved = this.#meanTurnMs > starvedTurnMs;
-    for (const lane of this.#flooded) lane.isStarved = isStarved;
+    const shareMs = isOverloaded ? Math.min(turnMs / 2, sliceMsMax) : 0;
+    // A first fraction in this field would make V8 discard all optimised code that uses the queue.
+    this.#sliceMs = Math.max(sliceMs, shareMs) | 0;
     for (const lane of this.#backlog) {
-      // A starved lane is slower than the least rate that `backlogMs` assumes.
-      const backlogMsMax = isStarved ? waitMsMax / 2 : waitMsMax;
-      const isFlooded = this.#delayMs(lane) > behindMs && lane.backlogMs > backlogMsMax;
-      if (isFlooded && !this.#flooded.has(lane)) this.#markFlooded(lane);
-      while (this.#delayMs(lane) > waitMsMax || (isFlooded && lane.isFull))
-        this.#settle(lane, lane.takeOldest(), "wait");
+      while (this.#delayMs(lane) > waitMsMax) this.#settle(lane, lane.takeOldest(), "wait");
+      lane.isStarved = this.#meanTurnMs > starvedTurnMs && this.#delayMs(lane) > behindMs;
       if (lane.length === 0) this.#backlog.delete(lane);
     }
     if (this.#urgent.length > 0 || this.#backlog.size > 0) void this.#drain();
@@ -187,47 +203,73 @@ export class RequestQueue {
   async #drain(): Promise<void> {
     if (this.#isDraining) return;
     this.#isDraining = true;
-    for (let starts = 0; ; starts += 1) {
-      if (starts % startsPerYield === 0) await null;
-      if (!this.#hasTime() || !this.#startNext()) break;
+    for (let starts = startsPerYield; ; ) {
+      if (starts >= startsPerYield) {
+        starts = 0;
+        await null;
+      }
+      const count = this.#hasTime() ? this.#startNext() : 0;
+      if (count === 0) break;
+      starts += count;
     }
     this.#isDraining = false;
   }
 
-  /** Returns false if no request can start. */
-  #startNext(): boolean {
+  /** Returns the number of requests that have left their lane, which is 0 if none can start. */
+  #startNext(): number {
     if (this.#urgent.length > 0) {
-      const waiting = this.#urgent.takeOldest();
-      this.#settle(this.#urgent, waiting, this.#whyUnwanted(waiting));
-      return true;
+      this.#settle(this.#urgent, this.#urgent.takeOldest(), null);
+      return 1;
     }
     for (const lane of this.#backlog) {
       if (!lane.hasRoom()) continue;
       const waiting = this.#delayMs(lane) > behindMs ? lane.takeNewest() : lane.takeOldest();
       if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);
-      this.#settle(lane, waiting, this.#whyUnwanted(waiting));
-      return true;
+      this.#settle(lane, waiting, null);
+      return waiting.bundle?.count ?? 1;
     }
-    return false;
+    return 0;
   }
 
-  #whyUnwanted({ arrivedMs, work }: Waiting): Refusal | null {
+  #whyUnwanted(work: Work<unknown>, { arrivedMs }: Arrival): Refusal | null {
     if (work.stage === "finishing") return null;
     if (work.call.signal.aborted) return "cancelled";
     const timeoutMs = Number(work.timeoutMs);
     return timeoutMs > 0 && this.#clock.monotonic() - arrivedMs > timeoutMs ? "expired" : null;
   }
 
-  /** Starts or refuses a request that has left its lane. */
-  #settle(lane: Lane, { reject, resolve, work }: Waiting, refusal: Refusal | null): void {
+  /** Starts or refuses what has left its lane. */
+  #settle(lane: Lane, waiting: Waiting, refusal: Refusal | null): void {
+    if (waiting.bundle !== null) this.#settleBundle(waiting, refusal);
+    else this.#settleWork(lane, waiting, refusal ?? this.#whyUnwanted(waiting.work, waiting));
+    this.#forgetIfIdle(lane);
+  }
+
+  #settleWork(lane: Lane, { reject, resolve, work }: WaitingWork, refusal: Refusal | null): void {
     this.#memory.release(accountOf(work), work.bytes);
     try {
       resolve(refusal === null ? this.#start(lane, work) : this.#refuse(work, refusal));
     } catch (error) {
       reject(error);
     }
-    this.#forgetIfIdle(lane);
+  }
+
+  #settleBundle(waiting: WaitingBundle, refusal: Refusal | null): void {
+    const { bundle } = waiting;
+    this.#memory.release(bundle.group ?? "other", bundle.bytes);
+    if (refusal !== null) {
+      this.#refuseBundle(bundle, refusal);
+      return;
+    }
+    this.#opening = waiting;
+    bundle.open();
+    this.#opening = null;
+  }
+
+  #refuseBundle(bundle: Bundle, refusal: Refusal): void {
+    this.meter.count(refusal, bundle.count);
+    bundle.refuse(refusal);
   }
 
   #refuse<Reply>(work: Work<Reply>, refusal: Refusal): Reply | Promise<Reply> {
@@ -257,7 +299,7 @@ export class RequestQueue {
   }
 
   #forgetIfIdle(lane: Lane): void {
-    if (lane.group !== null && lane.isIdle && !this.#flooded.has(lane))
+    if (lane.group !== null && lane.isIdle && this.#opening === null)
       this.#groups.delete(lane.group);
   }
 }

@@ -34,7 +34,7 @@ async function* answers(
   const call = { signal: new AbortController().signal };
   const dispatch = ({ type, value }: CommandRequest) =>
     commands[type]?.(value as never, call) as never;
-  const flood = { queue: { pauseReading: () => null, meter: { isOverloaded: false } } } as never;
+  const flood = { queue: { pauseReading: () => null, hasBacklog: false } } as never;
   for await (const draft of batchCommands({ dispatch, flood }, requests(), call)) {
     const { responses, requestIds } = copied<BatchCommandsResponse>(BatchCommandsResponse, draft);
     const words = responses.map((response, index) => {

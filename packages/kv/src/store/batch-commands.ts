@@ -5,17 +5,17 @@
 
 import type { Draft } from "../proto/codec.ts";
 import type { HealthFeedback } from "../proto/kvrpcpb.ts";
-import {
+import type {
   BatchCommandsRequest,
-  type BatchCommandsResponse,
+  BatchCommandsResponse,
   CommandRequest,
-  type CommandResponse,
-  ReceivedFrame,
+  CommandResponse,
 } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
 import { commandTable } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
-import { decoded, FloodFilter, SplitFrame } from "./flood-filter.ts";
+import { EncodedRequests } from "./encoded-requests.ts";
+import { FloodFilter } from "./flood-filter.ts";
 import { responseBytes } from "./response-size.ts";
 import { waitersMax } from "./transactional/lock-waits.ts";
 
@@ -47,17 +47,6 @@ export function batchCommands(
   return stream.frames();
 }
 
-interface OpenFrame {
-  readonly requests: readonly (CommandRequest | Uint8Array | null)[];
-  readonly requestIds: readonly bigint[];
-}
-
-/** In an overload, the requests stay encoded for the flood filter. */
-function openFrame(frame: BatchCommandsRequest, isOverloaded: boolean): OpenFrame {
-  if (!(frame instanceof ReceivedFrame)) return frame;
-  return decoded<OpenFrame>((isOverloaded ? SplitFrame : BatchCommandsRequest).decode(frame.bytes));
-}
-
 class BatchStream {
   readonly #dispatcher: Target;
   readonly #call: Call;
@@ -68,6 +57,8 @@ class BatchStream {
   #healthFeedback: Draft<HealthFeedback> | null = null;
   #open = 0;
   #largeOpen = 0;
+  /** The opened bundles that have requests left to handle. Reading waits for them. */
+  #openBundles = 0;
   /** The size of `#responses` plus the frame that is being sent. */
   #unsentBytes = 0;
   #isReading = true;
@@ -78,28 +69,22 @@ class BatchStream {
   constructor(dispatcher: Target, call: Call) {
     this.#dispatcher = dispatcher;
     this.#call = call;
-    this.#filter = new FloodFilter(dispatcher.flood, (id, response) => {
-      this.#open += 1;
-      this.#end(id, response);
+    this.#filter = new FloodFilter(dispatcher.flood, {
+      serve: (requests, indexes) => void this.#serveBundle(requests, indexes),
+      respond: (id, response) => this.#respond(id, response),
     });
-    call.signal.addEventListener("abort", () => {
-      this.#filter.close();
-      this.#notifyChange();
-    });
+    call.signal.addEventListener("abort", () => this.#notifyChange());
   }
 
   async read(frames: AsyncIterable<BatchCommandsRequest>): Promise<void> {
     const { queue } = this.#dispatcher.flood;
     try {
       for await (const frame of frames) {
-        const { requests, requestIds } = openFrame(frame, queue.meter.isOverloaded);
-        for (let index = 0; index < requests.length; index++) {
-          while (this.#isFull()) await this.#changed();
-          const id = requestIds[index] ?? 0n;
-          const request = requests[index] ?? null;
-          if (!(request instanceof Uint8Array)) this.#handle(id, request);
-          else if (!this.#filter.refuses(id, request))
-            this.#handle(id, decoded(CommandRequest.decode(request)));
+        const requests = new EncodedRequests(frame);
+        let next = this.#accept(requests, 0);
+        while (next < requests.count) {
+          await this.#changed();
+          next = this.#accept(requests, next);
         }
         const pause = queue.pauseReading();
         if (pause !== null) await pause;
@@ -121,10 +106,42 @@ class BatchStream {
         yield this.#take(count);
         this.#unsentBytes -= bytes;
         this.#notifyChange();
-      } else if (this.#isReading || this.#open > 0 || this.#filter.hasDelayed)
+      } else if (
+        this.#isReading ||
+        this.#open > 0 ||
+        this.#openBundles > 0 ||
+        this.#filter.hasWaiting
+      )
         await this.#changed();
       else return;
     }
+  }
+
+  /** Takes requests until the stream is full, and returns the index of the first one that is left. */
+  #accept(requests: EncodedRequests, from: number): number {
+    let index = from;
+    while (index < requests.count && this.#openBundles === 0 && !this.#isFull()) {
+      index = this.#filter.takeExcess(requests, index);
+      if (index === requests.count) break;
+      this.#handle(requests.id(index), requests.decode(index));
+      index += 1;
+    }
+    this.#filter.flush();
+    return index;
+  }
+
+  async #serveBundle(requests: EncodedRequests, indexes: readonly number[]): Promise<void> {
+    this.#openBundles += 1;
+    try {
+      for (const index of indexes) {
+        while (this.#isFull()) await this.#changed();
+        this.#handle(requests.id(index), requests.decode(index));
+      }
+    } catch (cause) {
+      this.#failure ??= { cause };
+    }
+    this.#openBundles -= 1;
+    this.#notifyChange();
   }
 
   #isFull(): boolean {
@@ -165,9 +182,13 @@ class BatchStream {
     if (response?.type === "getHealthFeedback") {
       this.#healthFeedback = response.value.healthFeedback ?? null;
     }
+    this.#open -= 1;
+    this.#respond(id, response);
+  }
+
+  #respond(id: bigint, response: Draft<CommandResponse> | null): void {
     this.#responses.push(response);
     this.#requestIds.push(id);
-    this.#open -= 1;
     this.#notifyChange();
   }
 

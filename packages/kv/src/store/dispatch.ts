@@ -75,7 +75,7 @@ export class Dispatcher {
   constructor(env: Env, deps: DispatcherDeps) {
     this.counts = new CommandCounts(env);
     this.queue = new RequestQueue(env);
-    this.flood = { clock: env.clock, queue: this.queue, scheduler: deps.scheduler };
+    this.flood = { queue: this.queue, scheduler: deps.scheduler };
     this.#deps = deps;
   }
 

@@ -1,7 +1,8 @@
-import { deepEqual, equal, ok, rejects } from "node:assert/strict";
+import { deepEqual, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { Draft } from "../proto/codec.ts";
+import type { RegionError } from "../proto/errorpb.ts";
 import {
   BatchCommandsRequest,
   BatchCommandsResponse,
@@ -10,29 +11,51 @@ import {
 } from "../proto/tikvpb.ts";
 import { RequestQueue } from "../rpc/request-queue.ts";
 import { batchCommands } from "./batch-commands.ts";
+import { commandTable } from "./commands.ts";
+import { type QueuedRequest, workOf } from "./queued-work.ts";
 import { copied } from "./testing/store-world.ts";
 
-/** Sends a frame to a store whose reads and region 1 are flooded. Returns what became of each request. */
-function send(frame: Uint8Array, isOverloaded = true) {
+/**
+ * Sends frames together to an overloaded store, in which region 1 is stuck for a time. Returns what became
+ * of each request.
+ */
+function send(sent: readonly Uint8Array[], stuckMs = 60_000, response = {}) {
   const world = createSimulatedWorld(1);
   const { clock } = world.env;
   const queue = new RequestQueue(world.env);
-  if (isOverloaded) queue.meter.count("wait");
-  queue.sheds = (group) => group === null || group === 1;
+  const call = new AbortController();
+  queue.meter.count("wait");
+  for (let count = 0; count <= 256; count++)
+    void queue.submit(
+      workOf("write", { context } as QueuedRequest, call, () => clock.sleep(stuckMs)),
+    );
+  queue.hasBacklogIn = (group) => group === null || group === 1;
   const locks = { mayHaveName: (name: string) => name.includes("locked") };
   const scheduler = { locks, memoryLocks: { get: () => null } } as never;
-  const store = { dispatch: () => ({}) as never, flood: { clock, queue, scheduler } };
+  const dispatch = ({ type, value }: CommandRequest) =>
+    queue.submit({
+      ...workOf(commandTable[type].queuesAs, value as QueuedRequest, call, () => response),
+      refuse: (message) => ({ regionError: { message: `decoded and ${message}` } }),
+    }) as never;
+  const store = { dispatch, flood: { queue, scheduler } };
   async function* frames() {
-    yield new ReceivedFrame(frame);
+    const bounds: number[] = [];
+    for (const { length } of sent) bounds.push(bounds.at(-1) ?? 0, (bounds.at(-1) ?? 0) + length);
+    yield new ReceivedFrame(Buffer.concat(sent), bounds);
   }
   const receive = async () => {
     const results: string[] = [];
-    for await (const draft of batchCommands(store, frames(), new AbortController())) {
+    for await (const draft of batchCommands(store, frames(), call)) {
       const { requestIds, responses } = copied<BatchCommandsResponse>(BatchCommandsResponse, draft);
       for (const [at, response] of responses.entries()) {
         ok(response !== null);
-        const { error, regionError } = response.value as { error?: object; regionError?: object };
-        const result = regionError ? "busy" : error ? "skipped" : "served";
+        const { error, regionError } = response.value as {
+          error?: object;
+          regionError?: RegionError;
+        };
+        const result = regionError?.serverIsBusy
+          ? "busy"
+          : (regionError?.message ?? (error ? "skipped" : "served"));
         results[Number(requestIds[at])] = `${response.type} ${result} at ${clock.monotonic()}`;
       }
     }
@@ -45,26 +68,25 @@ const frameOf = (requests: Draft<CommandRequest>[]) =>
   BatchCommandsRequest.encode({ requests, requestIds: requests.map((_, at) => BigInt(at)) });
 const context = { regionId: 1n };
 
-test("the excess of each frequent command is refused late, and only in an overload", async () => {
-  const types = [
-    "get",
-    "batchGet",
-    "rawGet",
-    "coprocessor",
-    "pessimisticLock",
-    "prewrite",
-    "rawPut",
-    "rawBatchPut",
-  ] as const;
-  const frame = frameOf(types.map((type) => ({ type, value: { context } })));
+test("the excess of writes is served if its turn comes, or else refused late and undecoded", async () => {
+  const types = ["prewrite", "rawPut", "rawBatchPut"] as const;
+  const many = Array.from({ length: 30 }, () => types).flat();
+  const frame = frameOf(many.map((type) => ({ type, value: { context } })));
   deepEqual(
-    await send(frame),
-    types.map((type) => `${type} busy at 4000`),
+    await send([frame]),
+    many.map((type) => `${type} busy at 4010`),
   );
   deepEqual(
-    await send(frame, false),
-    types.map((type) => `${type} served at 0`),
+    await send([frame], 3_000),
+    many.map((type) => `${type} served at 3000`),
   );
+});
+
+test("a request's time limit includes its wait in a bundle", async () => {
+  const value = { context: { ...context, maxExecutionDurationMs: 500n } };
+  deepEqual(await send([frameOf([{ type: "rawPut", value }])], 600), [
+    "rawPut decoded and expired at 600",
+  ]);
 });
 
 test("a flood spares other regions, and work that releases locks", async () => {
@@ -75,20 +97,32 @@ test("a flood spares other regions, and work that releases locks", async () => {
     { type: "batchRollback", value: { context, keys: [Buffer.from("a"), Buffer.from("locked")] } },
   ];
   deepEqual(
-    await send(frameOf(requests)),
+    await send([frameOf(requests)]),
     requests.map(({ type }) => `${type} served at 0`),
   );
   const idle = frameOf([{ type: "batchRollback", value: { context, keys: [Buffer.from("a")] } }]);
-  deepEqual(await send(idle), ["batchRollback skipped at 0"]);
+  deepEqual(await send([idle]), ["batchRollback skipped at 0"]);
 });
 
-test("a stream delays a limited number of refusals", async () => {
-  const results = await send(frameOf(Array(65_540).fill({ type: "get", value: {} })));
-  equal(results.filter((result) => result === "get busy at 0").length, 4);
+test("bundled reads are all answered, although their responses fill the stream", async () => {
+  const frame = frameOf(Array(70).fill({ type: "get", value: {} }));
+  deepEqual(
+    await send([frame], 100, { value: Buffer.alloc(2 ** 20) }),
+    Array(70).fill("get served at 0"),
+  );
+});
+
+test("a frame with too many IDs does not shift those of the next", async () => {
+  const frames = [
+    BatchCommandsRequest.encode({ requests: [{ type: "get", value: {} }], requestIds: [0n, 7n] }),
+    BatchCommandsRequest.encode({ requests: [{ type: "rawGet", value: {} }], requestIds: [1n] }),
+  ];
+  deepEqual(await send(frames), ["get served at 0", "rawGet served at 0"]);
 });
 
 test("a malformed frame ends its call with INVALID_ARGUMENT", async () => {
-  for (const isOverloaded of [true, false])
-    for (const hex of ["0a05", "0a021a05"])
-      await rejects(send(Buffer.from(hex, "hex"), isOverloaded), { status: "invalid-argument" });
+  const next = frameOf([{ type: "get", value: { context } }]);
+  // The last one is malformed inside a get, so it fails only when its bundle is opened.
+  for (const hex of ["0a05", "120180", "0a021a05", "0a040a021205"])
+    await rejects(send([Buffer.from(hex, "hex"), next]), { status: "invalid-argument" });
 });

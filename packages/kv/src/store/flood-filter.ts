@@ -1,140 +1,192 @@
 // hot path
-// Refuses the excess of a BatchCommands stream in an overload (ADR 0054). Decoding and queueing a request
-// cost a third as much as committing it, so this reads only the fields that decide, and keeps only the ID.
+// Keeps the excess of a BatchCommands stream encoded (ADR 0054). Decoding and queueing a request cost a
+// third as much as committing it. So this reads only the fields that select a lane, and if that lane has a
+// backlog, the request waits there in a bundle with its neighbours.
 
-import type { Clock, Result, Timer } from "@sampan/env";
-import type { DecodeError, Draft } from "../proto/codec.ts";
+import type { Draft } from "../proto/codec.ts";
 import { Encoded } from "../proto/encoded.ts";
-import { bytes, one, repeated, uint64, type Values } from "../proto/field.ts";
-import { type Choice, choice, message } from "../proto/message.ts";
+import type { WireReader } from "../proto/reader.ts";
 import { CommandResponse } from "../proto/tikvpb.ts";
-import { CallRefused } from "../rpc/handlers.ts";
-import { type RequestQueue, waitMsMax } from "../rpc/request-queue.ts";
+import type { Refusal } from "../rpc/overload-meter.ts";
+import type { Bundle, RequestQueue } from "../rpc/request-queue.ts";
 import { commandTable } from "./commands.ts";
+import { bytesTag, type EncodedRequests, varintTag } from "./encoded-requests.ts";
 import { refuse, releasesNoLock, skippedRollback } from "./queued-work.ts";
 import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 
-const splitFrame = { requests: repeated(bytes(1)), requestIds: repeated(uint64(2)) };
-export const SplitFrame = message<Values<typeof splitFrame>>("BatchCommandsRequest", splitFrame);
+/** The commands of which a stream may have thousands open, with their numbers in tikvpb.ts. */
+const frequent = [
+  [1, "get"],
+  [3, "prewrite"],
+  [13, "rawGet"],
+  [15, "rawPut"],
+  [16, "rawBatchPut"],
+  [22, "coprocessor"],
+  [23, "pessimisticLock"],
+] as const;
+type Name = (typeof frequent)[number][1];
 
-const region = { regionId: uint64(1) };
-const routed = { context: one(1, message<Values<typeof region>>("Context", region)) };
-const Routed = message<Values<typeof routed>>("Request", routed);
-const prewrite = { ...routed, forUpdateTs: uint64(9) };
-const rollback = { keys: repeated(bytes(3)) };
-/** The frequent commands, with their numbers in tikvpb.ts. The request queue refuses the others. */
-const heads = {
-  get: one(1, Routed),
-  prewrite: one(3, message<Values<typeof prewrite>>("PrewriteRequest", prewrite)),
-  batchGet: one(7, Routed),
-  batchRollback: one(8, message<Values<typeof rollback>>("BatchRollbackRequest", rollback)),
-  rawGet: one(13, Routed),
-  rawPut: one(15, Routed),
-  rawBatchPut: one(16, Routed),
-  coprocessor: one(22, Routed),
-  pessimisticLock: one(23, Routed),
-};
-const Head = choice("BatchCommandsRequest.Request", heads);
-type Name = keyof typeof heads;
+const commands = new Map(
+  frequent.map(([field, name]) => [
+    bytesTag(field),
+    { name, isWrite: commandTable[name].queuesAs === "write" },
+  ]),
+);
+const rollbackTag = bytesTag(8);
+/** Fields of the messages in kvrpcpb.ts. */
+const contextTag = bytesTag(1);
+const regionIdTag = varintTag(1);
+const forUpdateTsTag = varintTag(9);
+const rollbackKeyTag = bytesTag(3);
 
-/** Refusals within this time share one timer. */
-const batchMs = 100;
-/** Beyond this many delayed refusals in a stream, the others are sent at once. */
-const delayedMax = 65_536;
+/** A bundle's requests start together, so it is closed at either limit. A larger request joins none. */
+const bundleCountMax = 32;
+const bundleBytesMax = 32 * 1024;
 
 export interface FloodDeps {
-  readonly clock: Clock;
   readonly queue: RequestQueue;
   readonly scheduler: TxnScheduler;
 }
 
-type Respond = (id: bigint, response: Draft<CommandResponse>) => void;
-
-interface Batch {
-  readonly startMs: number;
-  readonly timer: Timer;
-  readonly ids: bigint[];
-  readonly names: Name[];
+interface Stream {
+  serve(requests: EncodedRequests, indexes: readonly number[]): void;
+  respond(id: bigint, response: Draft<CommandResponse>): void;
 }
 
-/** Throws for a malformed message, which ends the call. */
-export function decoded<Value>(result: Result<Value, DecodeError>): Value {
-  if (!result.ok) throw new CallRefused("invalid-argument", result.error.text);
-  return result.value;
+/** A bundle that is being filled. */
+interface Gathered {
+  readonly requests: EncodedRequests;
+  readonly group: number | null;
+  readonly indexes: number[];
+  readonly names: Name[];
+  bytes: number;
 }
 
 export class FloodFilter {
   readonly #deps: FloodDeps;
-  readonly #respond: Respond;
-  readonly #batches: Batch[] = [];
-  #delayed = 0;
+  readonly #stream: Stream;
+  readonly #gathered = new Map<number | null, Gathered>();
+  #waitingBundles = 0;
 
-  constructor(deps: FloodDeps, respond: Respond) {
+  constructor(deps: FloodDeps, stream: Stream) {
     this.#deps = deps;
-    this.#respond = respond;
+    this.#stream = stream;
   }
 
-  get hasDelayed(): boolean {
-    return this.#delayed > 0;
+  get hasWaiting(): boolean {
+    return this.#waitingBundles > 0;
   }
 
-  /** Returns true if the encoded request is refused. Its response then goes to `respond`. */
-  refuses(id: bigint, request: Uint8Array): boolean {
-    const head = decoded(Head.decode(request));
-    if (head === null || !this.#isExcess(head)) return false;
-    if (head.type === "batchRollback") this.#respond(id, refusalOf(head.type));
-    else this.#delay(id, head.type);
+  /** Takes requests from `from` on, and returns the index of the first that the stream must handle now. */
+  takeExcess(requests: EncodedRequests, from: number): number {
+    const { queue } = this.#deps;
+    if (!queue.hasBacklog) return from;
+    const { isOverloaded } = queue.meter;
+    const { reader } = requests;
+    let index = from;
+    for (; index < requests.count; index++) {
+      const limit = requests.seek(index);
+      if (reader.offset === limit) break;
+      const tag = reader.varint32();
+      const isTaken =
+        tag === rollbackTag
+          ? isOverloaded && this.#skipRollback(requests, index, limit)
+          : this.#gather(requests, index, tag, limit);
+      if (!isTaken) break;
+    }
+    requests.check();
+    return index;
+  }
+
+  /** Queues the requests that were taken. Call this before passing other frames. */
+  flush(): void {
+    if (this.#gathered.size === 0) return;
+    for (const gathered of this.#gathered.values()) this.#submit(gathered);
+  }
+
+  #skipRollback(requests: EncodedRequests, index: number, limit: number): boolean {
+    const { reader } = requests;
+    const end = reader.end(limit);
+    if (end - reader.offset > bundleBytesMax) return false;
+    const keys: Uint8Array[] = [];
+    while (findField(reader, rollbackKeyTag, end)) keys.push(reader.view(reader.end(end)));
+    if (!releasesNoLock(this.#deps.scheduler, keys)) return false;
+    this.#stream.respond(requests.id(index), responseOf("batchRollback", "wait"));
     return true;
   }
 
-  close(): void {
-    for (const { timer } of this.#batches.splice(0)) timer.cancel();
-    this.#delayed = 0;
-  }
-
-  #isExcess({ type, value }: Choice<typeof heads>): boolean {
-    if (type === "batchRollback") return releasesNoLock(this.#deps.scheduler, value.keys);
-    if (type === "prewrite" && value.forUpdateTs !== 0n) return false;
-    const isWrite = commandTable[type].queuesAs === "write";
-    return this.#deps.queue.sheds(isWrite ? Number(value.context?.regionId ?? 0) : null);
-  }
-
-  /** An early refusal would only bring an early retry. */
-  #delay(id: bigint, name: Name): void {
-    const { clock, queue } = this.#deps;
-    if (this.#delayed >= delayedMax) {
-      queue.meter.count("wait");
-      this.#respond(id, refusalOf(name));
-      return;
+  #gather(requests: EncodedRequests, index: number, tag: number, limit: number): boolean {
+    const command = commands.get(tag);
+    if (command === undefined) return false;
+    const { reader } = requests;
+    const end = reader.end(limit);
+    const start = reader.offset;
+    if (end - start > bundleBytesMax) return false;
+    // A pessimistic prewrite goes before new work.
+    if (command.name === "prewrite" && findField(reader, forUpdateTsTag, end)) return false;
+    reader.offset = start;
+    const group = command.isWrite ? readRegionId(reader, end) : null;
+    let gathered = this.#gathered.get(group);
+    if (gathered === undefined) {
+      if (!this.#deps.queue.hasBacklogIn(group)) return false;
+      gathered = { requests, group, indexes: [], names: [], bytes: 0 };
+      this.#gathered.set(group, gathered);
     }
-    const startMs = clock.monotonic();
-    let batch = this.#batches.at(-1);
-    if (batch === undefined || startMs - batch.startMs >= batchMs) {
-      batch = { startMs, timer: clock.timer(waitMsMax, () => this.#flush()), ids: [], names: [] };
-      this.#batches.push(batch);
-    }
-    batch.ids.push(id);
-    batch.names.push(name);
-    this.#delayed += 1;
+    gathered.indexes.push(index);
+    gathered.names.push(command.name);
+    gathered.bytes += end - start;
+    if (gathered.indexes.length >= bundleCountMax || gathered.bytes >= bundleBytesMax)
+      this.#submit(gathered);
+    return true;
   }
 
-  #flush(): void {
-    const { ids = [], names = [] } = this.#batches.shift() ?? {};
-    this.#delayed -= ids.length;
-    this.#deps.queue.meter.count("wait", ids.length);
-    for (const [at, name] of names.entries()) this.#respond(ids[at] ?? 0n, refusalOf(name));
+  #submit({ requests, group, indexes, names, bytes }: Gathered): void {
+    const bundle: Bundle = {
+      group,
+      count: indexes.length,
+      bytes,
+      open: () => {
+        this.#waitingBundles -= 1;
+        this.#stream.serve(requests, indexes);
+      },
+      refuse: (refusal) => {
+        this.#waitingBundles -= 1;
+        names.forEach((name, at) => {
+          this.#stream.respond(requests.id(indexes[at] ?? 0), responseOf(name, refusal));
+        });
+      },
+    };
+    this.#gathered.delete(group);
+    this.#waitingBundles += 1;
+    this.#deps.queue.submitBundle(bundle);
   }
 }
 
-const refusals = new Map<Name, Draft<CommandResponse>>();
+/** Moves the reader to the value of the next field with this tag. Returns false if there is none. */
+function findField(reader: WireReader, wanted: number, end: number): boolean {
+  while (reader.offset < end) {
+    const tag = reader.varint32();
+    if (tag === wanted) return true;
+    reader.skip(tag, end);
+  }
+  return false;
+}
 
-/** Each command's refusal is encoded once. */
-function refusalOf(type: Name): Draft<CommandResponse> {
-  const known = refusals.get(type);
+function readRegionId(reader: WireReader, end: number): number {
+  const isSet =
+    findField(reader, contextTag, end) && findField(reader, regionIdTag, reader.end(end));
+  return isSet ? Number(reader.uint64()) : 0;
+}
+
+const responses = new Map<Refusal, Map<string, Draft<CommandResponse>>>();
+
+/** Each response is encoded once. */
+function responseOf(type: Name | "batchRollback", refusal: Refusal): Draft<CommandResponse> {
+  const known = responses.get(refusal)?.get(type);
   if (known !== undefined) return known;
-  const value = type === "batchRollback" ? skippedRollback : refuse("wait");
+  const value = type === "batchRollback" ? skippedRollback : refuse(refusal);
   const plain = { type, value } as Draft<CommandResponse>;
-  const refusal = Object.assign(new Encoded([Buffer.from(CommandResponse.encode(plain))]), plain);
-  refusals.set(type, refusal);
-  return refusal;
+  const response = Object.assign(new Encoded([Buffer.from(CommandResponse.encode(plain))]), plain);
+  responses.set(refusal, new Map(responses.get(refusal)).set(type, response));
+  return response;
 }
