@@ -109,7 +109,7 @@ for half of the node. The result is empty if the store has a limit, that setting
 */}}
 {{- define "sampan.kv.requestedMemory" -}}
 {{- $request := ((.resources).requests).memory -}}
-{{- if and $request (not ((.resources).limits).memory) (not (hasKey .settings "memoryLimit")) -}}
+{{- if and $request (not ((.resources).limits).memory) (not (.settings).memoryLimit) -}}
   {{- $unit := regexFind "[A-Za-z]+$" (toString $request) -}}
   {{- $units := dict "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
   {{- $bytes := mulf (trimSuffix $unit (toString $request)) (get $units $unit | default 1) -}}
