@@ -27,7 +27,7 @@ export const memoryLimit: Client = {
 const MiB = 1024 * 1024;
 const transfers = Number(process.env["MEMORY_TRANSFERS"] ?? 200);
 const blobMB = Number(process.env["MEMORY_BLOB_MB"] ?? 50);
-const loginEveryMs = 3_000;
+const loginEveryMs = 15_000;
 
 async function prepare(bench: Bench): Promise<readonly Check[]> {
   const server = await startMinio(bench);
@@ -136,9 +136,7 @@ async function pull(blobs: string, blob: Blob): Promise<void> {
 async function ask(method: string, url: string, status: number, body: Buffer[] = []) {
   const auth = `${administrator.username}:${administrator.password}`;
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    Readable.from(body).pipe(
-      request(url, { method, auth, agent: false }, resolve).on("error", reject),
-    );
+    Readable.from(body).pipe(request(url, { method, auth }, resolve).on("error", reject));
   });
   equal(response.statusCode, status, `${method} returned ${response.statusCode}`);
   return response;
