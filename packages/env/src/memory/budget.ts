@@ -23,8 +23,11 @@ const reservedShares: Record<MemoryUse, number> = {
 };
 /** Optional memory is granted only while no more than this share is in use. */
 const optionalShare = 1 / 2;
-/** A queue that has not moved for this long is refused. Stalled clients are disconnected sooner. */
-export const standstillMsMax = 180_000;
+/**
+ * A queue that has not moved for this long is refused. Transfers that start together also end together, so
+ * a healthy queue can stand for minutes. Stalled clients are disconnected much sooner.
+ */
+export const standstillMsMax = 15 * 60_000;
 /** The length of each queue. */
 export const waitingMax = 4_096;
 /** The budget of a process that has planned none, such as a command or a test. */

@@ -19,6 +19,6 @@ test("a long queue and a refusal are findings, which clear by themselves", async
   assert.equal(await findingsAt(9), "[]");
   await budget.take("download", 1);
   await world.drive(assert.rejects(budget.take("download", 1)));
-  assert.match(await findingsAt(15), /refused with 503/);
-  assert.equal(await findingsAt(30), "[]");
+  assert.match(await findingsAt(27), /refused with 503/);
+  assert.equal(await findingsAt(40), "[]");
 });
