@@ -9,6 +9,7 @@
 import { createHash } from "node:crypto";
 import { assert, type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
+import { type MemoryGrant, memoryBudget } from "@sampan/env/memory";
 import { pacingBytes, sendfileBytesMin } from "@sampan/env/sendfile";
 import {
   type ByteRange,
@@ -409,6 +410,7 @@ async function* readStored(
   const download = await downloads.open(wanted, permission, request);
   const patienceMs = (): number => (hasSupernode() ? supernodeStallMs : stallMs);
   const isPart = isClosed(request);
+  let grant: MemoryGrant | null = null;
   try {
     if (download.mayServe(wanted, isPart).type === "wait") {
       range = { ...range, start: yield* passThrough(env, deps, { download, request }, signal) };
@@ -429,7 +431,9 @@ async function* readStored(
     let [into, other] = [Buffer.alloc(0), Buffer.alloc(0)];
     for (let start = range.start; start < range.end; ) {
       const sendsFile = writer?.canSendStored(held) === true;
-      const bufferBytes = sendsFile ? pacingBytes : copyBytes;
+      // If the budget has nothing to spare, copies are as small as the writes between `sendfile` calls.
+      if (!sendsFile) grant ??= memoryBudget(env).tryTake(2 * copyBytes);
+      const bufferBytes = grant === null ? pacingBytes : copyBytes;
       if (into.length !== bufferBytes) into = Buffer.allocUnsafe(bufferBytes);
       const chunk = await download.read(
         { start, end: range.end },
@@ -449,6 +453,7 @@ async function* readStored(
         start += await writer.sendStored(held, { start, end: range.end - 1 }, authorize);
     }
   } finally {
+    grant?.release();
     downloads.close(download);
   }
 }
