@@ -34,10 +34,11 @@ export async function buildBundle() {
     external: unbundledLibraries,
     plugins: [workspaces(stamps), separateLibraries()],
     experimental: { attachDebugInfo: "none" },
+    // Any other warning fails the build.
     checks: {
+      bundlerTimings: false,
       ineffectiveChunkOptimization: false,
       ineffectiveDynamicImport: false,
-      pluginTimings: false,
     },
     onLog: (level, log, report) => report(level === "warn" ? "error" : level, log),
   });
@@ -88,7 +89,7 @@ function settingsFiles() {
     "package-lock.json",
     ...readdirSync(join(root, "tools", "bundle")).map((name) => `tools/bundle/${name}`),
     ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/package.json`),
-  ];
+  ].filter((path) => existsSync(join(root, path)));
 }
 
 /**
@@ -113,7 +114,11 @@ function workspaces(stamps) {
   };
 }
 
-/** @returns {import("rolldown").Plugin} */
+/**
+ * Points a library's `require` of a lazy library at the entry point of the latter.
+ *
+ * @returns {import("rolldown").Plugin}
+ */
 function separateLibraries() {
   return {
     name: "separate-libraries",
