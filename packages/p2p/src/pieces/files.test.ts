@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { hash as hashOf } from "node:crypto";
 import { spawn } from "node:child_process";
+import { hash as hashOf } from "node:crypto";
 import { once } from "node:events";
 import fs, {
   appendFile,
