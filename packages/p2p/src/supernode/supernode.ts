@@ -188,9 +188,7 @@ export function createSupernode(
     ending.signal,
   );
 
-  const tellOthers = (link: Link): void => {
-    link.send({ type: "supernodes", addresses: roster.addresses });
-  };
+  const tellOthers = (link: Link) => link.send({ type: "supernodes", addresses: roster.addresses });
   const changed = (): void => {
     links.forEach(tellOthers);
     siblings.follow(roster.addresses);

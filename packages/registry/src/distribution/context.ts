@@ -23,7 +23,12 @@ import type { UploadSessions } from "./uploads/sessions.ts";
 
 /** The part of `Auth` that the handlers use. */
 export interface DistributionAuth extends Pick<Auth, "check" | "may" | "personOf"> {
-  configuration(): { readonly read_only: boolean } | Promise<{ readonly read_only: boolean }>;
+  configuration(): AccessSettings | Promise<AccessSettings>;
+}
+
+interface AccessSettings {
+  readonly read_only: boolean;
+  readonly anonymous_access?: boolean;
 }
 
 export interface DistributionContext {

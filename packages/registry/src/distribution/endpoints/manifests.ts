@@ -215,7 +215,7 @@ export async function manifestReply(
   if (headerOf(call.request, pulledAgoHeader) !== null) headers.push(pulledAgoHeader, "0");
   // A cache whose clients all log in sees no refusal, and would keep treating its images as public.
   if (context.auth !== null && headerOf(call.request, cacheHeader) !== null) {
-    if (!(await context.auth.configuration()).anonymous_access)
+    if ((await context.auth.configuration()).anonymous_access === false)
       headers.push(loginRequiredHeader, "true");
   }
   if (isKnownToClient(headerOf(call.request, "if-none-match"), found.digest)) {
