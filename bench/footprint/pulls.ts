@@ -63,7 +63,8 @@ export function sampanServer(build: Build): BlobServer {
     if (tls) args.push("--tls-certificate", tls.certificate, "--tls-key", tls.key);
     const server = await site.serve(build, args, { SAMPAN_ADMIN_PASSWORD: adminPassword });
     await untilIdle(server);
-    const service = `${origin}/service/token?service=harbor-registry&scope=repository:${repository}:pull,push`;
+    const scope = `repository:${repository}:pull,push`;
+    const service = `${origin}/service/token?service=harbor-registry&scope=${scope}`;
     const { token } = JSON.parse(
       await curl([...flags, "--user", `admin:${adminPassword}`, service]),
     );
@@ -81,9 +82,8 @@ export const distributionServer: BlobServer = async (site, setup) => {
 
 /** One process sends the blob's file, which is the least work that a pull can take. */
 export const nginxServer: BlobServer = async (site, { address, origin, tls, flags, blob }) => {
-  const listen = tls
-    ? `${address} ssl; ssl_protocols TLSv1.3; ssl_certificate ${tls.certificate}; ssl_certificate_key ${tls.key}`
-    : address;
+  const keyPair = tls && `ssl_certificate ${tls.certificate}; ssl_certificate_key ${tls.key}`;
+  const listen = tls ? `${address} ssl; ssl_protocols TLSv1.3; ${keyPair}` : address;
   const block = `server { listen ${listen}; sendfile on; root ${site.directory}; }`;
   const args = await writeNginxConfiguration(site.directory, block);
   const server = await site.serveAt(address, "nginx", [...args, "-g", "master_process off;"]);
