@@ -1,7 +1,6 @@
 // One site of the replication simulation: a registry on its own machine, with one policy for each peer.
 
 import { type Env, IoError } from "@sampan/env";
-import { setMemoryBudget } from "@sampan/env/memory";
 import type { SimulatedWorld } from "@sampan/env/simulated";
 import type { MemoryEngine } from "@sampan/kv/engine/memory";
 import { type Snapshot, type Store, StoreError } from "@sampan/kv/txn";
@@ -171,8 +170,6 @@ export class Site {
     const { connect, network } = this.#parts;
     const deps = { store, blobs: this.blobs, ...(connect && { connect: connect(env) }) };
     const connected = { ...env, ...(network && { network: network(env) }) };
-    // With a budget that is always spent, an operation that waited for its own memory would hang.
-    setMemoryBudget(env, 1);
     const registry = createRegistry(connected, deps, registryOptions);
     const life: Life = {
       env,
