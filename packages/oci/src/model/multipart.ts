@@ -2,7 +2,6 @@
 // reads. Neighbouring ranges share one, and small ones run ahead of the client, so that many ranges cost
 // few round trips in a row.
 
-import type { MemoryBudget, MemoryGrant } from "@sampan/env/memory";
 import { type Digest, digestHex } from "./digest.ts";
 import { type ByteRange, formatContentRange } from "./range.ts";
 
@@ -23,6 +22,15 @@ const boundaryCharsMax = 64;
 /** The memory that is left for reading ahead. A server passes its `MemoryBudget` instead. */
 export interface ReadAheadBudget {
   freeBytes: number;
+}
+
+/** The part of a process's memory budget that is used here. */
+interface MemoryBudget {
+  tryTake(bytes: number): MemoryGrant | null;
+}
+
+interface MemoryGrant {
+  release(): void;
 }
 
 /** A chunk may be reused once the second chunk after it is requested. */

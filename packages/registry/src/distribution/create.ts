@@ -4,7 +4,7 @@ import { availableParallelism } from "node:os";
 import type { Env } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
 import type { Store } from "@sampan/kv/txn";
-import { type Digest, type DigestAlgorithm } from "@sampan/oci/model";
+import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
 import { type BlobCache, type BlobCacheOptions, createBlobCache } from "../blobs/cache/cache.ts";

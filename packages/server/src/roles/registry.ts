@@ -89,6 +89,15 @@ export interface RegistryReady {
   readonly supernode: Pick<RunningSupernode, "address" | "createToken"> | null;
 }
 
+function followMemoryLimit(env: NodeEnv, config: RegistryRole["config"]): void {
+  const limitBytes = readMemoryLimit();
+  const memory = planMemory(config, limitBytes);
+  scaleCaches(memory.cacheFactor);
+  if (limitBytes === null) return;
+  const budgetBytes = memoryBudget(env).bytes;
+  env.log.info("following the memory limit", { limitBytes, budgetBytes, ...memory });
+}
+
 /** Runs until the signal is aborted. The error is one line for the operator. */
 export async function runRegistry(
   env: NodeEnv,
@@ -96,13 +105,7 @@ export async function runRegistry(
   signal: AbortSignal,
 ): Promise<Result<null, string>> {
   for (const warning of unusedByRegistry(role.config, role.withSupernode)) env.log.warn(warning);
-  const limitBytes = readMemoryLimit();
-  const memory = planMemory(role.config, limitBytes);
-  if (limitBytes !== null) {
-    const budgetBytes = memoryBudget(env).bytes;
-    env.log.info("following the memory limit", { limitBytes, budgetBytes, ...memory });
-  }
-  scaleCaches(memory.cacheFactor);
+  followMemoryLimit(env, role.config);
   const closers = new Closers(env.log);
   try {
     const data = { ...role.data, version: role.version };

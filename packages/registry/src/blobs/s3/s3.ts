@@ -6,7 +6,7 @@
 //
 // upload.ts describes what a crash can leave.
 
-import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
 import { type ObjectStat, type S3Objects, s3Error } from "@sampan/oci/s3";
 import type { BlobBody, BlobLocation, BlobStat, BlobStore, BlobUpload } from "../blobs.ts";
 import { checkBlobLocation, newBlobLocation, parseBlobLocation } from "../location.ts";
