@@ -13,13 +13,15 @@ const perPeriodMin = 256;
 /** On a starved CPU, large batches make every step of a transaction take a second. */
 const starvedPerPeriodMin = 128;
 
-export class RequestLane<Item> {
+export class RequestLane<Item extends { readonly count: number }> {
   readonly group: number | null;
   /** True if the lane is behind because of the CPU, and not because of a disk or the network. */
   isStarved = false;
   /** The items before `#head` have been taken. */
   #items: (Item | null)[] = [];
   #head = 0;
+  /** The number of requests in the items. */
+  #waiting = 0;
   #inFlight = 0;
   #periodStartMs = Number.NEGATIVE_INFINITY;
   #completed = 0;
@@ -41,6 +43,16 @@ export class RequestLane<Item> {
     return this.#inFlight === 0 && this.length === 0;
   }
 
+  /** The latest request ended at this time, or at most a period later. */
+  get periodStartMs(): number {
+    return this.#periodStartMs;
+  }
+
+  /** Returns true if the waiting requests need more than this time at the recent rate. */
+  needsLongerThan(ms: number): boolean {
+    return this.#waiting * periodMs > this.#completedBefore * ms;
+  }
+
   hasRoom(): boolean {
     if (this.group === null) return true;
     if (this.isStarved)
@@ -50,6 +62,7 @@ export class RequestLane<Item> {
 
   push(item: Item): void {
     this.#items.push(item);
+    this.#waiting += item.count;
   }
 
   takeOldest(): Item {
@@ -57,6 +70,7 @@ export class RequestLane<Item> {
     assert(item !== null, "the request lane is empty");
     this.#items[this.#head] = null;
     this.#head += 1;
+    this.#waiting -= item.count;
     if (this.#head >= this.length) {
       this.#items = this.#items.slice(this.#head);
       this.#head = 0;
@@ -67,6 +81,7 @@ export class RequestLane<Item> {
   takeNewest(): Item {
     const item = this.#items.pop() ?? null;
     assert(item !== null, "the request lane is empty");
+    this.#waiting -= item.count;
     return item;
   }
 

@@ -136,6 +136,17 @@ for (const [name, stuck] of Object.entries(memoryUsers)) {
   });
 }
 
+queueTest("after a stall, a fixed number of callers are all served", async (scene) => {
+  const { clock, queue, submit, taking } = scene;
+  const run = () => taking(clock.monotonic() === 0 ? 1_500 : 450 + (++started % 100))();
+  let started = 0;
+  const caller = async () => {
+    while (clock.monotonic() < 5_000) await submit({ group: 1, run });
+  };
+  await Promise.all(Array.from({ length: 512 }, caller));
+  ok(!queue.meter.isOverloaded);
+});
+
 queueTest("bundles leave memory for their own requests", async ({ clock, queue, submit }) => {
   const results: unknown[] = [];
   const open = () => results.push(submit({ group: 1 }));
@@ -146,31 +157,35 @@ queueTest("bundles leave memory for their own requests", async ({ clock, queue, 
   deepEqual(results, ["memory", ...Array(11).fill("served")]);
 });
 
-queueTest("a flood on a starved CPU is served in batches that end promptly", async (scene) => {
-  const { clock, node, spend, submit } = scene;
-  // A write ends two turns later, and each turn costs 2 ms for each write in flight.
-  let steps: (() => void)[] = [];
-  const step = () => new Promise<void>((resolve) => steps.push(resolve));
-  const run = () =>
-    step()
-      .then(step)
-      .then(() => "served");
-  const latencies: number[] = [];
-  for (let offered = 0; clock.monotonic() < 20_000; await node.env.clock.sleep(11)) {
-    const startMs = clock.monotonic();
-    for (; offered < startMs * 1.25; offered += 1) {
-      void Promise.resolve(submit({ group: 1, run })).then((reply) => {
-        if (reply === "served" && startMs > 10_000) latencies.push(clock.monotonic() - startMs);
-      });
+queueTest(
+  "a flood with commits on a starved CPU is served in batches that end promptly",
+  async (scene) => {
+    const { clock, node, spend, submit } = scene;
+    // A write ends two turns later, and each turn costs 2 ms for each write in flight.
+    let steps: (() => void)[] = [];
+    const step = () => new Promise<void>((resolve) => steps.push(resolve));
+    const run = () =>
+      step()
+        .then(step)
+        .then(() => "served");
+    const latencies: number[] = [];
+    for (let offered = 0; clock.monotonic() < 20_000; await node.env.clock.sleep(11)) {
+      const startMs = clock.monotonic();
+      for (; offered < startMs * 1.25; offered += 1) {
+        void Promise.resolve(submit({ group: 1, run })).then((reply) => {
+          if (reply === "served" && startMs > 10_000) latencies.push(clock.monotonic() - startMs);
+        });
+      }
+      void submit({ stage: "finishing", run: () => "served" });
+      const due = steps;
+      steps = [];
+      spend(2 * due.length);
+      for (const resolve of due) resolve();
     }
-    const due = steps;
-    steps = [];
-    spend(2 * due.length);
-    for (const resolve of due) resolve();
-  }
-  const prompt = latencies.filter((ms) => ms < 1_000).length;
-  ok(prompt > 2_000, `${prompt} of 2,500`);
-});
+    const prompt = latencies.filter((ms) => ms < 1_000).length;
+    ok(prompt > 2_000, `${prompt} of 2,500`);
+  },
+);
 
 queueTest("streams pause between reads while requests wait", async ({ queue, spend, submit }) => {
   submit();

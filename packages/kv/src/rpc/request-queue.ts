@@ -40,6 +40,8 @@ export interface Bundle {
 }
 
 interface Arrival {
+  /** The number of requests. */
+  readonly count: number;
   /** The arrival on the monotonic clock, and on `#runningMs`. */
   readonly arrivedMs: number;
   readonly queuedMs: number;
@@ -122,7 +124,15 @@ export class RequestQueue {
     if (lane !== this.#urgent) this.#backlog.add(lane);
     return new Promise<unknown>((resolve, reject) => {
       const arrivedMs = this.#clock.monotonic();
-      lane.push({ bundle: null, work, resolve, reject, arrivedMs, queuedMs: this.#runningMs });
+      lane.push({
+        bundle: null,
+        count: 1,
+        work,
+        resolve,
+        reject,
+        arrivedMs,
+        queuedMs: this.#runningMs,
+      });
     }) as Promise<Reply>;
   }
 
@@ -135,7 +145,12 @@ export class RequestQueue {
     }
     this.#memory.hold(account, bundle.bytes);
     const lane = this.#laneOf(bundle.group);
-    lane.push({ bundle, arrivedMs: this.#clock.monotonic(), queuedMs: this.#runningMs });
+    lane.push({
+      bundle,
+      count: bundle.count,
+      arrivedMs: this.#clock.monotonic(),
+      queuedMs: this.#runningMs,
+    });
     this.#backlog.add(lane);
     void this.#drain();
   }
@@ -188,12 +203,20 @@ export class RequestQueue {
     const shareMs = isOverloaded ? Math.min(turnMs / 2, sliceMsMax) : 0;
     // A first fraction in this field would make V8 discard all optimised code that uses the queue.
     this.#sliceMs = Math.max(sliceMs, shareMs) | 0;
+    // Smaller batches cost more, and pay only if transactions have a second step.
+    const hasCommits = this.#nowMs - this.#urgent.periodStartMs < waitMsMax;
+    const isStarved = hasCommits && this.#meanTurnMs > starvedTurnMs;
     for (const lane of this.#backlog) {
       while (this.#delayMs(lane) > waitMsMax) this.#settle(lane, lane.takeOldest(), "wait");
-      lane.isStarved = this.#meanTurnMs > starvedTurnMs && this.#delayMs(lane) > behindMs;
+      lane.isStarved = isStarved && this.#isBehind(lane);
       if (lane.length === 0) this.#backlog.delete(lane);
     }
     if (this.#urgent.length > 0 || this.#backlog.size > 0) void this.#drain();
+  }
+
+  /** A short backlog that is old only because of a stall is served in order, so that none of it is refused. */
+  #isBehind(lane: Lane): boolean {
+    return this.#delayMs(lane) > behindMs && lane.needsLongerThan(behindMs);
   }
 
   #delayMs({ oldest }: Lane): number {
@@ -223,11 +246,11 @@ export class RequestQueue {
     }
     for (const lane of this.#backlog) {
       if (!lane.hasRoom()) continue;
-      const waiting = this.#delayMs(lane) > behindMs ? lane.takeNewest() : lane.takeOldest();
+      const waiting = this.#isBehind(lane) ? lane.takeNewest() : lane.takeOldest();
       if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);
       this.#settle(lane, waiting, null);
-      return waiting.bundle?.count ?? 1;
+      return waiting.count;
     }
     return 0;
   }
