@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "../simulated/index.ts";
-import { MemoryBudget, MemorySpentError, standstillMsMax, waitingMax } from "./budget.ts";
+import {
+  MemoryBudget,
+  MemorySpentError,
+  overdraftsMax,
+  standstillMsMax,
+  waitingMax,
+} from "./budget.ts";
 
 function begin(seed = 1) {
   const world = createSimulatedWorld(seed);
@@ -71,4 +77,25 @@ test("operations that take for several uses all finish, whatever their sizes", a
     await world.drive(Promise.all(Array.from({ length: 40 }, operate)));
     assert.equal(budget.usedBytes, 0);
   }
+});
+
+test("overdrafts are limited for each owner and in total, and pass to the next owner", async () => {
+  const { budget } = begin();
+  await budget.take("download", 800);
+  const first = await budget.takeFor("first", "download", 1);
+  for (let count = 0; count < 10; count += 1) void budget.takeFor("slow", "download", 1);
+  assert.equal(budget.usedBytes, 801 + overdraftsMax.perOwner);
+  for (let count = 0; count < 100; count += 1) void budget.takeFor(`${count}`, "download", 1);
+  const { waiting } = budget.usage("download");
+  first.release();
+  first.release();
+  assert.equal(budget.usage("download").waiting, waiting - 1);
+  assert.equal(budget.usedBytes, 800 + overdraftsMax.total);
+});
+
+test("the heap of a job follows the container, not the share of one worker", () => {
+  const { clock } = begin().world.env;
+  const heapOf = (workers: number) =>
+    new MemoryBudget(clock, 42 * 2 ** 20, workers).threadHeapMiB(256);
+  assert.deepEqual([1, 4].map(heapOf), [84, 256]);
 });

@@ -30,6 +30,8 @@ const optionalShare = 1 / 2;
 export const standstillMsMax = 15 * 60_000;
 /** The length of each queue. */
 export const waitingMax = 4_096;
+/** The requests of each use that may run beyond the budget. See `takeFor`. */
+export const overdraftsMax = { perOwner: 2, total: 64 };
 /** The budget of a process that has planned none, such as a command or a test. */
 const defaultBytes = 1024 * MiB;
 
@@ -45,6 +47,7 @@ export class MemorySpentError extends IoError {
 }
 
 interface Waiter {
+  readonly owner: string | null;
   readonly bytes: number;
   readonly settle: (outcome: MemoryGrant | MemorySpentError) => void;
 }
@@ -54,6 +57,18 @@ class Account {
   queuedSinceMs = 0;
   readonly queue = new Set<Waiter>();
   standstill: Timer | null = null;
+  /** The owner of each grant beyond the budget. */
+  readonly overdrafts: string[] = [];
+
+  stopTimer(): void {
+    this.standstill?.cancel();
+    this.standstill = null;
+  }
+
+  mayOverdraw(owner: string): boolean {
+    if (this.overdrafts.length >= overdraftsMax.total) return false;
+    return this.overdrafts.filter((other) => other === owner).length < overdraftsMax.perOwner;
+  }
 }
 
 export interface MemoryUsage {
@@ -67,6 +82,8 @@ export class MemoryBudget {
   readonly bytes: number;
   /** The most that a pool may keep of the buffers that it has returned to the budget. */
   readonly idleBytesMax: number;
+  /** About what the whole container has left for one job or part that runs alone. */
+  readonly aloneBytesMax: number;
   /** If true, the process saves memory at the cost of CPU time, and keeps no thread that it can spare. */
   readonly isSmall: boolean;
   /** `lastMs` is on the monotonic clock. */
@@ -81,10 +98,12 @@ export class MemoryBudget {
   };
   #usedBytes = 0;
 
-  constructor(clock: Clock, bytes: number) {
+  /** Each of the container's `processes` has a budget of this size. Only one runs jobs and uploads. */
+  constructor(clock: Clock, bytes: number, processes = 1) {
     this.#clock = clock;
     this.bytes = bytes;
     this.idleBytesMax = Math.min(bytes / 16, 32 * MiB);
+    this.aloneBytesMax = 2 * bytes * processes;
     this.isSmall = bytes < 256 * MiB;
   }
 
@@ -96,10 +115,21 @@ export class MemoryBudget {
    * Waits for the memory, first come first served. Some clients do not retry, so this rejects with
    * `MemorySpentError` only if the queue is full or stands still. A job waits however long it takes.
    */
-  async take(use: MemoryUse, bytes: number, signal?: AbortSignal): Promise<MemoryGrant> {
+  take(use: MemoryUse, bytes: number, signal?: AbortSignal): Promise<MemoryGrant> {
+    return this.takeFor(null, use, bytes, signal);
+  }
+
+  /** Like `take`, but a few requests of each owner pass the queue, so that slow ones lock no other out. */
+  async takeFor(
+    owner: string | null,
+    use: MemoryUse,
+    bytes: number,
+    signal?: AbortSignal,
+  ): Promise<MemoryGrant> {
     signal?.throwIfAborted();
     const account = this.#accounts[use];
     if (account.queue.size === 0 && this.#fits(use, bytes)) return this.#grant(account, bytes);
+    if (owner !== null && account.mayOverdraw(owner)) return this.#overdraw(owner, use, bytes);
     if (account.queue.size >= waitingMax) throw this.refuse();
     if (account.queue.size === 0) account.queuedSinceMs = this.#clock.monotonic();
     return await new Promise((resolve, reject) => {
@@ -114,7 +144,7 @@ export class MemoryBudget {
         if (outcome instanceof MemorySpentError) reject(outcome);
         else resolve(outcome);
       };
-      const waiter = { bytes, settle };
+      const waiter = { owner, bytes, settle };
       account.queue.add(waiter);
       signal?.addEventListener("abort", leave, { once: true });
       this.#serve(use);
@@ -133,11 +163,11 @@ export class MemoryBudget {
   }
 
   /**
-   * Lowers the heap limit of a job's thread to about what the whole process has left, so that too large
-   * an input fails its job before the kernel kills the process.
+   * Lowers the heap limit of a job's thread, so that too large an input fails its job before the kernel
+   * kills the process.
    */
   threadHeapMiB(usualMiB: number): number {
-    return Math.min(usualMiB, Math.max(64, Math.floor((2 * this.bytes) / MiB)));
+    return Math.min(usualMiB, Math.max(64, Math.floor(this.aloneBytesMax / MiB)));
   }
 
   /** Records a refusal, and returns the error to throw. */
@@ -163,7 +193,20 @@ export class MemoryBudget {
     return Math.max(0, this.bytes * reservedShares[use] - this.#accounts[use].bytes);
   }
 
-  #grant(account: Account, bytes: number): MemoryGrant {
+  #overdraw(owner: string, use: MemoryUse, bytes: number): MemoryGrant {
+    const account = this.#accounts[use];
+    account.overdrafts.push(owner);
+    return this.#grant(account, bytes, () => {
+      account.overdrafts.splice(account.overdrafts.indexOf(owner), 1);
+      for (const next of account.queue) {
+        if (next.owner === null || !account.mayOverdraw(next.owner)) continue;
+        account.stopTimer();
+        return next.settle(this.#overdraw(next.owner, use, next.bytes));
+      }
+    });
+  }
+
+  #grant(account: Account, bytes: number, onRelease?: () => void): MemoryGrant {
     account.bytes += bytes;
     this.#usedBytes += bytes;
     let isHeld = true;
@@ -173,6 +216,7 @@ export class MemoryBudget {
         isHeld = false;
         account.bytes -= bytes;
         this.#usedBytes -= bytes;
+        onRelease?.();
         for (const use of memoryUses) if (this.#accounts[use].queue.size > 0) this.#serve(use);
       },
     };
@@ -187,10 +231,7 @@ export class MemoryBudget {
       if (!this.#fits(use, bytes)) break;
       settle(this.#grant(account, bytes));
     }
-    if (queue.size < waiting || queue.size === 0) {
-      account.standstill?.cancel();
-      account.standstill = null;
-    }
+    if (queue.size < waiting || queue.size === 0) account.stopTimer();
     if (queue.size === 0 || use === "job") return;
     account.standstill ??= this.#clock.timer(standstillMsMax, () => {
       account.standstill = null;
@@ -207,8 +248,12 @@ export function memoryBudget(env: Pick<Env, "clock">): MemoryBudget {
 }
 
 /** Call it before creating the parts that take memory. */
-export function setMemoryBudget({ clock }: Pick<Env, "clock">, bytes: number): MemoryBudget {
-  const budget = new MemoryBudget(clock, bytes);
+export function setMemoryBudget(
+  { clock }: Pick<Env, "clock">,
+  bytes: number,
+  processes = 1,
+): MemoryBudget {
+  const budget = new MemoryBudget(clock, bytes, processes);
   budgets.set(clock, budget);
   return budget;
 }

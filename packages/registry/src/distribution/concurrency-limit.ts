@@ -55,11 +55,6 @@ export class PerClientLimit {
     return "entered";
   }
 
-  /** Returns the permits that the client holds. */
-  shareOf(client: string): number {
-    return this.#shares.get(client) ?? 0;
-  }
-
   /** Call it once for every `entered`. */
   leave(client: string): void {
     const share = this.#shares.get(client);

@@ -8,7 +8,7 @@ import { planBudgetBytes } from "./memory.ts";
 /** `processes` share the memory limit equally. The roles of one process share its budget. */
 export function withMemoryBudget(env: NodeEnv, processes = 1): NodeEnv {
   const bytes = planBudgetBytes(processes);
-  const budget = setMemoryBudget(env, bytes);
+  const budget = setMemoryBudget(env, bytes, processes);
   if (budget.isSmall) limitBufferGarbage(budget);
   const size = env.metrics.gauge("sampan_memory_budget_bytes", {
     help: "Memory that the process may use for transfers, scans and conversions.",

@@ -34,8 +34,8 @@ test("parts larger than the budget go through a file, also for a retry", async (
   assert.deepEqual([parts, budget.usedBytes], [3, 0]);
 });
 
-test("without a disk, uploads take turns", async (t) => {
-  const { world, budget, blobs } = await begin(t, partBytesMin, []);
+test("without a disk, uploads take turns, even if a part exceeds the budget", async (t) => {
+  const { world, budget, blobs } = await begin(t, 3 * MiB, []);
   const push = async () => {
     const upload = await blobs.create();
     await upload.append(content);

@@ -76,7 +76,7 @@ export class PartBuffer implements ChunkedBody {
       if (grant === null) {
         this.#file = await this.#space.openFile(restBytes);
         if (this.#file !== null) return;
-        if (restBytes > budget.bytes) throw budget.refuse();
+        if (restBytes > budget.aloneBytesMax) throw budget.refuse();
         grant = await budget.take("part", restBytes);
         this.#hasWholeGrant = true;
       }

@@ -64,7 +64,8 @@ export async function putManifest(context: DistributionContext, call: Call): Pro
   let grant: MemoryGrant | undefined;
   try {
     // A manifest of the usual size has arrived with its headers, so waiting would save nothing.
-    if (permits > 1) grant = await memoryBudget(context.env).take("upload", permits * permitBytes);
+    if (permits > 1)
+      grant = await memoryBudget(context.env).takeFor("manifests", "upload", permits * permitBytes);
     const bytes = await readWhole(call.request.body, manifestBytesMax);
     if (bytes === null) return tooLarge();
     const refusal = await context.checkPush?.(call.repository);

@@ -281,7 +281,6 @@ async function withUpload(
   const entry = context.uploadBodies.enter(who);
   if (entry === "no-share") return tooBusyReply("too many concurrent uploads from this client");
   if (entry === "full") return tooBusyReply("too many concurrent uploads");
-  const isFirst = context.uploadBodies.shareOf(who) === 1;
   // The request that holds the session may change the staged bytes.
   const isStale = upload.staged !== undefined && context.sessions.isBusy(upload.id);
   const session = await context.sessions.enter(upload.id);
@@ -289,7 +288,7 @@ async function withUpload(
     const current = isStale ? await findAgain(context, upload) : upload;
     if (current === null) return unknownUpload(upload.id);
     if (session === null) return await refuseSecondWriter(context, call, current);
-    const grant = await takeUploadMemory(context.env, call.request.body, isFirst);
+    const grant = await takeUploadMemory(context.env, call.request.body, who);
     return await withFile(context, { upload: current, session }, work).finally(grant.release);
   } catch (error) {
     if (error instanceof UnrecordedError)

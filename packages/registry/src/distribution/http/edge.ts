@@ -73,7 +73,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       else if (isCrossSite(exchange.method, request.headers, originOf)) reply = crossSiteReply();
       else reply = await distribution.answer(match, exchange);
       status = reply.status;
-      await send(env, { request, response, exchange, reply }, files, chunks);
+      await send(env, { request, response, exchange, match, reply }, files, chunks);
       metrics.sent(reply);
     } catch (error) {
       if (error instanceof AssertionError) throw error;
@@ -152,6 +152,7 @@ interface Answer {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly exchange: Exchange;
+  readonly match: Match;
   readonly reply: Reply;
 }
 
@@ -161,7 +162,7 @@ async function send(
   files: FileResponses,
   chunks: ChunkRelease,
 ): Promise<void> {
-  const { request, response, exchange, reply } = answer;
+  const { request, response, exchange, match, reply } = answer;
   const { body } = reply;
   if (exchange.holdsBack) response.shouldKeepAlive = false;
   exchange.waitsForClient = true;
@@ -179,6 +180,7 @@ async function send(
     // A wait for memory must not count as a stalled client.
     exchange.waitsForClient = false;
     await files.send(response, body, {
+      project: projectOfMatch(match),
       admitted: () => {
         exchange.waitsForClient = true;
       },
@@ -189,7 +191,8 @@ async function send(
     if (response.socket === null) await waitForConnection(response);
     // Neither a wait for memory nor a blob store that hangs must count as a stalled client.
     exchange.waitsForClient = false;
-    const grant = await memoryBudget(env).take("download", Math.min(body.bytes, streamMemoryBytes));
+    const bytes = Math.min(body.bytes, streamMemoryBytes);
+    const grant = await memoryBudget(env).takeFor(projectOfMatch(match), "download", bytes);
     try {
       const stream = await body.open();
       exchange.waitsForClient = true;
@@ -226,6 +229,11 @@ function linger(env: Env, request: IncomingMessage, exchange: Exchange): void {
   const stop = (): void => timer.cancel();
   request.once("end", stop);
   request.once("close", stop);
+}
+
+/** A project owns its downloads, because a proxy cache's slow upstream holds up those of many clients. */
+function projectOfMatch(match: Match): string {
+  return match.type === "route" ? (match.name.split("/", 1)[0] ?? "") : "";
 }
 
 function transferFailureReply(error: unknown): Reply {

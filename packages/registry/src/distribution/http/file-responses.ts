@@ -17,7 +17,9 @@ const copying = { largeBytes: 1024 * 1024, largeStreamsMax: 8, bytes: 256 * 1024
 
 type FileBody = BlobBody & { readonly type: "file" };
 
-interface Steps {
+interface Download {
+  /** The owner of its memory. */
+  readonly project: string;
   /** Called when the response has its memory. */
   admitted(): void;
   /** Writes the headers. Until then, a failure can still set the status. */
@@ -44,17 +46,17 @@ export class FileResponses {
   }
 
   /** Throws IoError `aborted` if the client disconnects. */
-  async send(response: ServerResponse, body: FileBody, steps: Steps): Promise<void> {
+  async send(response: ServerResponse, body: FileBody, download: Download): Promise<void> {
     const bytes = body.end - body.start;
     const isSmall = bytes <= sendfileBytesMin;
     const sender = isSmall ? null : FileSender.of(response);
     const partBytes = sender === null ? tlsBufferBytes : pacingBytes;
-    const buffer = await this.#buffers.take(isSmall ? bytes : partBytes);
+    const buffer = await this.#buffers.take(download.project, isSmall ? bytes : partBytes);
     let file: FileHandle | null = null;
     try {
-      steps.admitted();
+      download.admitted();
       file = await openFile(body);
-      steps.opened();
+      download.opened();
       const transfer = { response, body, file, buffer: buffer.bytes, position: body.start };
       if (sender !== null) await sendUncopied(transfer, sender);
       else if (!isSmall) await this.#sendFromCache(transfer);

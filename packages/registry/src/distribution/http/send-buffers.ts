@@ -23,9 +23,9 @@ export class SendBuffers {
   }
 
   /** Waits for the budget. Throws IoError `unavailable` if it stays spent. */
-  async take(wanted: number): Promise<SendBuffer> {
+  async take(project: string, wanted: number): Promise<SendBuffer> {
     const size = sizeFor(wanted);
-    return this.#lend(size, await this.#budget.take("download", size));
+    return this.#lend(size, await this.#budget.takeFor(project, "download", size));
   }
 
   /** Returns null if the budget has nothing to spare. */

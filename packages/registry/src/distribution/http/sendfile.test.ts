@@ -54,7 +54,7 @@ async function serve(t: TestContext, { isSecure = false, budgetBytes = 2 ** 28 }
     const sent = files.send(
       response,
       { type: "file", path, start, end },
-      { admitted() {}, opened },
+      { project: "library", admitted() {}, opened },
     );
     sent.then(
       () => response.end(),

@@ -31,19 +31,16 @@ export interface IntakeTarget {
   readonly bytesMax: number;
 }
 
-/**
- * A client's first upload does not queue, so that the slow uploads of other clients cannot lock it out.
- * Nor does a small body, which has arrived already. The limit on concurrent uploads bounds both.
- */
+/** A small body has arrived already, and does not queue. The limit on concurrent uploads bounds those. */
 export async function takeUploadMemory(
   env: Env,
   { bytes }: RequestBody,
-  isFirstOfClient: boolean,
+  client: string,
 ): Promise<MemoryGrant> {
   const budget = memoryBudget(env);
   const isSmall = bytes !== null && bytes <= smallestBytes;
-  if (isFirstOfClient || isSmall) return budget.charge("upload", uploadMemoryBytes);
-  return await budget.take("upload", uploadMemoryBytes);
+  if (isSmall) return budget.charge("upload", uploadMemoryBytes);
+  return await budget.takeFor(client, "upload", uploadMemoryBytes);
 }
 
 export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }): UploadIntake {

@@ -6,7 +6,7 @@ import { get as httpGet, type IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { IoError } from "@sampan/env";
-import { memoryBudget } from "@sampan/env/memory";
+import { memoryBudget, overdraftsMax } from "@sampan/env/memory";
 import { checkParts } from "@sampan/oci/testing";
 import { lingerMs } from "./blob-downloads.ts";
 import { Spool } from "./spool.ts";
@@ -76,6 +76,9 @@ test("a pull that waits for memory until the download has ended gets the stored 
   const { env, send, upstream } = await open(context);
   const budget = memoryBudget(env);
   const all = await budget.take("download", budget.bytes);
+  const [, , project = ""] = path.split("/");
+  for (let count = 0; count < overdraftsMax.perOwner; count += 1)
+    await budget.takeFor(project, "download", 1);
   const sleep = env.clock.sleep.bind(env.clock);
   context.mock.method(env.clock, "sleep", (ms: number, signal?: AbortSignal) =>
     sleep(ms === lingerMs ? 0 : ms, signal),
