@@ -77,3 +77,19 @@ test("the store moves to a copy of a file that a user keeps open for writing", a
   await writer.write("my edit");
   assert.ok(blob.content.equals(await fs.readFile(path)));
 });
+
+test("a link whose time keeps changing does not delay new links forever", async (t) => {
+  const { read } = FileSpace.prototype;
+  const { held, path, output, reads } = await openLinked(t);
+  let seconds = 0;
+  const touch = () => fs.utimes(output, 0, ++seconds);
+  reads.mockImplementation(async function (this: FileSpace, into: Uint8Array, position: number) {
+    assert.ok(seconds < 100, "the file is checked again and again");
+    await touch();
+    await read.call(this, into, position);
+  });
+  await touch();
+  await held.expose();
+  assert.ok(held.file?.isExposed);
+  assert.ok(blob.content.equals(await fs.readFile(path)));
+});

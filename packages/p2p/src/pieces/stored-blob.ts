@@ -16,6 +16,9 @@ import { DigestCheck } from "./digest-check.ts";
 import { checksumMark, isHash, isMarkOf, markBytes } from "./piece-mark.ts";
 import type { DataFile, WrittenPiece } from "./piece-store.ts";
 
+/** If a linked file changes during this many checks in a row, the store moves to a copy. */
+const passesMax = 8;
+
 export class StoredBlob {
   readonly digest: Digest;
   readonly bytes: number;
@@ -80,8 +83,10 @@ export class StoredBlob {
   expose(): Promise<void> {
     return this.#work(async () => {
       this.#noticeChange();
+      let passes = 0;
       // The check is repeated if the file changed during it, or had to be copied.
       for (let before: PieceSet | null = null; before !== this.#unchecked; this.#noticeChange()) {
+        if (passes++ === passesMax) await this.#space.thaw();
         before = this.#unchecked;
         await this.#checkRun(0, this.have.length);
         if (before === this.#unchecked) await this.#space.freeze();
