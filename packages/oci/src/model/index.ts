@@ -81,6 +81,7 @@ export {
 export {
   damagedHeader,
   parsePulledAgo,
+  probeHeader,
   pulledAgoHeader,
   uncountedHeader,
   uncountedHeaders,

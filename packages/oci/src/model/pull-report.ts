@@ -12,6 +12,9 @@ export const pulledAgoHeader = "sampan-pulled-ago";
 /** In the response to HEAD of a manifest: a pull would fail, because content below it is damaged. */
 export const damagedHeader = "sampan-damaged";
 
+/** Marks a HEAD that only checks access. Sampan fetches and records nothing for it. */
+export const probeHeader = "sampan-probe";
+
 /** Sampan does not count a read that has this header as a pull. The value is ignored. */
 export const uncountedHeader = "sampan-uncounted";
 

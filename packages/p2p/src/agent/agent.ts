@@ -167,7 +167,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     guardTokens(env, { supernodes: byImage, source: direct }, options.upstreams ?? []),
   );
   const links = (): Link[] => supernodes.connections.flatMap(({ link }) => link ?? []);
-  const reports = new PublicReports(env.clock, records.publicContent, links);
+  const reports = new PublicReports(env.clock, records.publicContent, supernodes);
   const swarmBytes = (): number => downloads.received().peer + downloads.received().supernode;
   const condition = new ConditionReporter(env.clock, { store, links, swarmBytes }, version);
   const source = condition.counting(withProofs(routes.source, records));

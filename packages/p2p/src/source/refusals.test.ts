@@ -221,3 +221,13 @@ test("a token service's refusal stands unless the anonymous request succeeds", a
     deepEqual(seen, expected, JSON.stringify(faults));
   }
 });
+
+test("a probe never leads to a GET, which a registry may count as a pull", async (context) => {
+  const { connect, registry, state } = await startRegistry(context);
+  const wanted = { registry, repository: "app", credential: "", reference: digest, accept: "" };
+  for (const status of [200, 412]) {
+    state.faults = { registry: [status, version] };
+    await connect().manifest({ ...wanted, head: true, isProbe: true }, context.signal);
+  }
+  deepEqual(state.methods, ["HEAD", "HEAD"]);
+});

@@ -12,6 +12,7 @@ import {
   mediaTypes,
   parseDigest,
   parseReference,
+  probeHeader,
   pulledAgoHeader,
   uncountedHeaders,
 } from "@sampan/oci/model";
@@ -301,7 +302,7 @@ async function readManifest(
   wanted: ManifestRequest,
   signal: AbortSignal,
 ): Promise<SourceResponse<FoundManifest>> {
-  const { reference, head, accept, isPreheat, pulledAgoMs, cache } = wanted;
+  const { reference, head, accept, isPreheat, isProbe, pulledAgoMs, cache } = wanted;
   if (!parseReference(reference).ok)
     return err(sourceFailure("declined", 400, "invalid manifest tag or digest"));
   const asked = await ask({
@@ -312,13 +313,14 @@ async function readManifest(
       ...(accept === "" ? {} : { accept }),
       ...(cache === undefined ? {} : { [cacheHeader]: cache }),
       ...(isPreheat === true ? uncountedHeaders : {}),
+      ...(isProbe === true ? { [probeHeader]: "true" } : {}),
       ...(head && pulledAgoMs !== undefined ? { [pulledAgoHeader]: String(pulledAgoMs) } : {}),
     },
     signal,
   });
   if (!asked.ok) return asked;
   const response = asked.value;
-  if (head && response.status === 412) {
+  if (head && !isProbe && response.status === 412) {
     // A pull policy denied the image, and only the body of a GET has the reason.
     const denied = await readRefusal(response);
     const explained = await readManifest(ask, { ...wanted, head: false }, signal);
@@ -343,6 +345,7 @@ async function readManifest(
   const bytes = statedLength(response);
   // Some registries omit these headers on HEAD, but clients need both. Only a body reveals a web page.
   if (digest === null || bytes === null || !parseDigest(digest).ok || hasPageMediaType(response)) {
+    if (isProbe) return err(sourceFailure("unconfirmed", 502, "the response names no manifest"));
     const whole = await readManifest(ask, { ...wanted, head: false }, signal);
     if (!whole.ok) return whole;
     const counted = pulledAgoMs === undefined ? {} : ({ pull: "counted" } as const);

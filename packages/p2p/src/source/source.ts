@@ -88,7 +88,7 @@ export interface ManifestRequest extends Omit<BlobRequest, "digest"> {
   readonly cache?: string;
   /** Asks the registry not to count the request as a pull. */
   readonly isPreheat?: boolean;
-  /** Bypasses the node's records, which would never expire if periodic requests renewed them. */
+  /** A periodic HEAD. It renews none of the node's records, and is never followed by a GET. */
   readonly isProbe?: boolean;
 }
 

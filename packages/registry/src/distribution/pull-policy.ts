@@ -14,7 +14,7 @@ import type { ManifestStat } from "../content/manifests/manifests.ts";
 import { projectOf } from "../core/project-name.ts";
 import type { Project } from "../features/projects/projects.store.ts";
 import { createProjectCache } from "./project-cache.ts";
-import { type Call, headerOf } from "./request.ts";
+import { type Call, headerOf, isProbe } from "./request.ts";
 
 export interface PullDenial {
   readonly policy: string;
@@ -116,14 +116,11 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
     return found;
   }
 
-  async function judge(active: ActivePolicy, pull: Pull): Promise<PullDenial | null> {
-    const found = await violationsOf(pull, (judged) => runChecks(active, judged));
+  function record(pull: Pull, found: readonly Violation[]): void {
     for (const { policy, reason, isEnforced } of found) {
       violations.add(1, { policy, action: isEnforced ? "denied" : "logged" });
-      if (isEnforced) return { policy, reason };
-      logViolation(pull, { policy, reason });
+      if (!isEnforced) logViolation(pull, { policy, reason });
     }
-    return null;
   }
 
   return {
@@ -138,7 +135,9 @@ export function createPullPolicy(env: Env, deps: PullPolicyDeps): PullPolicy {
         const { project } = policy;
         const userAgent = headerOf(request, "user-agent") ?? "";
         const pull = { project, repository, manifest, reader, kinds, identity, userAgent };
-        return judge(policy, pull);
+        const violated = await violationsOf(pull, (judged) => runChecks(policy, judged));
+        if (!isProbe(request)) record(pull, violated);
+        return violated.find(({ isEnforced }) => isEnforced) ?? null;
       });
     },
   };

@@ -2,7 +2,7 @@
 // and a simulation can construct them directly.
 
 import type { IncomingHttpHeaders } from "node:http";
-import type { RepositoryName } from "@sampan/oci/model";
+import { probeHeader, type RepositoryName } from "@sampan/oci/model";
 import type { Identity } from "../auth/auth.ts";
 import type { NoteUser } from "../http/access-log.ts";
 
@@ -59,4 +59,9 @@ export function headerOf(request: DistributionRequest, name: string): string | n
   const value = request.headers[name];
   if (value === undefined) return null;
   return typeof value === "string" ? value : (value[0] ?? null);
+}
+
+/** Returns true for a supernode's periodic check that a repository is still public. */
+export function isProbe(request: DistributionRequest): boolean {
+  return request.method === "HEAD" && headerOf(request, probeHeader) !== null;
 }

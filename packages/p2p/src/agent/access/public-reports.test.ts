@@ -4,8 +4,10 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { type Clock, err, IoError, ok as success } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
+import { createMemorySource } from "../../source/index.ts";
 import { sourceFailure } from "../../source/refusals.ts";
 import { get } from "../testing/node.ts";
+import { runSupernode } from "../testing/parts.ts";
 import {
   connectTo,
   play,
@@ -155,3 +157,24 @@ scenario("probes do not renew records, and end after them", async (scene) => {
   deepEqual(scene.source.asked, []);
   deepEqual(await scene.servedInOutage(), []);
 });
+
+test("a supernode that reads another host withdraws nothing that it has not served", () =>
+  play(async (cluster, clock) => {
+    const mirror = createMemorySource();
+    const upstreams = [{ registry: "registry.example", host: "mirror.example", prefix: "" }];
+    const { env } = cluster.world.process("mapped");
+    const settings = { name: "mapped", others: [], upstreams };
+    cluster.publicRecords = new Map();
+    cluster.supernodes = ["mapped:8002", "direct:8002"];
+    const mapped = runSupernode(env, { ...cluster, source: mirror }, settings);
+    const direct = cluster.supernode("direct");
+    const agent = cluster.agent("a");
+    mirror.putManifest("team/a", "v1", contentOf("team/a"));
+    cluster.source.close("team/a", login);
+    await clock.sleep(5_000);
+    ok(await isServed(agent, "team/a"));
+    await clock.sleep(3 * minuteMs);
+    await Promise.all([mapped.stop(), direct.stop()]);
+    cluster.source.manifest = () => Promise.reject(new IoError("unreachable", "it is down"));
+    ok(await isServed(agent, "team/a"));
+  }));

@@ -10,6 +10,9 @@ import { nameBytesMax } from "../../wire/forms.ts";
 import type { Link } from "../../wire/link.ts";
 import { publicReportMs } from "../../wire/login-messages.ts";
 import type { Message } from "../../wire/messages.ts";
+import type { Supernodes } from "../supernodes/supernodes.ts";
+
+type Recipients = Pick<Supernodes, "connections" | "readsOtherHost">;
 
 const intervalMs = 30_000;
 /** Further repositories are reported after the next interval. */
@@ -18,14 +21,13 @@ const reportsMax = 128;
 export class PublicReports {
   readonly #clock: Clock;
   readonly #content: PublicContent;
-  readonly #links: () => readonly Link[];
+  readonly #supernodes: Recipients;
   readonly #reported = new WeakMap<Link, BoundedCache<string, true>>();
 
-  /** `links` returns the links to the supernodes. */
-  constructor(clock: Clock, content: PublicContent, links: () => readonly Link[]) {
+  constructor(clock: Clock, content: PublicContent, supernodes: Recipients) {
     this.#clock = clock;
     this.#content = content;
-    this.#links = () => links().filter((link) => link.supports("login-required"));
+    this.#supernodes = supernodes;
   }
 
   /** Handles a message. Returns false if it is not a supernode's notice about anonymous access. */
@@ -54,6 +56,11 @@ export class PublicReports {
     }
   }
 
+  #links(): Link[] {
+    const { connections } = this.#supernodes;
+    return connections.flatMap(({ link }) => (link?.supports("login-required") ? link : []));
+  }
+
   #report(link: Link): void {
     const reported =
       this.#reported.get(link) ??
@@ -66,6 +73,8 @@ export class PublicReports {
     const due = this.#content.repositories().filter((each) => !reported.has(canonicalName(each)));
     for (const each of due.slice(0, reportsMax)) {
       reported.set(canonicalName(each), true);
+      // Another host may deny a name that it does not know.
+      if (this.#supernodes.readsOtherHost(link, each.registry)) continue;
       if ([each.registry, each.repository].every((name) => Buffer.byteLength(name) <= nameBytesMax))
         link.send({ type: "repository-public", ...each });
     }

@@ -55,7 +55,7 @@ import {
   tagImmutableReply,
   tryAgainReply,
 } from "../reply.ts";
-import { type Call, headerOf } from "../request.ts";
+import { type Call, headerOf, isProbe } from "../request.ts";
 import { pulledBody } from "./cached.ts";
 import { etagOf, isKnownToClient } from "./conditions.ts";
 import { headForPush, refuseDamaged } from "./damaged-manifests.ts";
@@ -156,7 +156,11 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
   if (!reference.ok) return badReference(call, reference.error);
   // A client that finds a child skips its push, so the child must stay until the index arrives. This comes
   // before the lookup, which then sees a deletion that won the race.
-  if (reference.value.type === "digest" && (await mayPush(context, call))) {
+  if (
+    reference.value.type === "digest" &&
+    !isProbe(call.request) &&
+    (await mayPush(context, call))
+  ) {
     const of = { repository: call.repository, digest: reference.value.digest };
     await renewUntagged(context.store, of, context.env.clock.now());
   }

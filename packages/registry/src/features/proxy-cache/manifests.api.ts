@@ -22,7 +22,7 @@ import {
   pullerOf,
 } from "../../distribution/endpoints/manifests.ts";
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
-import { type Call, headerOf } from "../../distribution/request.ts";
+import { type Call, headerOf, isProbe } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { replaceContent } from "../storage/replacement.ts";
 import { findStored } from "../storage/stored.store.ts";
@@ -79,7 +79,8 @@ export function createServeManifest(
   async function serveManifest(request: ProxyRequest): Promise<Reply> {
     const { context, route, call, repository } = request;
     const reference = parseReference(call.argument);
-    if (!reference.ok) return route.handle(context, call);
+    // A probe must not bring back an image that was evicted or deleted.
+    if (!reference.ok || isProbe(call.request)) return route.handle(context, call);
     const reportedMs = parsePulledAgo(headerOf(call.request, pulledAgoHeader)) ?? 0;
     const isReport = call.request.method === "HEAD" && reportedMs > 0;
     if (isReport && reference.value.type === "digest")

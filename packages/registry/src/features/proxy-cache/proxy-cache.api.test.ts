@@ -6,7 +6,7 @@ import { get as httpGet, type IncomingMessage, type ServerResponse } from "node:
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
-import { mediaTypes } from "@sampan/oci/model";
+import { mediaTypes, probeHeader } from "@sampan/oci/model";
 import { buildArtifact, buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testing";
 import { errorCodes, jsonOf } from "../../distribution/testing/http-client.ts";
 import { contentKey } from "../../meta/keys.ts";
@@ -43,6 +43,23 @@ test("a cached tag is revalidated with HEAD and follows the upstream", async (co
   assert.equal((await get("manifests/v1")).status, 404);
   await api("PUT", "/projects/hub", { metadata: { proxy_cache_local_on_not_found: "true" } });
   await pull("v1", two);
+});
+
+test("a probe fetches no image, and neither passes nor violates a policy", async (context) => {
+  const { upstream, pull, stored, send, api, env } = await openProxyWorld(context);
+  const path = `/v2/hub/team/app/manifests/${one.manifest.digest}`;
+  const probe = async (method = "HEAD") =>
+    (await send(method, path, { headers: { [probeHeader]: "true" } })).status;
+  upstream.add(one, "v1");
+  assert.deepEqual([await probe(), upstream.requests], [404, []]);
+  await pull("v1", one);
+  await stored("v1");
+  assert.equal(await probe(), 200);
+  await api("PUT", "/projects/hub", { metadata: { enable_content_trust_cosign: "true" } });
+  const isCounted = async () =>
+    (await env.renderMetrics()).includes("pull_policy_violations_total{");
+  assert.deepEqual([await probe(), await isCounted()], [412, false]);
+  assert.deepEqual([await probe("GET"), await isCounted()], [412, true]);
 });
 
 test("one platform of an index is served again at once without the upstream", async (context) => {
