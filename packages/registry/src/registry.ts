@@ -483,9 +483,7 @@ function createInstance(
     requiresLogin: async () =>
       options.auth !== "none" && !(await auth.configuration()).anonymous_access,
     releaseFiles: () => blobCache?.close(),
-    endStreams(): void {
-      for (const feature of features) feature.endStreams?.();
-    },
+    endStreams: () => features.forEach((feature) => void feature.endStreams?.()),
     async run(signal: AbortSignal): Promise<void> {
       await consumers.register(signal);
       const loops = [
@@ -497,8 +495,7 @@ function createInstance(
         auth.uses,
         proxyCache.eviction,
         proxyCache.unsentReports,
-        ...(older === null ? [] : [older]),
-        ...(harborMetrics === null ? [] : [harborMetrics]),
+        ...[older, harborMetrics].filter((loop) => loop !== null),
         ...features.flatMap((feature) => feature.loops ?? []),
       ];
       await Promise.all(loops.map((loop) => loop.run(signal)));

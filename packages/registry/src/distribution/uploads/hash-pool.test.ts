@@ -109,3 +109,17 @@ test("a pool that is closed keeps no process from ending", async () => {
   await pool.close();
   assert.equal(ports().length, before);
 });
+
+test("a worker starts only once several bodies of a few MB come together", async () => {
+  for (const [bodies, usesWorker] of [
+    [3, false],
+    [4, true],
+  ] as const) {
+    const pool = new HashPool(createSimulatedWorld(1).env, { workersMax: 1 });
+    const hashes = Array.from({ length: bodies }, () => pool.start("sha256"));
+    for (const hash of hashes) await hash.update(filled(1), chunkBytes, 10 * chunkBytes);
+    // Closing the pool loses only the streams of its workers.
+    await pool.close();
+    assert.equal(await hashes.at(-1)?.finish(), usesWorker ? null : expected([1], "sha256"));
+  }
+});

@@ -14,13 +14,15 @@ import type { HashAnswer, HashRequest } from "./hash-messages.ts";
  */
 const workerChunkBytesMin = 256 * 1024;
 const idleMs = 30_000;
+/** Hashing this much costs about as much as starting a worker, so none starts for less within `idleMs`. */
+const workerStartBytes = 32 * 1024 * 1024;
 
 export interface StreamHash {
   readonly algorithm: DigestAlgorithm;
   /** Bytes that were hashed. */
   readonly bytes: number;
   /** Hashes the first `count` bytes of the buffer, which must not change until it resolves. */
-  update(buffer: PooledBuffer, count: number): Promise<void>;
+  update(buffer: PooledBuffer, count: number, bodyBytes?: number): Promise<void>;
   /** Ends the stream and returns the lower-case hex hash, or null if its worker died. */
   finish(): Promise<string | null>;
   /** Ends the stream without a result; after `finish` it does nothing. */
@@ -37,6 +39,7 @@ export class HashPool {
   readonly #workers: HashWorker[] = [];
   #workersMax: number;
   #nextStream = 1;
+  #recent = { sinceMs: Number.NEGATIVE_INFINITY, bytes: 0 };
 
   constructor(env: Env, options: HashPoolOptions) {
     this.#env = env;
@@ -44,7 +47,9 @@ export class HashPool {
   }
 
   start(algorithm: DigestAlgorithm): StreamHash {
-    return new PooledStreamHash(algorithm, () => this.#startInWorker(algorithm));
+    return new PooledStreamHash(algorithm, (bodyBytes) =>
+      this.#startInWorker(algorithm, bodyBytes),
+    );
   }
 
   /** Ends the workers; what is hashed from now on is hashed on the main thread. */
@@ -53,8 +58,12 @@ export class HashPool {
     await Promise.all([...this.#workers].map((worker) => worker.close()));
   }
 
-  #startInWorker(algorithm: DigestAlgorithm): WorkerStream | null {
+  #startInWorker(algorithm: DigestAlgorithm, bodyBytes: number): WorkerStream | null {
     if (this.#workersMax === 0) return null;
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs - this.#recent.sinceMs > idleMs) this.#recent = { sinceMs: nowMs, bytes: 0 };
+    this.#recent.bytes += bodyBytes;
+    if (this.#workers.length === 0 && this.#recent.bytes < workerStartBytes) return null;
     const stream = this.#nextStream;
     this.#nextStream += 1;
     return this.#leastBusy().open(stream, algorithm);
@@ -82,23 +91,26 @@ export class HashPool {
   }
 }
 
-/** Chooses the thread by the size of the first chunk. */
+/** Chooses the thread at the first chunk. A body of unknown size counts as large. */
 class PooledStreamHash implements StreamHash {
   readonly algorithm: DigestAlgorithm;
   bytes = 0;
-  readonly #startInWorker: () => WorkerStream | null;
+  readonly #startInWorker: (bodyBytes: number) => WorkerStream | null;
   #here: Hash | null = null;
   #worker: WorkerStream | null = null;
   #lost = false;
 
-  constructor(algorithm: DigestAlgorithm, startInWorker: () => WorkerStream | null) {
+  constructor(
+    algorithm: DigestAlgorithm,
+    startInWorker: (bodyBytes: number) => WorkerStream | null,
+  ) {
     this.algorithm = algorithm;
     this.#startInWorker = startInWorker;
   }
 
-  async update(buffer: PooledBuffer, count: number): Promise<void> {
+  async update(buffer: PooledBuffer, count: number, bodyBytes = workerStartBytes): Promise<void> {
     const fresh = this.#here === null && this.#worker === null;
-    if (fresh && count >= workerChunkBytesMin) this.#worker = this.#startInWorker();
+    if (fresh && count >= workerChunkBytesMin) this.#worker = this.#startInWorker(bodyBytes);
     this.bytes += count;
     if (this.#worker === null) {
       this.#here ??= createHash(this.algorithm);

@@ -6,12 +6,15 @@ import { type Env, IoError } from "@sampan/env";
 import { type MemoryGrant, memoryBudget } from "@sampan/env/memory";
 import type { BlobUpload } from "../../blobs/blobs.ts";
 import type { BufferPool, PooledBuffer } from "../buffer-pool.ts";
-import { bufferBytesMax, copyInto, smallestBytes } from "../buffer-pool.ts";
+import { copyInto, smallestBytes } from "../buffer-pool.ts";
 import type { RequestBody } from "../request.ts";
 import type { StreamHash } from "./hash-pool.ts";
 
 /** Buffers of one upload that are written and hashed while one more fills. */
 const buffersBusyMax = 3;
+const usualBufferBytes = 512 * 1024;
+/** A larger buffer is worth its memory only for a body that fills it about this often. */
+const fillsMin = 32;
 /** What an upload takes from the budget: one of the smallest buffers, and its connections' queues. */
 const uploadMemoryBytes = 4 * smallestBytes;
 
@@ -49,7 +52,7 @@ export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }
   });
   return {
     async receive(body: RequestBody, target: IntakeTarget): Promise<number> {
-      const intake = new Intake(deps.pool, target, body.bytes ?? bufferBytesMax);
+      const intake = new Intake(deps.pool, target, body.bytes);
       deps.pool.enter();
       try {
         await body.drain(intake.take);
@@ -68,7 +71,8 @@ class Intake {
   bytes = 0;
   readonly #pool: BufferPool;
   readonly #target: IntakeTarget;
-  readonly #wanted: number;
+  /** Null if the client has not announced it. */
+  readonly #bodyBytes: number | null;
   #filling: PooledBuffer | null = null;
   #filled = 0;
   #busy = 0;
@@ -78,10 +82,10 @@ class Intake {
   #onFree: (() => void) | null = null;
   #later: Promise<void> | null = null;
 
-  constructor(pool: BufferPool, target: IntakeTarget, wanted: number) {
+  constructor(pool: BufferPool, target: IntakeTarget, bodyBytes: number | null) {
     this.#pool = pool;
     this.#target = target;
-    this.#wanted = wanted;
+    this.#bodyBytes = bodyBytes;
   }
 
   readonly take = (chunk: Uint8Array): Promise<void> | null => {
@@ -110,7 +114,7 @@ class Intake {
     while (from < chunk.byteLength) {
       if (this.#filling === null) {
         if (this.#busy >= this.#busyMax) return chunk.subarray(from);
-        this.#filling = this.#pool.take(this.#wanted);
+        this.#filling = this.#pool.take(this.#bufferBytes());
         this.#filled = 0;
         this.#busyMax = this.#filling.bytes.byteLength > smallestBytes ? buffersBusyMax : 1;
       }
@@ -123,6 +127,11 @@ class Intake {
       if (this.#filled === this.#filling.bytes.byteLength) this.#flush();
     }
     return null;
+  }
+
+  #bufferBytes(): number {
+    const bytes = Math.max((this.#bodyBytes ?? this.bytes) / fillsMin, usualBufferBytes);
+    return Math.min(bytes, this.#bodyBytes ?? bytes);
   }
 
   async #takeLater(rest: Uint8Array): Promise<void> {
@@ -140,7 +149,11 @@ class Intake {
     const bytes = buffer.bytes.subarray(0, this.#filled);
     // Nothing is written after a failed append, or the file would have a hole.
     this.#appends = this.#appends.then(() => this.#target.file.append(bytes));
-    const hashed = this.#target.hash?.update(buffer, bytes.byteLength);
+    const hashed = this.#target.hash?.update(
+      buffer,
+      bytes.byteLength,
+      this.#bodyBytes ?? undefined,
+    );
     const done = Promise.all([this.#appends.catch(this.#fail), hashed]);
     void done.then(() => {
       this.#busy -= 1;
