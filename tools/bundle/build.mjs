@@ -1,6 +1,6 @@
 // Bundles the workspaces' dist/ folders and their libraries into CommonJS chunks (ADR 0058).
 //
-//   packages/cli/build/bundle/       the chunks, their line tables and the libraries' licences
+//   packages/cli/build/bundle/       the chunks, their archive and line tables, and the libraries' licences
 //   packages/cli/build/inputs.json   what it was built from, so that a clone never runs a stale bundle
 
 import {
@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { rolldown } from "rolldown";
+import { archiveName, encodeArchive } from "../../packages/cli/bin/chunk-archive.cjs";
 import { bundleDirectory, inputsFile, root, stampOf } from "../../packages/cli/bin/compiled.cjs";
 import { requireNoCycle, withPlainExports } from "./chunks.mjs";
 import { licenseTexts } from "./licenses.mjs";
@@ -48,8 +49,7 @@ export async function buildBundle() {
     strict: true,
     // A process that outlives an upgrade must not load a chunk of the new version.
     chunkFileNames: "[name]-[hash].js",
-    postBanner: ({ isEntry }) =>
-      isEntry ? '"use strict"; require("../../bin/bundle-runtime.cjs");' : "",
+    postBanner: '"use strict"; require = require("../../bin/bundle-runtime.cjs");',
     generatedCode: { symbols: false },
     intro: "const BUNDLE_REQUIRE = require;",
     sourcemap: "hidden",
@@ -66,17 +66,20 @@ export async function buildBundle() {
 
   const chunks = output.filter((file) => file.type === "chunk");
   requireNoCycle(chunks);
+  const code = chunks.map((chunk) => [chunk.fileName, withPlainExports(chunk.code)]);
   const files = new Map([
+    // This comes first: once it is replaced, running processes read no more chunks from the folder.
+    [archiveName, encodeArchive(code)],
+    ...code,
     ["package.json", '{ "type": "commonjs" }\n'],
     ["licenses.txt", licenseTexts(chunks.flatMap((chunk) => chunk.moduleIds))],
   ]);
   for (const chunk of chunks) {
-    files.set(chunk.fileName, withPlainExports(chunk.code));
     files.set(`${chunk.fileName}.lines`, JSON.stringify(lineTable(chunk)));
   }
   rmSync(inputsFile, { force: true });
   mkdirSync(bundleDirectory, { recursive: true });
-  for (const [name, text] of files) replaceFile(join(bundleDirectory, name), text);
+  for (const [name, content] of files) replaceFile(join(bundleDirectory, name), content);
   for (const name of readdirSync(bundleDirectory)) {
     if (!files.has(name)) rmSync(join(bundleDirectory, name), { force: true });
   }
@@ -87,6 +90,7 @@ export async function buildBundle() {
 function settingsFiles() {
   return [
     "package-lock.json",
+    "packages/cli/bin/chunk-archive.cjs",
     ...readdirSync(join(root, "tools", "bundle")).map((name) => `tools/bundle/${name}`),
     ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/package.json`),
   ].filter((path) => existsSync(join(root, path)));
@@ -138,11 +142,11 @@ function separateLibraries() {
  * A running process sees either the old file or the new one.
  *
  * @param {string} path
- * @param {string} text
+ * @param {string | Buffer} content
  */
-function replaceFile(path, text) {
-  if (existsSync(path) && readFileSync(path, "utf8") === text) return;
+function replaceFile(path, content) {
+  if (existsSync(path) && readFileSync(path).equals(Buffer.from(content))) return;
   const temporary = join(bundleDirectory, "..", `${basename(path)}.${process.pid}`);
-  writeFileSync(temporary, text);
+  writeFileSync(temporary, content);
   renameSync(temporary, path);
 }

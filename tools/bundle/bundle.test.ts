@@ -2,8 +2,9 @@
 
 import { deepEqual, match, ok } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { isBuiltin } from "node:module";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readTree, root } from "../tree.ts";
@@ -34,6 +35,26 @@ function inProgram(script: string): string {
 test("every chunk loads, and none starts a worker's program", () => {
   const loadable = chunks.filter((name) => !/-(worker|process)\.js$/.test(name));
   match(inProgram(`${JSON.stringify(loadable)}.forEach(load)`), /^sampan \d/);
+});
+
+test("a process still loads its own chunks after an upgrade has replaced them", (t) => {
+  const copy = mkdtempSync(join(tmpdir(), "sampan-upgrade-"));
+  t.after(() => rmSync(copy, { recursive: true }));
+  const cli = join(copy, "packages/cli");
+  for (const part of ["bin", "build/bundle", "package.json", "src/process.ts"]) {
+    cpSync(join(root, "packages/cli", part), join(cli, part), { recursive: true });
+  }
+  symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
+  const script = `
+    const cli = ${JSON.stringify(cli)}, bundle = cli + "/build/bundle/";
+    require(bundle + "process.js");
+    fs.rmSync(bundle, { recursive: true });
+    fs.mkdirSync(bundle);
+    for (const name of ["chunks.archive", "lib-semver.js"]) fs.writeFileSync(bundle + name, "not ours");
+    const load = require(cli + "/bin/bundle-runtime.cjs");
+    const semver = load("./lib-semver.js");
+    console.log(semver.major("7.1.0"), semver === load("./lib-semver.js"));`;
+  match(node("-e", script, "sampan", "project", "--help"), /^7 true\nUsage: sampan project/);
 });
 
 test("each module is in one chunk, so its state exists once", () => {
