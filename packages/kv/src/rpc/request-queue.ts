@@ -214,7 +214,7 @@ export class RequestQueue {
     if (this.#urgent.length > 0 || this.#backlog.size > 0) void this.#drain();
   }
 
-  /** A short backlog that is old only because of a stall is served in order, so that none of it is refused. */
+  /** A short backlog that is old only because of a stall is served in order, so that none is refused. */
   #isBehind(lane: Lane): boolean {
     return this.#delayMs(lane) > behindMs && lane.needsLongerThan(behindMs);
   }
