@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { MetricOptions } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import { formatAddress } from "@sampan/server/config";
+import { openS3Blobs } from "@sampan/registry/blobs/s3";
+import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
+import { formatAddress, withMemoryBudget } from "@sampan/server/config";
 import {
   anyPort,
   createQuietEnv,
@@ -39,7 +41,7 @@ export async function collectCatalog(sandbox: Sandbox): Promise<Catalog> {
       summary: (name, options) => env.metrics.summary(name, note("summary", name, options)),
       histogram: (name, options) => env.metrics.histogram(name, note("histogram", name, options)),
     };
-    return { ...env, metrics };
+    return process === "store" ? { ...env, metrics } : withMemoryBudget({ ...env, metrics });
   };
   const data = (name: string) => join(sandbox.directory, name);
 
@@ -55,6 +57,7 @@ export async function collectCatalog(sandbox: Sandbox): Promise<Catalog> {
     `http://${formatAddress(registry.listen)}`,
     `http://${formatAddress(up.listen)}`,
   );
+  await useS3(envOf("registry"));
   assert.ok(registry.adminListen !== null);
   const adminPorts = [
     `http://${formatAddress(registry.adminListen)}`,
@@ -64,6 +67,28 @@ export async function collectCatalog(sandbox: Sandbox): Promise<Catalog> {
   ];
   for (const origin of adminPorts) await (await fetch(`${origin}/metrics`)).text();
   return catalog;
+}
+
+async function useS3(env: NodeEnv): Promise<void> {
+  const [bucket, accessKeyId] = ["images", "AKID"];
+  const s3 = await startTestS3(env.clock, { bucket, accessKeyId });
+  const credentials = { accessKeyId, secretAccessKey: "secret" };
+  const place = {
+    bucket,
+    region: "us-east-1",
+    endpoint: s3.endpoint,
+    pathStyle: true,
+    credentials,
+  };
+  const opened = await openS3Blobs(env, {
+    place,
+    prefix: "",
+    owner: "test",
+    redirectSeconds: null,
+  });
+  assert.ok(opened.ok);
+  opened.value.close();
+  await s3.close();
 }
 
 /** The proxy cache loads on the first request to one of its projects. */

@@ -119,5 +119,5 @@ test("a disk that fails ends the body, and nothing is written behind the hole", 
   assert.ok(error instanceof IoError);
   assert.equal(error.code, "disk-full");
   assert.equal(appends, 2);
-  assert.equal(stored.byteLength, bufferBytesMax);
+  assert.equal(stored.byteLength, 512 * 1024);
 });
