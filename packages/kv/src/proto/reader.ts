@@ -23,6 +23,8 @@ export class WireReader {
   offset = 0;
   /** The number of recursive messages that are being read. */
   depth = 0;
+  /** Set this if the fields must not keep the whole input in memory. */
+  copiesBytes = false;
 
   constructor(bytes: Uint8Array, elementsMax: number) {
     this.#bytes = Buffer.isBuffer(bytes)
@@ -93,11 +95,11 @@ export class WireReader {
     return this.offset;
   }
 
-  /** Returns a view, not a copy. */
+  /** Returns a view, or a copy if `copiesBytes` is set. */
   view(end: number): Uint8Array {
     const view = this.#bytes.subarray(this.offset, end);
     this.offset = end;
-    return view;
+    return this.copiesBytes ? Buffer.from(view) : view;
   }
 
   string(end: number): string {

@@ -13,7 +13,7 @@ const perPeriodMin = 256;
 /** On a starved CPU, large batches make every step of a transaction take a second. */
 const starvedPerPeriodMin = 128;
 
-export class RequestLane<Item extends { readonly count: number }> {
+export class RequestLane<Item extends { readonly count: number; readonly arrivedMs: number }> {
   readonly group: number | null;
   /** True if the lane is behind because of the CPU, and not because of a disk or the network. */
   isStarved = false;
@@ -63,6 +63,13 @@ export class RequestLane<Item extends { readonly count: number }> {
   push(item: Item): void {
     this.#items.push(item);
     this.#waiting += item.count;
+  }
+
+  /** Restores the order of arrival, after items were pushed a second time. */
+  sort(): void {
+    const items = this.#items.filter((item) => item !== null);
+    this.#items = items.sort((a, b) => a.arrivedMs - b.arrivedMs);
+    this.#head = 0;
   }
 
   takeOldest(): Item {

@@ -147,9 +147,25 @@ queueTest("after a stall, a fixed number of callers are all served", async (scen
   ok(!queue.meter.isOverloaded);
 });
 
+queueTest(
+  "bundles of a full stream hold their memory until they expire",
+  async ({ clock, queue }) => {
+    const results: string[] = [];
+    const refuse = (refusal: string) => results.push(refusal);
+    for (const pauseMs of [...Array(11).fill(20), 5_000, 5_000]) {
+      queue.submitBundle({ ...largest, group: 1, count: 1, open: () => 1, refuse });
+      await clock.sleep(pauseMs);
+    }
+    deepEqual(results, ["memory", ...Array(12).fill("expired")]);
+  },
+);
+
 queueTest("bundles leave memory for their own requests", async ({ clock, queue, submit }) => {
   const results: unknown[] = [];
-  const open = () => results.push(submit({ group: 1 }));
+  const open = () => {
+    results.push(submit({ group: 1 }));
+    return 0;
+  };
   const refuse = (refusal: string) => results.push(refusal);
   for (let at = 0; at < 12; at++)
     queue.submitBundle({ ...largest, group: 1, count: 1, open, refuse });

@@ -34,8 +34,11 @@ export interface Bundle {
   readonly group: number | null;
   readonly count: number;
   readonly bytes: number;
-  /** Submits the requests. Those that it submits before it returns do not wait again. It must not throw. */
-  open(): void;
+  /**
+   * Submits requests, which do not wait again. Returns the number that are left because their stream is
+   * full. These wait for `retryBundles`. It must not throw.
+   */
+  open(): number;
   refuse(refusal: Refusal): void;
 }
 
@@ -90,6 +93,8 @@ export class RequestQueue {
   readonly #groups = new Map<number, Lane>();
   /** The lanes in which new work waits, in the order of their turns. */
   readonly #backlog = new Set<Lane>();
+  /** Bundles whose streams are full. They wait outside their lanes, so that other streams can pass. */
+  readonly #blocked: WaitingBundle[] = [];
   readonly #memory = new RequestMemory();
   /** The monotonic start of the current slice, or null if there is none. */
   #sliceStartMs: number | null = null;
@@ -140,7 +145,7 @@ export class RequestQueue {
   submitBundle(bundle: Bundle): void {
     const account = bundle.group ?? "other";
     if (!this.#memory.hasRoomForBundle(account)) {
-      this.#refuseBundle(bundle, "memory");
+      this.#refuseBundle(bundle, bundle.count, "memory");
       return;
     }
     this.#memory.hold(account, bundle.bytes);
@@ -152,6 +157,21 @@ export class RequestQueue {
       queuedMs: this.#runningMs,
     });
     this.#backlog.add(lane);
+    void this.#drain();
+  }
+
+  /** Returns the bundles whose streams were full to their places in the lanes. */
+  retryBundles(): void {
+    const lanes = new Set<Lane>();
+    for (const waiting of this.#blocked.splice(0)) {
+      const lane = this.#laneOf(waiting.bundle.group);
+      lane.push(waiting);
+      lanes.add(lane);
+    }
+    for (const lane of lanes) {
+      lane.sort();
+      this.#backlog.add(lane);
+    }
     void this.#drain();
   }
 
@@ -211,7 +231,16 @@ export class RequestQueue {
       lane.isStarved = isStarved && this.#isBehind(lane);
       if (lane.length === 0) this.#backlog.delete(lane);
     }
-    if (this.#urgent.length > 0 || this.#backlog.size > 0) void this.#drain();
+    if (this.#blocked.length > 0) this.#expireBlocked();
+    if (this.#urgent.length > 0 || this.hasBacklog || this.#blocked.length > 0) void this.#drain();
+  }
+
+  /** A client that does not read its responses is no sign of an overload. */
+  #expireBlocked(): void {
+    for (const waiting of this.#blocked.splice(0)) {
+      if (this.#runningMs - waiting.queuedMs > waitMsMax) this.#settleBundle(waiting, "expired");
+      else this.#blocked.push(waiting);
+    }
   }
 
   /** A short backlog that is old only because of a stall is served in order, so that none is refused. */
@@ -282,16 +311,19 @@ export class RequestQueue {
     const { bundle } = waiting;
     this.#memory.release(bundle.group ?? "other", bundle.bytes);
     if (refusal !== null) {
-      this.#refuseBundle(bundle, refusal);
+      this.#refuseBundle(bundle, waiting.count, refusal);
       return;
     }
     this.#opening = waiting;
-    bundle.open();
+    const count = bundle.open();
     this.#opening = null;
+    if (count === 0) return;
+    this.#memory.hold(bundle.group ?? "other", bundle.bytes);
+    this.#blocked.push({ ...waiting, count });
   }
 
-  #refuseBundle(bundle: Bundle, refusal: Refusal): void {
-    this.meter.count(refusal, bundle.count);
+  #refuseBundle(bundle: Bundle, count: number, refusal: Refusal): void {
+    this.meter.count(refusal, count);
     bundle.refuse(refusal);
   }
 

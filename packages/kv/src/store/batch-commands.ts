@@ -57,8 +57,6 @@ class BatchStream {
   #healthFeedback: Draft<HealthFeedback> | null = null;
   #open = 0;
   #largeOpen = 0;
-  /** The opened bundles that have requests left to handle. Reading waits for them. */
-  #openBundles = 0;
   /** The size of `#responses` plus the frame that is being sent. */
   #unsentBytes = 0;
   #isReading = true;
@@ -70,7 +68,7 @@ class BatchStream {
     this.#dispatcher = dispatcher;
     this.#call = call;
     this.#filter = new FloodFilter(dispatcher.flood, {
-      serve: (requests, indexes) => void this.#serveBundle(requests, indexes),
+      serve: (requests, from) => this.#serveBundle(requests, from),
       respond: (id, response) => this.#respond(id, response),
     });
     call.signal.addEventListener("abort", () => this.#notifyChange());
@@ -105,13 +103,8 @@ class BatchStream {
         // more.
         yield this.#take(count);
         this.#unsentBytes -= bytes;
-        this.#notifyChange();
-      } else if (
-        this.#isReading ||
-        this.#open > 0 ||
-        this.#openBundles > 0 ||
-        this.#filter.hasWaiting
-      )
+        this.#notifyRoom();
+      } else if (this.#isReading || this.#open > 0 || this.#filter.hasWaiting)
         await this.#changed();
       else return;
     }
@@ -120,7 +113,7 @@ class BatchStream {
   /** Takes requests until the stream is full, and returns the index of the first one that is left. */
   #accept(requests: EncodedRequests, from: number): number {
     let index = from;
-    while (index < requests.count && this.#openBundles === 0 && !this.#isFull()) {
+    while (index < requests.count && this.#largeOpen < largeOpenMax && !this.#isFull()) {
       index = this.#filter.takeExcess(requests, index);
       if (index === requests.count) break;
       this.#handle(requests.id(index), requests.decode(index));
@@ -130,26 +123,22 @@ class BatchStream {
     return index;
   }
 
-  async #serveBundle(requests: EncodedRequests, indexes: readonly number[]): Promise<void> {
-    this.#openBundles += 1;
+  /** No bundled command is marked `mayBeLarge`, so a bundle does not wait for those that are. */
+  #serveBundle(requests: EncodedRequests, from: number): number {
+    let index = from;
     try {
-      for (const index of indexes) {
-        while (this.#isFull()) await this.#changed();
+      for (; index < requests.count && !this.#isFull(); index++)
         this.#handle(requests.id(index), requests.decode(index));
-      }
+      return index;
     } catch (cause) {
       this.#failure ??= { cause };
+      this.#notifyChange();
+      return requests.count;
     }
-    this.#openBundles -= 1;
-    this.#notifyChange();
   }
 
   #isFull(): boolean {
-    return (
-      this.#open + this.#responses.length >= openMax ||
-      this.#unsentBytes >= unsentBytesMax ||
-      this.#largeOpen >= largeOpenMax
-    );
+    return this.#open + this.#responses.length >= openMax || this.#unsentBytes >= unsentBytesMax;
   }
 
   /** A request that is served from memory needs no promise; its response joins the next frame. */
@@ -217,8 +206,14 @@ class BatchStream {
     const isAll = count === frame.responses.length;
     this.#responses = isAll ? [] : frame.responses.splice(count);
     this.#requestIds = isAll ? [] : frame.requestIds.splice(count);
-    this.#notifyChange();
+    this.#notifyRoom();
     return frame;
+  }
+
+  /** The reader wakes first, so that commits pass the bundles that have waited for room. */
+  #notifyRoom(): void {
+    this.#notifyChange();
+    if (!this.#isFull()) this.#filter.resume();
   }
 
   #changed(): Promise<void> {

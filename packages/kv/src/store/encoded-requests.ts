@@ -13,9 +13,14 @@ const requestTag = bytesTag(1);
 const packedIdsTag = bytesTag(2);
 const idTag = varintTag(2);
 
+/** A decoded request may keep twice its size in memory, plus this. From a larger buffer, it is copied. */
+const sharedBytesMax = 16 * 1024;
+
 /** Malformed input throws `CallRefused`, which ends the call. */
 export class EncodedRequests {
   readonly reader: WireReader;
+  readonly #bytes: Uint8Array;
+  readonly #bufferBytes: number;
   /** The offset of each request's length. */
   readonly #offsets: number[] = [];
   readonly #ids: bigint[] = [];
@@ -25,6 +30,8 @@ export class EncodedRequests {
       frame instanceof ReceivedFrame
         ? frame
         : new ReceivedFrame(BatchCommandsRequest.encode(frame));
+    this.#bytes = bytes;
+    this.#bufferBytes = bytes.buffer.byteLength;
     this.reader = new WireReader(bytes, elementsMax);
     for (let at = 0; at < bounds.length; at += 2) this.#split(bounds[at] ?? 0, bounds[at + 1] ?? 0);
   }
@@ -38,9 +45,28 @@ export class EncodedRequests {
   }
 
   decode(index: number): CommandRequest | null {
-    const request = CommandRequest.read(this.reader, this.seek(index));
+    const { reader } = this;
+    const end = this.seek(index);
+    reader.copiesBytes = this.#bufferBytes > 2 * (end - reader.offset) + sharedBytesMax;
+    const request = CommandRequest.read(reader, end);
+    reader.copiesBytes = false;
     this.check();
     return request;
+  }
+
+  /** Copies some requests, so that they can wait without keeping the others in memory. */
+  copy(indexes: readonly number[]): EncodedRequests {
+    const parts = indexes.map((index) =>
+      this.#bytes.subarray(this.#offsets[index], this.seek(index)),
+    );
+    const copy = new EncodedRequests(new ReceivedFrame(Buffer.concat(parts), []));
+    let offset = 0;
+    for (const { length } of parts) {
+      copy.#offsets.push(offset);
+      offset += length;
+    }
+    for (const index of indexes) copy.#ids.push(this.id(index));
+    return copy;
   }
 
   /** Moves the reader to the start of a request, and returns its end. */

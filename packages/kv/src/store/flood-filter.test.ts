@@ -1,5 +1,6 @@
 import { deepEqual, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
+import type { Clock } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import type { Draft } from "../proto/codec.ts";
 import type { RegionError } from "../proto/errorpb.ts";
@@ -15,11 +16,21 @@ import { commandTable } from "./commands.ts";
 import { type QueuedRequest, workOf } from "./queued-work.ts";
 import { copied } from "./testing/store-world.ts";
 
+interface Conditions {
+  readonly stuckMs?: number;
+  /** How long the client takes to read each frame of responses. */
+  readonly readMs?: number;
+  /** A frame that is sent 50 ms after the others. */
+  readonly later?: Uint8Array;
+  readonly run?: (request: CommandRequest, clock: Clock) => object;
+}
+
 /**
  * Sends frames together to an overloaded store, in which region 1 is stuck for a time. Returns what became
  * of each request.
  */
-function send(sent: readonly Uint8Array[], stuckMs = 60_000, response = {}) {
+function send(sent: readonly Uint8Array[], conditions: Conditions = {}) {
+  const { stuckMs = 60_000, readMs = 0, later, run = () => ({}) } = conditions;
   const world = createSimulatedWorld(1);
   const { clock } = world.env;
   const queue = new RequestQueue(world.env);
@@ -32,9 +43,11 @@ function send(sent: readonly Uint8Array[], stuckMs = 60_000, response = {}) {
   queue.hasBacklogIn = (group) => group === null || group === 1;
   const locks = { mayHaveName: (name: string) => name.includes("locked") };
   const scheduler = { locks, memoryLocks: { get: () => null } } as never;
-  const dispatch = ({ type, value }: CommandRequest) =>
+  const dispatch = (request: CommandRequest) =>
     queue.submit({
-      ...workOf(commandTable[type].queuesAs, value as QueuedRequest, call, () => response),
+      ...workOf(commandTable[request.type].queuesAs, request.value as QueuedRequest, call, () =>
+        run(request, clock),
+      ),
       refuse: (message) => ({ regionError: { message: `decoded and ${message}` } }),
     }) as never;
   const store = { dispatch, flood: { queue, scheduler } };
@@ -42,6 +55,9 @@ function send(sent: readonly Uint8Array[], stuckMs = 60_000, response = {}) {
     const bounds: number[] = [];
     for (const { length } of sent) bounds.push(bounds.at(-1) ?? 0, (bounds.at(-1) ?? 0) + length);
     yield new ReceivedFrame(Buffer.concat(sent), bounds);
+    if (later === undefined) return;
+    await clock.sleep(50);
+    yield new ReceivedFrame(later);
   }
   const receive = async () => {
     const results: string[] = [];
@@ -58,6 +74,7 @@ function send(sent: readonly Uint8Array[], stuckMs = 60_000, response = {}) {
           : (regionError?.message ?? (error ? "skipped" : "served"));
         results[Number(requestIds[at])] = `${response.type} ${result} at ${clock.monotonic()}`;
       }
+      if (readMs > 0) await clock.sleep(readMs);
     }
     return results;
   };
@@ -77,14 +94,14 @@ test("the excess of writes is served if its turn comes, or else refused late and
     many.map((type) => `${type} busy at 4010`),
   );
   deepEqual(
-    await send([frame], 3_000),
+    await send([frame], { stuckMs: 3_000 }),
     many.map((type) => `${type} served at 3000`),
   );
 });
 
 test("a request's time limit includes its wait in a bundle", async () => {
   const value = { context: { ...context, maxExecutionDurationMs: 500n } };
-  deepEqual(await send([frameOf([{ type: "rawPut", value }])], 600), [
+  deepEqual(await send([frameOf([{ type: "rawPut", value }])], { stuckMs: 600 }), [
     "rawPut decoded and expired at 600",
   ]);
 });
@@ -104,12 +121,64 @@ test("a flood spares other regions, and work that releases locks", async () => {
   deepEqual(await send([idle]), ["batchRollback skipped at 0"]);
 });
 
+const gets = frameOf(Array(70).fill({ type: "get", value: {} }));
+const largeResponse = { value: Buffer.alloc(2 ** 20) };
+const answerGets = ({ type }: CommandRequest) => (type === "get" ? largeResponse : {});
+
 test("bundled reads are all answered, although their responses fill the stream", async () => {
-  const frame = frameOf(Array(70).fill({ type: "get", value: {} }));
   deepEqual(
-    await send([frame], 100, { value: Buffer.alloc(2 ** 20) }),
+    await send([gets], { stuckMs: 100, run: answerGets }),
     Array(70).fill("get served at 0"),
   );
+});
+
+test("bundles wait only a limited time for a client that does not read", async () => {
+  const results = await send([gets], { readMs: 5_000, run: answerGets });
+  deepEqual(
+    results.map((result) => result.split(" ")[1]),
+    [...Array(32).fill("served"), ...Array(38).fill("busy")],
+  );
+});
+
+test("a commit passes the bundles that wait for room in its stream", async () => {
+  const started: string[] = [];
+  const run = (request: CommandRequest) => {
+    started.push(request.type);
+    return answerGets(request);
+  };
+  await send([gets], { readMs: 100, run, later: frameOf([{ type: "commit", value: {} }]) });
+  deepEqual(started, [...Array(32).fill("get"), "commit", ...Array(38).fill("get")]);
+});
+
+test("a bundle does not wait for its stream's scans", async () => {
+  const frame = frameOf([
+    { type: "rawPut", value: { context } },
+    ...Array(16).fill({ type: "scan", value: {} }),
+  ]);
+  const run = ({ type }: CommandRequest, clock: Clock) =>
+    type === "scan" ? clock.sleep(9_000).then(() => ({})) : {};
+  deepEqual((await send([frame], { stuckMs: 100, run }))[0], "rawPut served at 100");
+});
+
+test("a small request, bundled or not, does not keep its neighbours in memory", async () => {
+  const put = (regionId: bigint, value: Buffer) =>
+    ({ type: "rawPut", value: { context: { regionId }, value } }) as const;
+  const frame = frameOf([
+    put(1n, Buffer.from("bundled")),
+    put(2n, Buffer.from("direct")),
+    put(2n, largeResponse.value),
+  ]);
+  const values: Uint8Array[] = [];
+  const run = (request: CommandRequest, clock: Clock) => {
+    ok(request.type === "rawPut");
+    const { value } = request.value;
+    // The large value is a view of the received bytes. Erasing them shows who else still uses them.
+    if (value.length < 2 ** 20) values.push(value);
+    else clock.timer(1, () => new Uint8Array(value.buffer).fill(0));
+    return {};
+  };
+  await send([frame], { stuckMs: 100, run });
+  deepEqual(values.map(String), ["direct", "bundled"]);
 });
 
 test("a frame with too many IDs does not shift those of the next", async () => {

@@ -49,7 +49,8 @@ export interface FloodDeps {
 }
 
 interface Stream {
-  serve(requests: EncodedRequests, indexes: readonly number[]): void;
+  /** Handles requests until the stream is full, and returns the index of the first one that is left. */
+  serve(requests: EncodedRequests, from: number): number;
   respond(id: bigint, response: Draft<CommandResponse>): void;
 }
 
@@ -67,6 +68,7 @@ export class FloodFilter {
   readonly #stream: Stream;
   readonly #gathered = new Map<number | null, Gathered>();
   #waitingBundles = 0;
+  #hasBlockedBundle = false;
 
   constructor(deps: FloodDeps, stream: Stream) {
     this.#deps = deps;
@@ -104,6 +106,13 @@ export class FloodFilter {
     for (const gathered of this.#gathered.values()) this.#submit(gathered);
   }
 
+  /** Call this when the stream has room for more responses. */
+  resume(): void {
+    if (!this.#hasBlockedBundle) return;
+    this.#hasBlockedBundle = false;
+    this.#deps.queue.retryBundles();
+  }
+
   #skipRollback(requests: EncodedRequests, index: number, limit: number): boolean {
     const { reader } = requests;
     const end = reader.end(limit);
@@ -121,7 +130,7 @@ export class FloodFilter {
     const { reader } = requests;
     const end = reader.end(limit);
     const start = reader.offset;
-    if (end - start > bundleBytesMax) return false;
+    if (limit - start > bundleBytesMax) return false;
     // A pessimistic prewrite goes before new work.
     if (command.name === "prewrite" && findField(reader, forUpdateTsTag, end)) return false;
     reader.offset = start;
@@ -134,25 +143,30 @@ export class FloodFilter {
     }
     gathered.indexes.push(index);
     gathered.names.push(command.name);
-    gathered.bytes += end - start;
+    gathered.bytes += limit - start;
     if (gathered.indexes.length >= bundleCountMax || gathered.bytes >= bundleBytesMax)
       this.#submit(gathered);
     return true;
   }
 
-  #submit({ requests, group, indexes, names, bytes }: Gathered): void {
+  #submit(gathered: Gathered): void {
+    const { group, names, bytes } = gathered;
+    const requests = gathered.requests.copy(gathered.indexes);
+    let next = 0;
     const bundle: Bundle = {
       group,
-      count: indexes.length,
+      count: requests.count,
       bytes,
       open: () => {
-        this.#waitingBundles -= 1;
-        this.#stream.serve(requests, indexes);
+        next = this.#stream.serve(requests, next);
+        if (next < requests.count) this.#hasBlockedBundle = true;
+        else this.#waitingBundles -= 1;
+        return requests.count - next;
       },
       refuse: (refusal) => {
         this.#waitingBundles -= 1;
         names.forEach((name, at) => {
-          this.#stream.respond(requests.id(indexes[at] ?? 0), responseOf(name, refusal));
+          if (at >= next) this.#stream.respond(requests.id(at), responseOf(name, refusal));
         });
       },
     };
