@@ -17,8 +17,6 @@ export class RequestLane<Item extends { readonly count: number; readonly arrived
   readonly group: number | null;
   /** True if the lane is behind because of the CPU, and not because of a disk or the network. */
   isStarved = false;
-  /** The time since which the lane has served its newest requests first, or null if it has caught up. */
-  behindSinceMs: number | null = null;
   /** The items before `#head` have been taken. */
   #items: (Item | null)[] = [];
   #head = 0;
@@ -39,14 +37,6 @@ export class RequestLane<Item extends { readonly count: number; readonly arrived
 
   get oldest(): Item | null {
     return this.#items[this.#head] ?? null;
-  }
-
-  get newest(): Item | null {
-    return this.#items.at(-1) ?? null;
-  }
-
-  get waitingRequests(): number {
-    return this.#waiting;
   }
 
   get isIdle(): boolean {
@@ -100,16 +90,6 @@ export class RequestLane<Item extends { readonly count: number; readonly arrived
     assert(item !== null, "the request lane is empty");
     this.#waiting -= item.count;
     return item;
-  }
-
-  takeAll(matches: (item: Item) => boolean): Item[] {
-    const taken: Item[] = [];
-    const kept: Item[] = [];
-    for (const item of this.#items) if (item !== null) (matches(item) ? taken : kept).push(item);
-    for (const { count } of taken) this.#waiting -= count;
-    this.#items = kept;
-    this.#head = 0;
-    return taken;
   }
 
   begin(): void {

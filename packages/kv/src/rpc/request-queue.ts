@@ -40,8 +40,6 @@ export interface Bundle {
    */
   open(): number;
   refuse(refusal: Refusal): void;
-  /** Refuses the requests with an error that clients do not retry. Only some requests allow that. */
-  readonly abort?: (() => void) | null;
 }
 
 interface Arrival {
@@ -78,20 +76,12 @@ const starvedTurnMs = 50;
 const behindMs = 1_000;
 /** This is just below the timeout of Sampan's client. An earlier refusal would only bring more retries. */
 const waitMsMax = 4_000;
-/** A lane is flooded if it stays behind with this many requests, although it is being served. */
-const floodRequestsMin = 1_024;
-/** A flooded lane aborts what it can after this wait, so that the answer precedes the client's deadline. */
-const floodWaitMsMax = 2_000;
 
 /** Lock holders share no account with the requests that wait for them, or with new writes. */
 function accountOf({ group, mayWaitForLock, stage }: Work<unknown>): Account {
   if (stage === "finishing") return stage;
   if (group === null) return mayWaitForLock === true ? "locks" : "other";
   return stage === "continuing" ? -group : group;
-}
-
-function mayAbort(waiting: Waiting | null): boolean {
-  return waiting?.bundle?.abort != null;
 }
 
 export class RequestQueue {
@@ -237,38 +227,12 @@ export class RequestQueue {
     const hasCommits = this.#nowMs - this.#urgent.periodStartMs < waitMsMax;
     const isStarved = hasCommits && this.#meanTurnMs > starvedTurnMs;
     for (const lane of this.#backlog) {
-      if (this.#isFlooded(lane)) this.#abortExcess(lane);
       while (this.#delayMs(lane) > waitMsMax) this.#settle(lane, lane.takeOldest(), "wait");
       lane.isStarved = isStarved && this.#isBehind(lane);
       if (lane.length === 0) this.#backlog.delete(lane);
     }
     if (this.#blocked.length > 0) this.#expireBlocked();
     if (this.#urgent.length > 0 || this.hasBacklog || this.#blocked.length > 0) void this.#drain();
-  }
-
-  /** Refusals can empty a lane for a moment, although its flood goes on. */
-  #hasCaughtUp(lane: Lane): boolean {
-    return lane.waitingRequests < floodRequestsMin && !this.meter.isOverloaded;
-  }
-
-  #isFlooded({ behindSinceMs, waitingRequests }: Lane): boolean {
-    if (behindSinceMs === null || waitingRequests < floodRequestsMin) return false;
-    return this.#runningMs - behindSinceMs >= floodWaitMsMax - behindMs;
-  }
-
-  /**
-   * client-go retries a refusal until the caller's deadline passes. It then takes the store for failed, and
-   * floods the followers and PD instead, so that nothing commits.
-   */
-  #abortExcess(lane: Lane): void {
-    const limitMs = this.#runningMs - floodWaitMsMax;
-    const excess = lane.takeAll((waiting) => waiting.queuedMs < limitMs && mayAbort(waiting));
-    for (const { bundle, count } of excess as WaitingBundle[]) {
-      this.#memory.release(bundle.group ?? "other", bundle.bytes);
-      this.meter.count("wait", count);
-      bundle.abort?.();
-    }
-    this.#forgetIfIdle(lane);
   }
 
   /** A client that does not read its responses is no sign of an overload. */
@@ -311,22 +275,13 @@ export class RequestQueue {
     }
     for (const lane of this.#backlog) {
       if (!lane.hasRoom()) continue;
-      const waiting = this.#takeNext(lane);
+      const waiting = this.#isBehind(lane) ? lane.takeNewest() : lane.takeOldest();
       if (lane.length === 0 || this.#backlog.size > 1) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);
       this.#settle(lane, waiting, null);
       return waiting.count;
     }
     return 0;
-  }
-
-  #takeNext(lane: Lane): Waiting {
-    if (!this.#isBehind(lane)) return lane.takeOldest();
-    lane.behindSinceMs ??= this.#runningMs;
-    // The request that began the backlog is in no bundle, so it could not be aborted like the others.
-    return lane.oldest?.bundle === null && mayAbort(lane.newest)
-      ? lane.takeOldest()
-      : lane.takeNewest();
   }
 
   #whyUnwanted(work: Work<unknown>, { arrivedMs }: Arrival): Refusal | null {
@@ -380,7 +335,6 @@ export class RequestQueue {
   #start<Reply>(lane: Lane, work: Work<Reply>): Reply | Promise<Reply> {
     const reply = work.run();
     lane.begin();
-    if (lane.behindSinceMs !== null && this.#hasCaughtUp(lane)) lane.behindSinceMs = null;
     if (!(reply instanceof Promise)) {
       lane.end(this.#nowMs);
       this.#forgetIfIdle(lane);

@@ -65,15 +65,13 @@ function send(sent: readonly Uint8Array[], conditions: Conditions = {}) {
       const { requestIds, responses } = copied<BatchCommandsResponse>(BatchCommandsResponse, draft);
       for (const [at, response] of responses.entries()) {
         ok(response !== null);
-        const { error, errors, regionError } = response.value as {
+        const { error, regionError } = response.value as {
           error?: object;
-          errors?: readonly { retryable: string }[];
           regionError?: RegionError;
         };
-        const outcome = errors?.[0]?.retryable ? "aborted" : "served";
         const result = regionError?.serverIsBusy
           ? "busy"
-          : (regionError?.message ?? (error ? "skipped" : outcome));
+          : (regionError?.message ?? (error ? "skipped" : "served"));
         results[Number(requestIds[at])] = `${response.type} ${result} at ${clock.monotonic()}`;
       }
       if (readMs > 0) await clock.sleep(readMs);
@@ -122,48 +120,6 @@ test("a flood spares other regions, and work that releases locks", async () => {
   const idle = frameOf([{ type: "batchRollback", value: { context, keys: [Buffer.from("a")] } }]);
   deepEqual(await send([idle]), ["batchRollback skipped at 0"]);
 });
-
-const onePhase = { type: "prewrite", value: { context, tryOnePc: true } } as const;
-const taking = (ms: number) => (_: unknown, clock: Clock) => clock.sleep(ms).then(() => ({}));
-const outcomesOf = (results: string[]) => new Set(results.map((result) => result.split(" ")[1]));
-
-test("a flood aborts one-phase commits early, but no retry and no other write", async () => {
-  const others: Draft<CommandRequest>[] = [
-    { type: "prewrite", value: { context: { ...context, isRetryRequest: true }, tryOnePc: true } },
-    { type: "prewrite", value: { context } },
-    { type: "rawPut", value: { context } },
-  ];
-  const frame = frameOf([onePhase, ...others, ...Array(3_000).fill(onePhase)]);
-  const results = await send([frame], { stuckMs: 1_100, run: taking(500) });
-  deepEqual(results[0], "prewrite aborted at 2090");
-  deepEqual(outcomesOf(results.slice(1, 4)), new Set(["served"]));
-  deepEqual(outcomesOf(results), new Set(["aborted", "served"]));
-});
-
-test("the unbundled request at the head of a flood is served first", async () => {
-  const frame = frameOf([
-    { type: "rawDelete", value: { context } },
-    ...Array(2_000).fill(onePhase),
-  ]);
-  const results = await send([frame], { stuckMs: 1_100, run: taking(500) });
-  deepEqual(results[0], "rawDelete served at 1600");
-});
-
-for (const [what, count, conditions, outcomes] of [
-  ["a stuck region", 2_000, {}, ["busy"]],
-  ["a stall that ends", 2_000, { stuckMs: 3_000, run: taking(20) }, ["served"]],
-  [
-    "a slow region with few writers",
-    1_000,
-    { stuckMs: 1_100, run: taking(1_500) },
-    ["busy", "served"],
-  ],
-] as const) {
-  test(`${what} aborts no transaction`, async () => {
-    const results = await send([frameOf(Array(count).fill(onePhase))], conditions);
-    deepEqual(outcomesOf(results), new Set(outcomes));
-  });
-}
 
 const gets = frameOf(Array(70).fill({ type: "get", value: {} }));
 const largeResponse = { value: Buffer.alloc(2 ** 20) };

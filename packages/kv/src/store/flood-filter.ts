@@ -37,8 +37,6 @@ const rollbackTag = bytesTag(8);
 const contextTag = bytesTag(1);
 const regionIdTag = varintTag(1);
 const forUpdateTsTag = varintTag(9);
-const tryOnePcTag = varintTag(13);
-const isRetryTag = varintTag(20);
 const rollbackKeyTag = bytesTag(3);
 
 /** A bundle's requests start together, so it is closed at either limit. A larger request joins none. */
@@ -60,7 +58,6 @@ interface Stream {
 interface Gathered {
   readonly requests: EncodedRequests;
   readonly group: number | null;
-  readonly mayAbort: boolean;
   readonly indexes: number[];
   readonly names: Name[];
   bytes: number;
@@ -138,12 +135,11 @@ export class FloodFilter {
     if (command.name === "prewrite" && findField(reader, forUpdateTsTag, end)) return false;
     reader.offset = start;
     const group = command.isWrite ? readRegionId(reader, end) : null;
-    const mayAbort = command.name === "prewrite" && isAbortable(reader, start, end);
-    let gathered = this.#gathered.get(keyOf(group, mayAbort));
+    let gathered = this.#gathered.get(group);
     if (gathered === undefined) {
       if (!this.#deps.queue.hasBacklogIn(group)) return false;
-      gathered = { requests, group, mayAbort, indexes: [], names: [], bytes: 0 };
-      this.#gathered.set(keyOf(group, mayAbort), gathered);
+      gathered = { requests, group, indexes: [], names: [], bytes: 0 };
+      this.#gathered.set(group, gathered);
     }
     gathered.indexes.push(index);
     gathered.names.push(command.name);
@@ -154,15 +150,9 @@ export class FloodFilter {
   }
 
   #submit(gathered: Gathered): void {
-    const { group, mayAbort, names, bytes } = gathered;
+    const { group, names, bytes } = gathered;
     const requests = gathered.requests.copy(gathered.indexes);
     let next = 0;
-    const answerRest = (responseTo: (name: Name) => Draft<CommandResponse>) => {
-      this.#waitingBundles -= 1;
-      names.forEach((name, at) => {
-        if (at >= next) this.#stream.respond(requests.id(at), responseTo(name));
-      });
-    };
     const bundle: Bundle = {
       group,
       count: requests.count,
@@ -173,29 +163,17 @@ export class FloodFilter {
         else this.#waitingBundles -= 1;
         return requests.count - next;
       },
-      refuse: (refusal) => answerRest((name) => responseOf(name, refusal)),
-      abort: mayAbort ? () => answerRest(() => aborted) : null,
+      refuse: (refusal) => {
+        this.#waitingBundles -= 1;
+        names.forEach((name, at) => {
+          if (at >= next) this.#stream.respond(requests.id(at), responseOf(name, refusal));
+        });
+      },
     };
-    this.#gathered.delete(keyOf(group, mayAbort));
+    this.#gathered.delete(group);
     this.#waitingBundles += 1;
     this.#deps.queue.submitBundle(bundle);
   }
-}
-
-/** The requests that may be aborted get bundles of their own. */
-function keyOf(group: number | null, mayAbort: boolean): number | null {
-  return mayAbort && group !== null ? -1 - group : group;
-}
-
-/**
- * Returns true for the first attempt of a one-phase commit. It is its transaction's only write, so an abort
- * leaves nothing behind. A retry must not be aborted, because an earlier attempt may have committed.
- */
-function isAbortable(reader: WireReader, start: number, end: number): boolean {
-  reader.offset = start;
-  if (!findField(reader, tryOnePcTag, end) || reader.varint32() === 0) return false;
-  reader.offset = start;
-  return findField(reader, contextTag, end) && !findField(reader, isRetryTag, reader.end(end));
 }
 
 /** Moves the reader to the value of the next field with this tag. Returns false if there is none. */
@@ -214,15 +192,6 @@ function readRegionId(reader: WireReader, end: number): number {
   return isSet ? Number(reader.uint64()) : 0;
 }
 
-function encoded(plain: Draft<CommandResponse>): Draft<CommandResponse> {
-  return Object.assign(new Encoded([Buffer.from(CommandResponse.encode(plain))]), plain);
-}
-
-const aborted = encoded({
-  type: "prewrite",
-  value: { errors: [{ retryable: "the server is overloaded, and has aborted the transaction" }] },
-});
-
 const responses = new Map<Refusal, Map<string, Draft<CommandResponse>>>();
 
 /** Each response is encoded once. */
@@ -230,7 +199,8 @@ function responseOf(type: Name | "batchRollback", refusal: Refusal): Draft<Comma
   const known = responses.get(refusal)?.get(type);
   if (known !== undefined) return known;
   const value = type === "batchRollback" ? skippedRollback : refuse(refusal);
-  const response = encoded({ type, value } as Draft<CommandResponse>);
+  const plain = { type, value } as Draft<CommandResponse>;
+  const response = Object.assign(new Encoded([Buffer.from(CommandResponse.encode(plain))]), plain);
   responses.set(refusal, new Map(responses.get(refusal)).set(type, response));
   return response;
 }
