@@ -150,6 +150,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "asan",
       "stalls",
       "stalls-logins",
+      "memory-limit",
       "endurance",
       "tidb-sql",
       "tidb-sick",
