@@ -37,6 +37,22 @@ test("what Harbor has deleted goes to the bin, and stays once it is restored", a
   equal(await registry.resolve(repository, "v0"), tagged.digest);
 });
 
+test("a repository's deletions never overlap, so signatures stay with their images", async (t) => {
+  const world = await start(t);
+  await world.copy();
+  deleteAll(world);
+  const { api } = world.sides.sampan;
+  const send = api.send.bind(api);
+  let [open, most] = [0, 0];
+  t.mock.method(api, "send", (...request: Parameters<typeof send>) => {
+    if (!request[1].endsWith("/deletions")) return send(...request);
+    most = Math.max(most, ++open);
+    return send(...request).finally(() => open--);
+  });
+  await world.copy();
+  equal(most, 1);
+});
+
 test("what was pushed, tagged or signed in Sampan stays, also in a deleted repository", async (t) => {
   const world = await start(t);
   const { copy, differences, api, registry, bodies, listed, tagged, untagged, replyOf } = world;

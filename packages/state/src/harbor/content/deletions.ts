@@ -92,7 +92,6 @@ export async function followDeletedReferences(
   for (;;) {
     let [hasDeleted, hasListed] = [false, false];
     const follow = async (reference: string) => {
-      if (!(await isGone(reference))) return;
       let verdict = await request(run, { repository, reference });
       // If its subject is gone too, an accessory goes or stays with that.
       if (verdict.subject !== undefined && !(await isGone(verdict.subject)))
@@ -106,7 +105,12 @@ export async function followDeletedReferences(
     for (const type of ["digest", "tag"] as const) {
       for await (const page of importedPages(run.sampan.api, repository, type)) {
         const unseen = page.filter((reference) => !seen.has(reference));
-        await run.each(unseen, follow);
+        const gone: string[] = [];
+        await run.each(unseen, async (reference) => {
+          if (await isGone(reference)) gone.push(reference);
+        });
+        // One at a time: a signature that is deleted during its image's deletion gets an entry of its own.
+        for (const reference of gone) await run.each([reference], follow);
       }
     }
     // A tagged child outlives its index, and can be deleted only afterwards.
