@@ -545,10 +545,22 @@ for (const [mode, other] of [
   );
 }
 
-scenario("unreadable stray transactions do not stop the backup of raw keys", async ({ start }) => {
+scenario("a raw key among the versions hides no transaction from a backup", async ({ start }) => {
   const plain = await start();
   await put(await plain.connect(), { k: "v" });
   const source = await start("v1", await plain.mixedCopy("raw", [["write", Buffer.from("za")]]));
+  const warnings: string[] = [];
+  const { backup } = await source.backUp({ onWarning: (text) => void warnings.push(text) });
+  assert.equal(backup.records, 2);
+  assert.deepEqual(warnings, []);
+});
+
+scenario("unreadable stray transactions do not stop the backup of raw keys", async ({ start }) => {
+  const plain = await start();
+  await put(await plain.connect(), { k: "v" });
+  // It has the form of a version, so it counts as damage.
+  const key = Buffer.from(`7a61${"00".repeat(7)}f8${"ff".repeat(7)}fe`, "hex");
+  const source = await start("v1", await plain.mixedCopy("raw", [["write", key]]));
   const warnings: string[] = [];
   const { backup } = await source.backUp({ onWarning: (text) => void warnings.push(text) });
   assert.equal(backup.records, 1);
