@@ -1,0 +1,42 @@
+// The change feed as its consumers see it: the commits of the regions that one store leads.
+
+import type { Key, Region, Timestamp } from "../../core/index.ts";
+
+/** One committed version of a transactional key. */
+export interface Change {
+  readonly key: Key;
+  readonly startTs: Timestamp;
+  readonly commitTs: Timestamp;
+  /** Null for a deletion. */
+  readonly value: Uint8Array | null;
+}
+
+/** Earlier events had every commit of the region's range that is above `fromTs`, up to `resolvedTs`. */
+export interface ResolvedSpan {
+  readonly region: Region;
+  readonly fromTs: Timestamp;
+  readonly resolvedTs: Timestamp;
+}
+
+/** Changes come in no particular order, and one may come more than once. */
+export type FeedEvent =
+  | { readonly type: "changes"; readonly changes: readonly Change[] }
+  | { readonly type: "resolved"; readonly spans: readonly ResolvedSpan[] }
+  /** The last event: garbage collection has passed the checkpoint, so commits may be gone. */
+  | { readonly type: "collected"; readonly safePoint: Timestamp };
+
+export interface FeedRequest {
+  /**
+   * The consumer has every commit of the cluster up to this timestamp, which never goes back. The feed of
+   * a region that is new on this store starts with a scan from here.
+   */
+  checkpoint(): Timestamp;
+}
+
+export interface ChangeFeed {
+  /**
+   * Follows splits, merges and changes of leader until the signal is aborted. A slow consumer never delays
+   * a write: the feed drops what it cannot hold, and scans for it later.
+   */
+  follow(request: FeedRequest, signal: AbortSignal): AsyncIterable<FeedEvent>;
+}
