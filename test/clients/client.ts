@@ -43,6 +43,8 @@ export interface BuiltNeed {
   readonly source?: string;
   /** Replaces the flags that the Go programs share. */
   readonly goFlags?: string;
+  /** Additional flags for Go's linker. */
+  readonly linkerFlags?: string;
 }
 
 /** A program or a data set that a function downloads or generates, and that is cached. */

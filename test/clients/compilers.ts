@@ -53,7 +53,7 @@ export const compilers: Readonly<Record<BuiltNeed["language"], Compiler>> = {
 /** `-v` prints one line for each compiled package. */
 async function buildGo(go: string, { need, building, progress }: Work): Promise<void> {
   const target = need.source === undefined ? `${need.module}@${need.version}` : need.module;
-  await compile(go, ["install", "-v", "-ldflags=-s -w", target], {
+  await compile(go, ["install", "-v", `-ldflags=-s -w ${need.linkerFlags ?? ""}`, target], {
     directory: need.source,
     environment: { GOBIN: building, ...(need.goFlags ? { GOFLAGS: need.goFlags } : goEnvironment) },
     packageLine: /^[\w./-]+$/,

@@ -9,6 +9,7 @@ import { runStages, type Stage } from "../stages.ts";
 import { backupChecks } from "./backup.ts";
 import { type BankOptions, bankCheck } from "./bank.ts";
 import { brChecks } from "./br.ts";
+import { brNeed, brProgram } from "./br-program.ts";
 import { bulkChecks } from "./bulk.ts";
 import { faultChecks } from "./faults.ts";
 import { filesCheck, recordedServer } from "./files/files.ts";
@@ -53,7 +54,7 @@ Parts (default: sql gc):
   java     TiSpark's data path: table reads with TiKV's Java client, which it builds first
   record   rewrite the recorded requests that the unit tests replay
 
-  --install        build TiDB with Go, unless TIDB_SERVER gives the path of a tidb-server
+  --install        build TiDB and, if a part needs it, br; TIDB_SERVER and BR can give their paths
   --nodes N        run sql, gc and bulk on N nodes; can be repeated; default: 1 and 3
   --seed N         the seed of bank, sick, recover, queries and record; default: 1
   --kills N        default: 20
@@ -73,12 +74,19 @@ interface Options extends BankOptions, QueryOptions {
   readonly unistore: number | undefined;
 }
 
+const partsWithBr = ["pitr"];
+
 process.exitCode = await main(readOptions());
 
 async function main(options: Options): Promise<number> {
-  if (options.install && !process.env["TIDB_SERVER"]) await install([tidbNeed]);
-  if (!existsSync(tidbProgram())) {
-    console.error(`there is no ${tidbProgram()}; run with --install, or set TIDB_SERVER`);
+  const programs = [{ need: tidbNeed, path: tidbProgram(), variable: "TIDB_SERVER" }];
+  if (options.parts.some((part) => partsWithBr.includes(part))) {
+    programs.push({ need: brNeed, path: brProgram(), variable: "BR" });
+  }
+  for (const { need, path, variable } of programs) {
+    if (options.install && !process.env[variable]) await install([need]);
+    if (existsSync(path)) continue;
+    console.error(`there is no ${path}; run with --install, or set ${variable}`);
     return 1;
   }
   if (!options.parts.includes("sick") || isOwnMachine()) return runStages(stagesOf(options));
