@@ -234,6 +234,7 @@ function shownConfig(parts: OpenStoreDeps): object {
     "pessimistic-txn": { "in-memory": parts.config.inMemoryPessimisticLocks },
     // BR sends a store eight requests at a time for each thread.
     import: { "num-threads": 1 },
+    "log-backup": { enable: true },
   };
 }
 
