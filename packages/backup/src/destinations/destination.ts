@@ -28,6 +28,17 @@ export interface Destination {
   close(): void;
 }
 
+/** A directory or a bucket itself, which can also read a part of a file. */
+export interface RangedDestination extends Destination {
+  /** The range is not empty. The result is shorter if the file ends inside it. */
+  read(path: string, range?: ByteRange): Promise<AsyncIterable<Uint8Array> | null>;
+}
+
+export interface ByteRange {
+  readonly start: number;
+  readonly end: number;
+}
+
 export interface Batches {
   /** Like `size` for each path. */
   sizes(paths: readonly string[]): Promise<(number | null)[]>;

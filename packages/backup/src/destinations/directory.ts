@@ -6,7 +6,7 @@ import { dirname, join, resolve } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { isBackupId } from "../layout.ts";
 import { isOnLocalDisk, SmallFiles } from "../small-files.ts";
-import type { Batches, Destination, SizedStream } from "./destination.ts";
+import type { Batches, ByteRange, RangedDestination, SizedStream } from "./destination.ts";
 
 const partialFolder = ".partial";
 /** File systems and file servers create these at the top of a volume. */
@@ -16,7 +16,7 @@ const folderDepthMax = 3;
 const readBytes = 256 * 1024;
 
 /** The directory is created by the first write. */
-export function createDirectoryDestination(directory: string): Destination {
+export function createDirectoryDestination(directory: string): RangedDestination {
   const root = resolve(directory);
 
   async function write(path: string, content: Uint8Array | SizedStream): Promise<void> {
@@ -42,15 +42,16 @@ export function createDirectoryDestination(directory: string): Destination {
     }
   }
 
-  async function read(path: string): Promise<AsyncIterable<Uint8Array> | null> {
+  async function read(path: string, range?: ByteRange): Promise<AsyncIterable<Uint8Array> | null> {
     const file = await unlessAbsent(open(join(root, path), "r"));
     if (file === null) return null;
     return (async function* () {
       try {
+        const end = Math.min((await file.stat()).size, range?.end ?? Infinity);
         // A full-size buffer for each small blob would make V8 collect its whole heap all the time.
-        for (let { size: rest } = await file.stat(); rest > 0; ) {
+        for (let rest = end - (range?.start ?? 0); rest > 0; ) {
           const buffer = Buffer.allocUnsafeSlow(Math.min(rest, readBytes));
-          const { bytesRead } = await file.read(buffer, 0, buffer.length, null);
+          const { bytesRead } = await file.read(buffer, 0, buffer.length, end - rest);
           if (bytesRead === 0) return;
           rest -= bytesRead;
           yield buffer.subarray(0, bytesRead);
@@ -140,7 +141,7 @@ export function createDirectoryDestination(directory: string): Destination {
     name: root,
     batches: async () => ((await isOnLocalDisk(root)) ? batches : null),
     write: (path, content) => explained("write", path, write(path, content)),
-    read: (path) => explained("read", path, read(path)),
+    read: (path, range) => explained("read", path, read(path, range)),
     size: async (path) =>
       (await explained("read", path, unlessAbsent(stat(join(root, path)))))?.size ?? null,
     list,

@@ -1,7 +1,7 @@
 // Opens a destination of either kind. The AWS SDK is loaded only for S3.
 
 import type { Env } from "@sampan/env";
-import type { Destination } from "./destination.ts";
+import type { RangedDestination } from "./destination.ts";
 import { createDirectoryDestination } from "./directory.ts";
 import type { S3DestinationOptions } from "./s3.ts";
 
@@ -12,7 +12,10 @@ export type DestinationOptions =
   | { readonly s3: S3DestinationOptions };
 
 /** Writes nothing yet. The caller must close the result. */
-export async function openDestination(env: Env, options: DestinationOptions): Promise<Destination> {
+export async function openDestination(
+  env: Env,
+  options: DestinationOptions,
+): Promise<RangedDestination> {
   if ("directory" in options) return createDirectoryDestination(options.directory);
   // Operators cannot act on the SDK's warning about future Node requirements.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";

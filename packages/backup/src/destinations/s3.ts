@@ -8,7 +8,7 @@ import {
   type S3RequestOptions,
   s3Error,
 } from "@sampan/oci/s3";
-import type { Destination, SizedStream } from "./destination.ts";
+import type { ByteRange, RangedDestination, SizedStream } from "./destination.ts";
 
 const defaultPartBytes = 8 * 1024 * 1024;
 /** The limit of S3. */
@@ -23,7 +23,7 @@ export interface S3DestinationOptions extends S3Location {
 export async function openS3Destination(
   env: Env,
   options: S3DestinationOptions,
-): Promise<Destination> {
+): Promise<RangedDestination> {
   const prefix = options.prefix.replace(/([^/])$/, "$1/");
   const url = `s3://${options.bucket}/${prefix}`;
   // A damaged blob must be replaceable, so no write is conditional.
@@ -75,9 +75,9 @@ export async function openS3Destination(
     }
   }
 
-  async function read(path: string): Promise<AsyncIterable<Uint8Array> | null> {
-    const content = await at(path, (key) => objects.get(key, null)).catch((error: unknown) =>
-      errorCode(error) === "not-found" ? null : Promise.reject(error),
+  async function read(path: string, range?: ByteRange): Promise<AsyncIterable<Uint8Array> | null> {
+    const content = await at(path, (key) => objects.get(key, range ?? null)).catch(
+      (error: unknown) => (errorCode(error) === "not-found" ? null : Promise.reject(error)),
     );
     if (content === null) return null;
     return (async function* () {

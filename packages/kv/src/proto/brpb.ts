@@ -1,4 +1,5 @@
-// TiKV's backup service, with which BR and TiDB's BACKUP statement save key ranges as SST files.
+// TiKV's backup service, with which BR and TiDB's BACKUP statement save key ranges as SST files,
+// and the records of a log backup.
 
 import { RegionError } from "./errorpb.ts";
 import {
@@ -6,7 +7,9 @@ import {
   bytes,
   enumeration,
   int32,
+  int64,
   many,
+  member,
   one,
   string,
   uint64,
@@ -130,3 +133,116 @@ export const Backup = service("backup.Backup", {
   /** The client sends one request, and the server streams. */
   backup: stream(BackupRequest, BackupResponse),
 });
+
+const backupMeta = {
+  clusterId: uint64(1),
+  startVersion: uint64(5),
+  endVersion: uint64(6),
+};
+export interface BackupMeta extends Values<typeof backupMeta> {}
+export const BackupMeta = message<BackupMeta>("backup.BackupMeta", backupMeta);
+
+const streamBackupTaskSecurityConfig = {
+  plaintextDataKey: one(1, CipherInfo),
+  masterKeyConfig: member(bytes(2)),
+};
+export interface StreamBackupTaskSecurityConfig
+  extends Values<typeof streamBackupTaskSecurityConfig> {}
+export const StreamBackupTaskSecurityConfig = message<StreamBackupTaskSecurityConfig>(
+  "backup.StreamBackupTaskSecurityConfig",
+  streamBackupTaskSecurityConfig,
+);
+
+const streamBackupTaskInfo = {
+  storage: one(1, StorageBackend),
+  startTs: uint64(2),
+  endTs: uint64(3),
+  name: string(4),
+  compressionType: enumeration(6),
+  securityConfig: one(7, StreamBackupTaskSecurityConfig),
+};
+export interface StreamBackupTaskInfo extends Values<typeof streamBackupTaskInfo> {}
+export const StreamBackupTaskInfo = message<StreamBackupTaskInfo>(
+  "backup.StreamBackupTaskInfo",
+  streamBackupTaskInfo,
+);
+
+const streamBackupError = {
+  /** In milliseconds since 1970. */
+  happenAt: uint64(1),
+  errorCode: string(2),
+  errorMessage: string(3),
+  storeId: uint64(4),
+};
+export interface StreamBackupError extends Values<typeof streamBackupError> {}
+export const StreamBackupError = message<StreamBackupError>(
+  "backup.StreamBackupError",
+  streamBackupError,
+);
+
+const fileEncryptionInfo = {
+  /** One of these two is present, and names the kind of key. Neither contains a usable key. */
+  plainTextDataKey: member(bytes(1)),
+  masterKeyBased: member(bytes(2)),
+  encryptionMethod: enumeration(3),
+  fileIv: bytes(4),
+  /** The SHA-256 of the stored bytes. */
+  checksum: bytes(5),
+};
+export interface FileEncryptionInfo extends Values<typeof fileEncryptionInfo> {}
+export const FileEncryptionInfo = message<FileEncryptionInfo>(
+  "encryptionpb.FileEncryptionInfo",
+  fileEncryptionInfo,
+);
+
+export const FileType = { delete: 0, put: 1 } as const;
+export const MetaVersion = { v1: 0, v2: 1 } as const;
+
+/** One section of a log file. */
+const dataFileInfo = {
+  /** This and `length` describe the entries before compression and encryption. */
+  sha256: bytes(1),
+  numberOfEntries: int64(3),
+  minTs: uint64(4),
+  maxTs: uint64(5),
+  resolvedTs: uint64(6),
+  regionId: int64(7),
+  /** The first and the last key, encoded and with their timestamps. */
+  startKey: bytes(8),
+  endKey: bytes(9),
+  cf: string(10),
+  type: enumeration(11),
+  isMeta: bool(12),
+  tableId: int64(13),
+  length: uint64(14),
+  minBeginTsInDefaultCf: uint64(15),
+  rangeOffset: uint64(16),
+  rangeLength: uint64(17),
+  compressionType: enumeration(18),
+  fileEncryptionInfo: one(23, FileEncryptionInfo),
+};
+export interface DataFileInfo extends Values<typeof dataFileInfo> {}
+export const DataFileInfo = message<DataFileInfo>("backup.DataFileInfo", dataFileInfo);
+
+/** One log file. */
+const dataFileGroup = {
+  path: string(1),
+  dataFilesInfo: many(2, DataFileInfo),
+  minTs: uint64(3),
+  maxTs: uint64(4),
+  minResolvedTs: uint64(5),
+  length: uint64(6),
+};
+export interface DataFileGroup extends Values<typeof dataFileGroup> {}
+export const DataFileGroup = message<DataFileGroup>("backup.DataFileGroup", dataFileGroup);
+
+const metadata = {
+  storeId: int64(2),
+  resolvedTs: uint64(3),
+  maxTs: uint64(4),
+  minTs: uint64(5),
+  fileGroups: many(6, DataFileGroup),
+  metaVersion: enumeration(7),
+};
+export interface Metadata extends Values<typeof metadata> {}
+export const Metadata = message<Metadata>("backup.Metadata", metadata);

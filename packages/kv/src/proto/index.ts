@@ -10,6 +10,7 @@ export * as health from "./health.ts";
 export * as importSstpb from "./import-sstpb.ts";
 export * as keyspacepb from "./keyspacepb.ts";
 export * as kvrpcpb from "./kvrpcpb.ts";
+export * as logbackuppb from "./logbackuppb.ts";
 export { elementsMax } from "./message.ts";
 export * as metaStoragepb from "./meta-storagepb.ts";
 export * as metapb from "./metapb.ts";

@@ -65,7 +65,7 @@ export type { Envelope } from "../multiraft/message-form.ts";
 export { isSlowScore } from "../multiraft/slow-score.ts";
 export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";
 export { type AgentDeps, runRecoveryAgent, waitForRebuild } from "../recovery/store-agent.ts";
-export type { BackupStorage } from "./backup/storage.ts";
+export type { BackupStorage, LogStorage, Zstd } from "./backup/storage.ts";
 export type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 export { initReplicatedStore } from "./regions/region-backend.ts";
 export { connectPlacement, type RemotePlacement } from "./remote-placement.ts";

@@ -3,11 +3,11 @@
 
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { isAbsolute, join, relative, resolve } from "node:path";
 import { openDestination } from "@sampan/backup";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { brpb } from "@sampan/kv/proto";
-import type { BackupStorage } from "@sampan/kv/store";
+import type { LogStorage } from "@sampan/kv/store";
 import type { S3Encryption } from "@sampan/oci/s3";
 import { withoutLinks } from "../config/backup.ts";
 import type { Kind } from "../config/kind.ts";
@@ -17,6 +17,7 @@ import {
   encryptionOf,
   kmsKeyId,
 } from "../config/s3-encryption.ts";
+import { zstd } from "./zstd.ts";
 
 export interface BackupDirectories {
   /** Null selects the default. */
@@ -29,7 +30,7 @@ export function openBackupStorage(
   env: Env,
   backend: brpb.StorageBackend | null,
   directories: BackupDirectories,
-): Promise<BackupStorage> {
+): Promise<LogStorage> {
   if (backend?.local != null) return openDirectory(env, backend.local.path, directories);
   if (backend?.s3 != null) return openBucket(env, backend.s3);
   return Promise.reject(
@@ -46,7 +47,7 @@ async function openDirectory(
   env: Env,
   root: string,
   directories: BackupDirectories,
-): Promise<BackupStorage> {
+): Promise<LogStorage> {
   const allowed = directories.allowed ?? defaultDirectories();
   const real = (path: string) => withoutLinks(resolve(path));
   const [data, parents] = [await real(directories.data), await Promise.all(allowed.map(real))];
@@ -71,14 +72,25 @@ async function openDirectory(
   // A link may be anywhere in a file's path.
   const checked = (name: string) => check(`${root}/${name}`);
   return {
+    zstd,
     async write(name, content) {
       // The destination writes the file in this folder first.
       await Promise.all([checked(name), checked(".partial")]);
       await destination.write(name, content).catch(rethrowDenied);
-      await Promise.all([dirname(join(root, name)), root].map(syncDirectory));
+      // The write may have created any of the folders above the file.
+      const folders = name
+        .split("/")
+        .map((_, depth, parts) => join(root, ...parts.slice(0, depth)));
+      await Promise.all(folders.map(syncDirectory));
     },
-    read: (name) => checked(name).then(() => destination.read(name).catch(rethrowDenied)),
+    read: (name, range) =>
+      checked(name).then(() => destination.read(name, range).catch(rethrowDenied)),
     size: (name) => checked(name).then(() => destination.size(name).catch(rethrowDenied)),
+    async *list(folder) {
+      await checked(folder);
+      yield* destination.list(folder);
+    },
+    remove: (name) => checked(name).then(() => destination.remove(name).catch(rethrowDenied)),
     close: () => destination.close(),
   };
 }
@@ -119,7 +131,7 @@ export function mayUseOwnIdentity(endpoint: string, variables: NodeJS.ProcessEnv
   return URL.parse(own)?.origin === origin;
 }
 
-async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
+async function openBucket(env: Env, s3: brpb.S3): Promise<LogStorage> {
   const { accessKey: accessKeyId, bucket, endpoint, prefix, secretAccessKey, sessionToken } = s3;
   const unsupported = {
     "storage-class": s3.storageClass,
@@ -147,7 +159,7 @@ async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
     );
   }
   const token = sessionToken === "" ? {} : { sessionToken };
-  return await openDestination(env, {
+  const destination = await openDestination(env, {
     s3: {
       bucket,
       prefix,
@@ -158,6 +170,7 @@ async function openBucket(env: Env, s3: brpb.S3): Promise<BackupStorage> {
       encryption: requestedEncryption(s3),
     },
   });
+  return { ...destination, zstd };
 }
 
 function requestedEncryption({ sse, sseKmsKeyId }: brpb.S3): S3Encryption | undefined {

@@ -97,10 +97,12 @@ export async function openStore(
   };
   const { engines, links, receives } = enginesOf(env, parts);
   const directories = { allowed: config.backupDirectories, data: parts.host.path };
+  const openStorage = (backend: brpb.StorageBackend | null) =>
+    openBackupStorage(env, backend, directories);
   const backups = {
     sstFiles: await openSstFiles(join(dirname(parts.directory), "sst-scratch")),
-    openStorage: (backend: brpb.StorageBackend | null) =>
-      openBackupStorage(env, backend, directories),
+    openStorage,
+    openLogStorage: openStorage,
   };
   const { inMemoryPessimisticLocks } = config;
   const store = await createStore(env, engines, { ...options, backups, inMemoryPessimisticLocks });

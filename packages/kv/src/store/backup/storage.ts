@@ -9,6 +9,8 @@ export interface BackupDeps {
   readonly sstFiles: SstFiles;
   /** The caller must close the result. */
   openStorage(backend: StorageBackend | null): Promise<BackupStorage>;
+  /** Like `openStorage`. Without it, the store can neither write nor restore a log backup. */
+  openLogStorage?(backend: StorageBackend | null): Promise<LogStorage>;
 }
 
 /** A directory, or a prefix in a bucket. */
@@ -23,6 +25,33 @@ export interface BackupStorage {
   /** Returns null if the file does not exist. */
   size(name: string): Promise<number | null>;
   close(): void;
+}
+
+export interface LogStorage extends BackupStorage {
+  readonly zstd: Zstd;
+  /** The range is not empty. The result is shorter if the file ends first. */
+  read(
+    name: string,
+    range?: { readonly start: number; readonly end: number },
+  ): Promise<AsyncIterable<Uint8Array> | null>;
+  /** Yields the name of every file below a folder, in any order. `folder` ends with "/". */
+  list(folder: string): AsyncIterable<string>;
+  /** Idempotent. */
+  remove(name: string): Promise<void>;
+}
+
+export interface Zstd {
+  /** Returns null if this runtime cannot compress. */
+  compress(content: Uint8Array): Promise<Uint8Array | null>;
+  /** Throws `corrupt` if the content is invalid or expands to more than `bytesMax`. */
+  decompress(content: Buffer, bytesMax: number): Promise<Buffer>;
+}
+
+export async function openLogStorage(
+  deps: BackupDeps,
+  backend: StorageBackend | null,
+): Promise<LogStorage> {
+  return await (deps.openLogStorage ?? unavailable)(backend);
 }
 
 function unavailable(): never {

@@ -3,7 +3,7 @@
 
 import { IoError } from "@sampan/env";
 import type { EngineIterator } from "../../../engine/engine.ts";
-import type { BackupDeps } from "../storage.ts";
+import type { BackupDeps, LogStorage } from "../storage.ts";
 
 type Row = readonly [key: string, value: string];
 
@@ -13,6 +13,7 @@ export interface MemoryBackups extends BackupDeps {
 
 export function createMemoryBackups(): MemoryBackups {
   const files = new Map<string, Buffer>();
+  const storage = createMemoryStorage(files);
   const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
   return {
     files,
@@ -32,15 +33,28 @@ export function createMemoryBackups(): MemoryBackups {
         };
       },
     },
-    openStorage: async () => ({
-      write: async (name, { stream }) => void files.set(name, await collect(stream)),
-      read: async (name) => {
-        const file = files.get(name);
-        return file === undefined ? null : piecesOf(file);
-      },
-      size: async (name) => files.get(name)?.length ?? null,
-      close: () => undefined,
-    }),
+    openStorage: async () => storage,
+    openLogStorage: async () => storage,
+  };
+}
+
+export function createMemoryStorage(files: Map<string, Buffer>): LogStorage {
+  return {
+    zstd: {
+      compress: async () => null,
+      decompress: () => Promise.reject(new IoError("corrupt", "invalid zstd data")),
+    },
+    write: async (name, { stream }) => void files.set(name, await collect(stream)),
+    async read(name, range) {
+      const file = files.get(name);
+      return file === undefined ? null : piecesOf(file.subarray(range?.start, range?.end));
+    },
+    size: async (name) => files.get(name)?.length ?? null,
+    async *list(folder) {
+      yield* [...files.keys()].filter((name) => name.startsWith(folder));
+    },
+    remove: async (name) => void files.delete(name),
+    close: () => undefined,
   };
 }
 
