@@ -1,6 +1,8 @@
 // Backup and restore of a whole cluster, through the requests that any client may send.
 
 export { type ClusterAccess, openClusterAccess } from "./cluster-access.ts";
+export { type ClusterEvent, checkFeed, followCluster } from "./feed/follow-cluster.ts";
+export { endProgress, holdMsDefault, reportProgress } from "./feed/progress.ts";
 export {
   type PdAdmin,
   type RestoreOptions,

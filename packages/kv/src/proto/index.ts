@@ -6,6 +6,7 @@ export * as coprocessor from "./coprocessor.ts";
 export * as driverpb from "./driverpb.ts";
 export * as errorpb from "./errorpb.ts";
 export * as etcdserverpb from "./etcdserverpb.ts";
+export * as feedpb from "./feedpb.ts";
 export * as health from "./health.ts";
 export * as importSstpb from "./import-sstpb.ts";
 export * as keyspacepb from "./keyspacepb.ts";

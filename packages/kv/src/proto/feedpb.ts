@@ -1,0 +1,43 @@
+// A store's change feed. The protocol is Sampan's own, and not compatible with TiCDC's.
+
+import { bool, bytes, many, uint64, type Values } from "./field.ts";
+import { message } from "./message.ts";
+import { service, stream } from "./service.ts";
+
+const followRequest = {
+  clusterId: uint64(1),
+  /** The client has every commit of the cluster up to this timestamp. */
+  checkpoint: uint64(2),
+};
+export interface FollowRequest extends Values<typeof followRequest> {}
+export const FollowRequest = message<FollowRequest>("sampan.FollowRequest", followRequest);
+
+const change = {
+  key: bytes(1),
+  startTs: uint64(2),
+  commitTs: uint64(3),
+  value: bytes(4),
+  isDeletion: bool(5),
+};
+export interface Change extends Values<typeof change> {}
+export const Change = message<Change>("sampan.Change", change);
+
+/** The keys are region keys. An empty `endKey` is the end of all keys. */
+const span = { startKey: bytes(1), endKey: bytes(2), fromTs: uint64(3), resolvedTs: uint64(4) };
+export interface Span extends Values<typeof span> {}
+export const Span = message<Span>("sampan.Span", span);
+
+/** At most one field is set. An empty response is a heartbeat. */
+const followResponse = {
+  changes: many(1, Change),
+  resolved: many(2, Span),
+  /** The GC safe point, if it has passed the checkpoint. The stream then ends. */
+  collectedTs: uint64(3),
+};
+export interface FollowResponse extends Values<typeof followResponse> {}
+export const FollowResponse = message<FollowResponse>("sampan.FollowResponse", followResponse);
+
+export const Feed = service("sampan.Feed", {
+  /** Each request gets one response, so the client decides how much is in flight. */
+  Follow: stream(FollowRequest, FollowResponse),
+});
