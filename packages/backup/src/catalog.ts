@@ -37,7 +37,8 @@ export interface BackupFolder {
 /** Returns the oldest first. */
 export async function listFolders(destination: Destination): Promise<BackupFolder[]> {
   const found = new Map<string, boolean>();
-  for await (const path of destination.list("backups/")) {
+  // The parts of a large backup have millions of files.
+  for await (const path of destination.list("backups/", 1)) {
     const id = path.split("/")[1] ?? "";
     if (isBackupId(id)) found.set(id, found.get(id) === true || path === manifestPath(id));
   }

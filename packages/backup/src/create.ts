@@ -4,7 +4,13 @@
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { blobsIn } from "./blobs.ts";
 import { listFolders } from "./catalog.ts";
-import { chunkTargetBytes, createChunkWriter, readSeries, type Series } from "./chunks.ts";
+import {
+  chunkTargetBytes,
+  createChunkWriter,
+  type Grouping,
+  readSeries,
+  type Series,
+} from "./chunks.ts";
 import { copyBlobs } from "./copy-blobs.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { deriveKeys, encryptionScheme, saltBytes } from "./encryption.ts";
@@ -27,6 +33,8 @@ export interface CreateOptions {
   readonly onProgress?: OnProgress | undefined;
   /** A smaller size for chunks than the default. */
   readonly chunkBytes?: number;
+  /** Smaller limits than the default. */
+  readonly grouping?: Grouping;
 }
 
 export interface CreateResult {
@@ -127,15 +135,16 @@ async function write(
   options: CreateOptions & { readonly id: string },
   signal: AbortSignal,
 ): Promise<BackupInfo> {
-  const { id, passphrase = null } = options;
+  const { id, grouping, passphrase = null } = options;
   const { counts } = meter;
   const salt = Buffer.from(env.random.bytes(saltBytes));
   const keys = passphrase === null ? null : await deriveKeys(passphrase, salt);
   const chunkBytes = Math.min(options.chunkBytes ?? chunkTargetBytes, chunkTargetBytes);
   // The list of blobs stays readable, so that pruning needs no passphrase.
   const blobSeries: Series = { destination, id, kind: "blobs", keys: null };
-  const blobWriter = createChunkWriter(blobSeries, chunkBytes);
-  const recordWriter = createChunkWriter({ destination, id, kind: "records", keys }, chunkBytes);
+  const blobWriter = createChunkWriter(blobSeries, chunkBytes, grouping);
+  const recordSeries: Series = { destination, id, kind: "records", keys };
+  const recordWriter = createChunkWriter(recordSeries, chunkBytes, grouping);
   let files = 0;
   meter.report("records");
   for await (const batch of session.items()) {

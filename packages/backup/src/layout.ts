@@ -99,9 +99,9 @@ export async function writeOwner(destination: Destination, owner: Owner): Promis
   await destination.sync();
 }
 
-export function refuseNewer(what: string, version: unknown): void {
-  if (typeof version !== "number" || version <= formatVersion) return;
-  const found = `${what} has backup format ${version}, but this version supports ${formatVersion}`;
+export function refuseNewer(what: string, version: unknown, newest: number = formatVersion): void {
+  if (typeof version !== "number" || version <= newest) return;
+  const found = `${what} has backup format ${version}, but this version supports ${newest}`;
   throw new IoError("newer-format", `${found}; upgrade Sampan`);
 }
 
@@ -114,4 +114,16 @@ export function parseObject(bytes: Buffer): Fields {
 
 export function fieldsOf(value: unknown): Fields {
   return typeof value === "object" && value !== null ? { ...value } : {};
+}
+
+export function isCount(value: unknown): value is number {
+  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
+}
+
+export function isListOf(
+  value: unknown,
+  lengthMax: number,
+  is: (item: unknown) => boolean,
+): boolean {
+  return Array.isArray(value) && value.length <= lengthMax && value.every(is);
 }

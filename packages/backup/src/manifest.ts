@@ -4,7 +4,7 @@
 import { timingSafeEqual } from "node:crypto";
 import { IoError } from "@sampan/env";
 import { computeDigest, parseDigest } from "@sampan/oci/model";
-import { type Chunk, chunkBytesMax, chunksMax } from "./chunks.ts";
+import { type ChunkList, isChunkList, isPart, storedBytes } from "./chunks.ts";
 import { type Destination, readWhole } from "./destinations/destination.ts";
 import { deriveKeys, encryptionScheme, type Keys } from "./encryption.ts";
 import {
@@ -12,13 +12,17 @@ import {
   fieldsOf,
   formatName,
   formatVersion,
+  isCount,
+  isListOf,
   manifestPath,
   parseObject,
   refuseNewer,
 } from "./layout.ts";
 import type { Origin } from "./source.ts";
 
-const manifestBytesMax = 32 * 1024 * 1024;
+/** Releases that cannot read parts refuse this format, and never prune such a backup. */
+const versionWithParts = 2;
+const manifestBytesMax = 40 * 1024 * 1024;
 export const missingBlobsMax = 10_000;
 
 export interface Contents {
@@ -41,8 +45,8 @@ export interface BackupInfo extends Contents {
 
 export interface Manifest extends Contents {
   readonly encryption: Encryption | null;
-  readonly recordChunks: readonly Chunk[];
-  readonly blobChunks: readonly Chunk[];
+  readonly recordChunks: ChunkList;
+  readonly blobChunks: ChunkList;
 }
 
 interface Encryption {
@@ -58,7 +62,9 @@ export interface StoredManifest {
 }
 
 export function encodeManifest(manifest: Manifest, keys: Keys | null): Buffer {
-  const fields = { format: formatName, version: formatVersion, ...manifest };
+  const hasParts = manifest.recordChunks.some(isPart) || manifest.blobChunks.some(isPart);
+  const version = hasParts ? versionWithParts : formatVersion;
+  const fields = { format: formatName, version, ...manifest };
   const body = Buffer.from(`${JSON.stringify(fields)}\n`);
   const seal = { digest: computeDigest(body), hmac: keys?.sign(body) ?? null };
   return Buffer.concat([body, Buffer.from(`${JSON.stringify(seal)}\n`)]);
@@ -78,7 +84,7 @@ export async function readManifest(
   const { digest, hmac } = parseObject(bytes.subarray(body.length));
   const fields = parseObject(body);
   // A newer format may seal its manifest differently, so the version comes first.
-  refuseNewer(what, fields["version"]);
+  refuseNewer(what, fields["version"], versionWithParts);
   if (digest !== computeDigest(body)) throw damaged("is truncated or altered");
   if (!isManifest(fields)) throw damaged("is malformed");
   if (fields.id !== id) throw damaged(`belongs to backup ${JSON.stringify(fields.id)}`);
@@ -106,8 +112,7 @@ export async function readManifest(
 
 export function describe(manifest: Manifest): BackupInfo {
   const { id, origin, records, files, blobs, blobBytes, missingBlobs } = manifest;
-  const chunks = [...manifest.recordChunks, ...manifest.blobChunks];
-  const metadataBytes = chunks.reduce((sum, { bytes }) => sum + bytes, 0);
+  const metadataBytes = storedBytes(manifest.recordChunks) + storedBytes(manifest.blobChunks);
   const encrypted = manifest.encryption !== null;
   return { id, origin, encrypted, records, files, blobs, blobBytes, metadataBytes, missingBlobs };
 }
@@ -116,14 +121,14 @@ function isManifest(fields: Fields): fields is Fields & Manifest {
   const { format, version, id, records, files, blobs, blobBytes, encryption } = fields;
   return (
     format === formatName &&
-    version === formatVersion &&
+    (version === formatVersion || version === versionWithParts) &&
     typeof id === "string" &&
     isOrigin(fields["origin"]) &&
     [records, files, blobs, blobBytes].every(isCount) &&
     (encryption === null || isEncryption(encryption)) &&
     isListOf(fields["missingBlobs"], missingBlobsMax, isDigest) &&
-    isListOf(fields["recordChunks"], chunksMax, isChunk) &&
-    isListOf(fields["blobChunks"], chunksMax, isChunk)
+    isChunkList(fields["recordChunks"]) &&
+    isChunkList(fields["blobChunks"])
   );
 }
 
@@ -144,19 +149,6 @@ function isEncryption(value: unknown): boolean {
   return scheme === encryptionScheme && typeof salt === "string" && typeof check === "string";
 }
 
-function isChunk(value: unknown): boolean {
-  const { bytes, digest } = fieldsOf(value);
-  return isCount(bytes) && bytes <= chunkBytesMax && isDigest(digest);
-}
-
 function isDigest(value: unknown): boolean {
   return typeof value === "string" && parseDigest(value).ok;
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
-}
-
-function isListOf(value: unknown, lengthMax: number, is: (item: unknown) => boolean): boolean {
-  return Array.isArray(value) && value.length <= lengthMax && value.every(is);
 }

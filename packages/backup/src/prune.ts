@@ -155,8 +155,7 @@ async function removeBlobs(
   const batch: string[] = [];
   async function removeBatch(): Promise<void> {
     await lock.confirm();
-    const results = await Promise.allSettled(batch.splice(0).map((at) => destination.remove(at)));
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    await removeAll(destination, batch.splice(0));
   }
   for await (const path of destination.list("blobs/")) {
     signal.throwIfAborted();
@@ -176,5 +175,14 @@ async function removeBlobs(
 }
 
 export async function removeFolder(destination: Destination, id: string): Promise<void> {
-  for await (const path of destination.list(backupFolder(id))) await destination.remove(path);
+  const batch: string[] = [];
+  for await (const path of destination.list(backupFolder(id))) {
+    if (batch.push(path) === removalsPerBatchMax) await removeAll(destination, batch.splice(0));
+  }
+  await removeAll(destination, batch);
+}
+
+async function removeAll(destination: Destination, paths: readonly string[]): Promise<void> {
+  const results = await Promise.allSettled(paths.map((path) => destination.remove(path)));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }

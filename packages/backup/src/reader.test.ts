@@ -104,10 +104,13 @@ test("a damaged manifest is listed as unreadable, and no older backup is used in
 
 test("a newer format is refused, in the manifest and in the marker", async () => {
   const { destination, files, rewrite } = await setUp();
-  const newer = { code: "newer-format", message: /format 2, but this version supports 1; upgrade/ };
-  rewrite({ version: 2 });
+  const newer = {
+    code: "newer-format",
+    message: /format 3, but this version supports \d; upgrade/,
+  };
+  rewrite({ version: 3 });
   await assert.rejects(restore(destination), newer);
-  files.set(markerPath, Buffer.from('{"format":"sampan-backup","version":2}'));
+  files.set(markerPath, Buffer.from('{"format":"sampan-backup","version":3}'));
   await assert.rejects(listBackups(destination), newer);
   await assert.rejects(backUp(createMemorySource(), destination), newer);
 });

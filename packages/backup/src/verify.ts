@@ -10,7 +10,7 @@ import {
   readStoredBlob,
 } from "./blobs.ts";
 import { findBackup } from "./catalog.ts";
-import { readChunk, readStoredChunk, type Series } from "./chunks.ts";
+import { locateChunks, readChunk, readStored, type Series } from "./chunks.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { blobPath } from "./layout.ts";
 import { type BackupInfo, describe } from "./manifest.ts";
@@ -62,13 +62,13 @@ export async function verifyBackup(
     counts.blobBytes = manifest.blobBytes;
 
     const records: Series = { destination, id, kind: "records", keys };
-    for (const [index, chunk] of manifest.recordChunks.entries()) {
+    for await (const chunk of locateChunks(records, manifest.recordChunks, note)) {
       signal.throwIfAborted();
       try {
         if (manifest.encryption !== null && keys === null) {
-          await readStoredChunk(records, index + 1, chunk);
+          await readStored(records, chunk);
         } else {
-          for await (const batch of readChunk(records, index + 1, chunk)) {
+          for await (const batch of readChunk(records, chunk)) {
             counts.records += batch.filter(({ type }) => type === "record").length;
           }
         }
@@ -103,9 +103,9 @@ export async function verifyBackup(
     };
     async function* listedBlobs(): AsyncGenerator<BlobItem> {
       const series: Series = { destination, id, kind: "blobs", keys: null };
-      for (const [index, chunk] of manifest.blobChunks.entries()) {
+      for await (const chunk of locateChunks(series, manifest.blobChunks, note)) {
         try {
-          yield* blobsIn(readChunk(series, index + 1, chunk));
+          yield* blobsIn(readChunk(series, chunk));
         } catch (error) {
           note(error);
         }

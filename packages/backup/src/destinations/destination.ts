@@ -15,8 +15,11 @@ export interface Destination {
   read(path: string): Promise<AsyncIterable<Uint8Array> | null>;
   /** Returns null if the file does not exist. */
   size(path: string): Promise<number | null>;
-  /** Yields the path of every file below a folder, in any order. `folder` is "" or ends with "/". */
-  list(folder: string): AsyncIterable<string>;
+  /**
+   * Yields the path of every file below a folder, in any order. `folder` is "" or ends with "/". Of a
+   * subfolder that is more than `depth` levels down, it may leave out all files but one.
+   */
+  list(folder: string, depth?: number): AsyncIterable<string>;
   /** Idempotent. */
   remove(path: string): Promise<void>;
   /** Makes all earlier writes and removals durable, also those of a process that was killed. */

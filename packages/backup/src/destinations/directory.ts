@@ -11,8 +11,8 @@ import type { Batches, ByteRange, RangedDestination, SizedStream } from "./desti
 const partialFolder = ".partial";
 /** File systems and file servers create these at the top of a volume. */
 const ignoredNames = [partialFolder, "lost+found", ".snapshot", ".zfs", ".DS_Store"];
-/** The layout has no folder deeper than `blobs/sha256/ab`. */
-const folderDepthMax = 3;
+/** The layout has no folder deeper than `backups/ID/parts/000001`. */
+const folderDepthMax = 4;
 const readBytes = 256 * 1024;
 
 /** The directory is created by the first write. */
@@ -64,14 +64,18 @@ export function createDirectoryDestination(directory: string): RangedDestination
     })();
   }
 
-  async function* list(folder: string): AsyncGenerator<string> {
+  async function* list(folder: string, depth = Number.POSITIVE_INFINITY): AsyncGenerator<string> {
     try {
       for await (const entry of (await unlessAbsent(opendir(join(root, folder)))) ?? []) {
         if (ignoredNames.includes(entry.name)) continue;
         // A backup may have been moved to another disk. Without its manifest it would be removed.
         const isLinkedBackup = entry.isSymbolicLink() && isBackupId(entry.name);
-        if (entry.isDirectory() || isLinkedBackup) yield* list(`${folder}${entry.name}/`);
-        else yield `${folder}${entry.name}`;
+        const path = `${folder}${entry.name}`;
+        const isFolder = entry.isDirectory() || isLinkedBackup;
+        for await (const file of isFolder ? list(`${path}/`, depth - 1) : [path]) {
+          yield file;
+          if (depth < 0) return;
+        }
       }
     } catch (error) {
       throw explain("list", folder, error);
@@ -80,8 +84,10 @@ export function createDirectoryDestination(directory: string): RangedDestination
 
   async function remove(path: string): Promise<void> {
     await rm(join(root, path), { force: true });
-    // The folder of a backup goes with its last file. Removing it fails while it has others.
-    if (/^backups\/.+\//.test(path)) await rmdir(dirname(join(root, path))).catch(() => undefined);
+    // A folder of a backup goes with its last file. Removing it fails while it has others.
+    for (let folder = dirname(path); folder.startsWith("backups/"); folder = dirname(folder)) {
+      await rmdir(join(root, folder)).catch(() => undefined);
+    }
   }
 
   async function syncFolder(folder: string, depth: number): Promise<void> {

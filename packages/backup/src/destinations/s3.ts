@@ -89,13 +89,19 @@ export async function openS3Destination(
     })();
   }
 
-  async function* list(folder: string): AsyncGenerator<string> {
-    const pages = objects.pages(prefix + folder);
+  async function* list(folder: string, depth = Number.POSITIVE_INFINITY): AsyncGenerator<string> {
+    let pages = objects.pages(prefix + folder);
     for (;;) {
       const page = await at(folder, () => pages.next());
       if (page.done) return;
       // Consoles represent a folder by an empty object whose key ends with a slash.
       for (const key of page.value.keys) if (!key.endsWith("/")) yield key.slice(prefix.length);
+      const last = page.value.keys.at(-1) ?? "";
+      const names = last.slice(prefix.length + folder.length).split("/");
+      if (!page.value.more || last.endsWith("/") || names.length <= depth + 1) continue;
+      // Keys are listed in order, and a tilde sorts after every name in the layout.
+      const after = `${prefix}${folder}${names.slice(0, depth + 1).join("/")}/~`;
+      if (after > last) pages = objects.pages(prefix + folder, after);
     }
   }
 

@@ -39,6 +39,19 @@ export function destinationConformance(
     assert.deepEqual(await pathsIn(destination, ""), ["a/c/d", "ab"]);
   });
 
+  test(`${name}: a backup with parts is restored, and is pruned without a trace`, async (t) => {
+    const destination = await open(t);
+    const contents = { records: { a: "1", b: "2", c: "3" }, files: {}, blobs: ["x"] };
+    const options = { keep: 1, chunkBytes: 1, grouping: { listedChunksMax: 0, partChunksMax: 2 } };
+    await backUp(createMemorySource(contents), destination, options);
+    const { id } = (await backUp(createMemorySource(contents), destination, options)).backup;
+    assert.deepEqual(await restore(destination), contents);
+    assert.deepEqual(
+      await pathsIn(destination, "backups/"),
+      await pathsIn(destination, `backups/${id}/`),
+    );
+  });
+
   test(`${name}: a stream that fails after its last byte changes nothing`, async (t) => {
     const destination = await open(t);
     for (const bytes of [0, 10, largeBytes]) {

@@ -12,9 +12,10 @@ import {
   recordFormat,
 } from "./records.ts";
 
-/** With the limit on a backup's size, these also bound the number of split keys. */
 const regionBytesDefault = 64 * 2 ** 20;
 const regionKeysMax = 640_000;
+/** At this number, every second key is dropped. The stores split the larger regions as they fill. */
+const splitKeysMax = 8_192;
 
 export interface RestorePlan extends ClusterRecord {
   readonly keys: Readonly<Record<KeyMode, number>>;
@@ -45,6 +46,7 @@ export async function planRestore(
   let hasTtl = false;
   const keys = { transactional: 0, raw: 0 };
   const splitKeys: Record<KeyMode, Uint8Array[]> = { transactional: [], raw: [] };
+  let scale = 1;
   let region = { bytes: 0, keys: 0 };
   for await (const items of reader.items()) {
     signal.throwIfAborted();
@@ -56,10 +58,14 @@ export async function planRestore(
       const mode = modeOfRow(row);
       keys[mode] += 1;
       hasTtl ||= expiresAtS !== 0n;
-      if (region.bytes >= regionBytes || region.keys >= regionKeysMax) {
+      if (region.bytes >= regionBytes * scale || region.keys >= regionKeysMax * scale) {
         // The copy does not pin the chunk.
         splitKeys[mode].push(Buffer.from(key));
         region = { bytes: 0, keys: 0 };
+        if (splitKeys[mode].length === splitKeysMax) {
+          splitKeys[mode] = splitKeys[mode].filter((_, index) => index % 2 === 1);
+          scale *= 2;
+        }
       }
       region.bytes += key.length + value.length;
       region.keys += 1;
