@@ -307,7 +307,7 @@ export const areas: readonly Area[] = [
       "packages/kv/src/proto",
       "packages/env",
     ],
-    types: ["packages/backup"],
+    types: ["packages/backup", "packages/kv/src/store/feed/change-feed.ts"],
     why: "a backup and a restore use only what any client may request",
   },
   {

@@ -20,6 +20,7 @@ export interface ClusterState {
   readonly gc: GcState | null;
   /** The kind of keys that an API V1 cluster has besides its own. */
   readonly strayKeys?: KeyMode | null;
+  readonly logBackups?: readonly LogBackupState[];
   readonly mutes: readonly Mute[];
   /** Set if PD lacks the endpoint. Replicas, slow disks, safe points and mutes are then unknown. */
   readonly isPartial?: true;
@@ -70,6 +71,23 @@ export interface GcState {
   /** The services whose safe points the txn safe point has reached. */
   readonly holders: readonly string[];
   readonly lagging?: LaggingRegion | null;
+}
+
+export interface LogBackupState {
+  readonly kind: "br" | "continuous";
+  /** The name of BR's task, or the destination of a continuous backup. */
+  readonly name: string;
+  /** The log has every commit up to this time, in Unix milliseconds. */
+  readonly checkpointMs: number;
+  readonly lagMs: number;
+  readonly isPaused: boolean;
+  /** The time since a continuous backup last reported. It is null for BR. */
+  readonly silentMs: number | null;
+  readonly error: string | null;
+  /** How much longer the safe point cannot pass the checkpoint. Null means forever. */
+  readonly heldMs: number | null;
+  /** True if the GC safe point has passed the checkpoint. */
+  readonly isCollected: boolean;
 }
 
 /** The region whose safe timestamp keeps the stores from collecting up to the GC safe point. */

@@ -1,31 +1,13 @@
 // The health checks of a cluster. PD's leader, a registry and `sampan doctor --pd` all run these.
 
-import { type Clock, errorCode, errorMessage, skewMsMax } from "@sampan/env";
-import {
-  type CheckInfo,
-  countOf,
-  type HealthCheck,
-  type Problem,
-  roughDuration,
-  shellWord,
-} from "@sampan/env/health";
+import { errorCode, errorMessage, skewMsMax } from "@sampan/env";
+import { countOf, type Problem, roughDuration, shellWord } from "@sampan/env/health";
 import { addressOf } from "../client/routing/placement.ts";
 import { collectorLifeTimeMs } from "../core/collector-service.ts";
 import { restoreMarksOf } from "../core/index.ts";
-import type { Validity } from "../rpc/peer-certificate.ts";
 import type { ClusterState, RegionSample, StoreState } from "./cluster-state.ts";
-
-export interface ClusterCheckDeps {
-  readonly clock: Pick<Clock, "now">;
-  /** Fails with the `IoError` `unavailable` if no PD leader responds. */
-  readonly state: () => Promise<ClusterState>;
-  /** Returns null if TLS is off or the node does not respond. */
-  readonly certificateOf: (address: string) => Promise<Validity | null>;
-  /** The path of the cluster's page, if there is a portal. */
-  readonly page?: string;
-}
-
-type ClusterCheck = HealthCheck<ClusterCheckDeps>;
+import { logBackupChecks } from "./log-backup.health.ts";
+import { type ClusterCheck, command, stateCheck, tlsNote } from "./state-check.ts";
 
 const recovery = "If nodes have lost their data, see `sampan kv recover --help`.";
 const dayMs = 86_400_000;
@@ -34,16 +16,6 @@ const blockedMs = 3_600_000;
 const freeShareMin = 0.15;
 /** A large disk with this much free space is not low, whatever its share. */
 const ampleBytes = 100 * 1024 ** 3;
-
-function stateCheck(
-  info: CheckInfo & Pick<ClusterCheck, "forMs">,
-  find: (state: ClusterState) => Problem[],
-): ClusterCheck {
-  return {
-    ...info,
-    run: async ({ page, state }) => find(await state()).map((problem) => ({ ...problem, page })),
-  };
-}
 
 const pdUnreachable: ClusterCheck = {
   name: "kv-pd-unreachable",
@@ -355,6 +327,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   shortOfReplicas,
   safePointStuck,
   gcBlocked,
+  ...logBackupChecks,
   mixedKeys,
   certificateExpiry,
 ];
@@ -393,15 +366,6 @@ function regionsOf({ count, ids }: RegionSample): string {
   const listed =
     ids.length === 0 ? "" : ` (ID ${ids.join(", ")}${count > ids.length ? ", …" : ""})`;
   return `${countOf(count, "region")}${listed}`;
-}
-
-function command({ members }: ClusterState, words: string): string {
-  const pd = shellWord(members.map(({ url }) => addressOf(url)).join(","));
-  return `\`sampan ${words} --pd ${pd}\`${tlsNote(members[0]?.url ?? "")}`;
-}
-
-function tlsNote(url: string): string {
-  return url.startsWith("https:") ? " (with your TLS flags)" : "";
 }
 
 function removal(state: ClusterState, name: string): string {

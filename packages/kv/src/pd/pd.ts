@@ -201,11 +201,10 @@ export async function createPlacementDriver(
   const isRecovering = (): boolean => recovery.lostStores.isRunning;
   const scheduling = await openScheduling(env, { ...parts, isRecovering }, placement);
   const { isStandalone, replicas, scheduler } = scheduling;
-  const heardAtMs = ({ id }: Pick<StoreMessage, "id">) => {
-    // Clients compare this with a timestamp, which may be ahead of the clock after a restore.
-    const latestMs = Math.max(oracle.wallMs(), physicalMs(oracle.last));
-    return replicas === 1 ? null : latestMs - scheduler.silenceMs(Number(id));
-  };
+  const timestampMs = () => Math.max(oracle.wallMs(), physicalMs(oracle.last));
+  // Clients compare this with a timestamp, which may be ahead of the clock after a restore.
+  const heardAtMs = ({ id }: Pick<StoreMessage, "id">) =>
+    replicas === 1 ? null : timestampMs() - scheduler.silenceMs(Number(id));
   const headers = new Headers(clusterId);
   const refusal = () => features.refusal("etcd");
   const etcd = await openEtcd(env, { clusterId, members, engine, refusal, safePoints, time });
@@ -214,7 +213,8 @@ export async function createPlacementDriver(
   const recovering = { clusterId, etcd, headers, oracle, replaceRecords, scheduler };
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
   const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved, safePoints };
-  const healthRoutes = createHealthRoutes(env.clock, { ...pages, gcLimit });
+  const observed = { ...pages, etcdKeys: etcd.keys, gcLimit, timestampMs };
+  const healthRoutes = createHealthRoutes(env.clock, observed);
   return {
     clusterId,
     timestamp: async () => {

@@ -55,6 +55,12 @@ export class RestoreGate {
     return this.#tryRefresh().then(() => this.#rejection());
   }
 
+  /** Like `check`, for a call that no restore makes. Returns the reason if it must be refused. */
+  async refusal(): Promise<string | null> {
+    if (this.#backupId !== null) await this.#tryRefresh();
+    return this.#rejection()?.regionError.message ?? null;
+  }
+
   /** Returns a retryable error if PD does not respond, and null otherwise. */
   async #tryRefresh(): Promise<Rejected | null> {
     try {

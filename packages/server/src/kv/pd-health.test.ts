@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { bindChecks, runChecks } from "@sampan/env/health";
 import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
+import { createHandlerTransport } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import {
   type ClusterCheckDeps,
@@ -13,7 +14,8 @@ import {
   stateRequest,
 } from "@sampan/kv/health";
 import { createPlacementDriver } from "@sampan/kv/pd";
-import { serveRpc } from "@sampan/kv/rpc";
+import { brpb, etcdserverpb } from "@sampan/kv/proto";
+import { routes, serveRpc } from "@sampan/kv/rpc";
 import { makeKeyPair } from "../http/testing/certificate.ts";
 import { runPdHealth } from "./pd-health.ts";
 
@@ -45,6 +47,36 @@ test("only the leader exports findings, and not those that are muted", async () 
   equal(await countAfter(60_000), 1);
   pd = null;
   equal(await countAfter(30_000), null);
+  stop.abort();
+  await world.drive(running);
+});
+
+test("only the leader exports the lag of a log backup", async () => {
+  const world = createSimulatedWorld(1);
+  const { env } = world;
+  const engine = createMemoryEngine(env, {});
+  const pd = await world.drive(createPlacementDriver(env, { engine, clientUrls: [] }));
+  await world.drive(pd.register({ id: 1, address: "store:20160", statusAddress: "", labels: {} }));
+  const served = routes(etcdserverpb.KV, pd.handlers.KV);
+  const etcd = createHandlerTransport(() => served)
+    .connect("pd")
+    .client(etcdserverpb.KV);
+  const task = { name: "pitr", startTs: await world.drive(pd.timestamp()) };
+  const key = Buffer.from("/tidb/br-stream/info/pitr");
+  await world.drive(etcd.Put({ key, value: brpb.StreamBackupTaskInfo.encode(task) }));
+  let leader: typeof pd | null = pd;
+  const stop = new AbortController();
+  const running = runPdHealth(env, { identity: null, leader: async () => leader }, stop.signal);
+  const lagAfter = async (ms: number) => {
+    await world.runUntil(world.nowMs() + ms);
+    return world.main.metrics.value("sampan_kv_log_backup_lag_seconds", {
+      kind: "br",
+      name: "pitr",
+    });
+  };
+  equal(Math.round(((await lagAfter(610_000)) ?? 0) / 60), 10);
+  leader = null;
+  equal(await lagAfter(30_000), null);
   stop.abort();
   await world.drive(running);
 });

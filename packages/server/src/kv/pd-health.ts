@@ -33,6 +33,10 @@ export function runPdHealth(
 ): Promise<void> {
   const { clock, log } = env;
   const publish = createHealthReporter(env);
+  const backupLag = env.metrics.gauge("sampan_kv_log_backup_lag_seconds", {
+    help: "Age of each log backup's checkpoint, on PD's leader.",
+    labels: ["kind", "name"],
+  });
   let latest: ClusterState;
   let monitor: HealthMonitor | null = null;
   const deps: ClusterCheckDeps = {
@@ -52,12 +56,16 @@ export function runPdHealth(
         log.debug("cannot read the cluster's state", { error: errorMessage(error) });
         return undefined;
       });
+    backupLag.reset();
     if (response?.status !== 200) {
       // The next leader reports the findings. They would be outdated if this member led again.
       monitor = null;
       return publish(local.findings());
     }
     latest = JSON.parse(response.body) as ClusterState;
+    for (const { kind, lagMs, name } of latest.logBackups ?? []) {
+      backupLag.set(lagMs / 1_000, { kind, name });
+    }
     monitor ??= createHealthMonitor(clock, checks);
     await monitor.refresh("due");
     const { mutes, nowMs } = latest;

@@ -21,14 +21,14 @@ import type {
 import { isSlowScore } from "../../multiraft/slow-score.ts";
 import type { ClockVotes } from "../clock-votes.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
-import type { GcApiDeps } from "../gc-api.ts";
 import type { GcLimit } from "../gc-limit.ts";
 import type { PdMembers } from "../pd-members.ts";
 import type { RegionsApiDeps } from "../regions-api.ts";
 import { silentMs } from "../scheduler.ts";
 import type { StoreMessage } from "../stores.ts";
+import { type LogBackupDeps, logBackupStates } from "./log-backups.ts";
 
-export interface ObserverDeps extends GcApiDeps, RegionsApiDeps {
+export interface ObserverDeps extends LogBackupDeps, RegionsApiDeps {
   readonly nowMs: () => number;
   readonly facts: ClusterFacts;
   readonly gcLimit: GcLimit;
@@ -78,6 +78,7 @@ export function createObserver(
       stores,
       regions: regionStates(deps, stores),
       gc: gcState(),
+      logBackups: logBackupStates(deps),
       strayKeys: deps.facts.strayMode,
     };
   };

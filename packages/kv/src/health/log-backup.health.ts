@@ -1,0 +1,122 @@
+// The health checks of BR's log backup tasks and of continuous backups. Each backup has at most one finding.
+
+import { type Problem, roughDuration, shellWord } from "@sampan/env/health";
+import type { ClusterState, LogBackupState } from "./cluster-state.ts";
+import { type ClusterCheck, command, stateCheck } from "./state-check.ts";
+
+const lagMsMax = 10 * 60_000;
+/** A running continuous backup reports every minute. */
+const silentMsMax = 5 * 60_000;
+
+type Condition = "broken" | "stopped" | "behind";
+
+const behind = stateCheck(
+  {
+    name: "kv-log-backup-behind",
+    severity: "warning",
+    description:
+      "A log backup is over 10 minutes behind. It is an error if the backup reports one.",
+    remedy: "Repair the destination, start stores that are down, and end long transactions.",
+  },
+  findIn("behind", (backup, state) => {
+    const needs = backup.kind === "br" ? "TiDB and all stores are" : "all stores are";
+    const steps =
+      backup.error === null
+        ? `Check that the destination accepts writes, ${needs} up, and no transaction stays open.`
+        : "Correct the error; the backup then catches up.";
+    return {
+      severity: backup.error === null ? "warning" : "error",
+      message: `${titleOf(backup)} is ${roughDuration(backup.lagMs)} behind${detailsOf(backup)}`,
+      remedy: `${steps} ${ending(backup, state)}`,
+    };
+  }),
+);
+
+const stopped = stateCheck(
+  {
+    name: "kv-log-backup-stopped",
+    severity: "error",
+    description:
+      "A log backup is paused, or has not run for 5 minutes. A pause without an error is a warning.",
+    remedy: "Correct any error and resume the backup, or end it.",
+  },
+  findIn("stopped", (backup, state) => {
+    const { error, isPaused } = backup;
+    const run = error === null ? "Run" : "Correct the error, and run";
+    return {
+      severity: isPaused && error === null ? "warning" : "error",
+      message: `${titleOf(backup)} is ${isPaused ? "paused" : "not running"}${detailsOf(backup)}`,
+      remedy: `${run} ${commandsOf(backup, state).resume}. ${ending(backup, state)}`,
+    };
+  }),
+);
+
+const broken = stateCheck(
+  {
+    name: "kv-log-backup-broken",
+    severity: "error",
+    description: "Garbage collection has passed a log backup's checkpoint.",
+    remedy: "Start a new log with a full backup, or end the backup.",
+  },
+  findIn("broken", (backup, state) => {
+    const { end, resume } = commandsOf(backup, state);
+    const time = new Date(backup.checkpointMs).toISOString();
+    return {
+      message: `${titleOf(backup)} ends at ${time}, and garbage collection has passed it${errorOf(backup)}.`,
+      remedy:
+        backup.kind === "br"
+          ? `Run ${end}, then \`br log start\` with a new destination, and \`br backup full\`.`
+          : `Run ${resume}, which starts over with a full backup. ${ending(backup, state)}`,
+    };
+  }),
+);
+
+export const logBackupChecks: readonly ClusterCheck[] = [behind, stopped, broken];
+
+function findIn(
+  condition: Condition,
+  describe: (backup: LogBackupState, state: ClusterState) => Omit<Problem, "object">,
+): (state: ClusterState) => Problem[] {
+  return (state) =>
+    (state.logBackups ?? [])
+      .filter((backup) => conditionOf(backup) === condition)
+      .map((backup) => ({
+        object: backup.name,
+        sinceMs: state.nowMs - backup.lagMs,
+        ...describe(backup, state),
+      }));
+}
+
+function conditionOf({ isCollected, isPaused, lagMs, silentMs }: LogBackupState): Condition | null {
+  if (isCollected) return "broken";
+  if (isPaused || (silentMs ?? 0) > silentMsMax) return "stopped";
+  return lagMs > lagMsMax ? "behind" : null;
+}
+
+function titleOf({ kind, name }: LogBackupState): string {
+  return kind === "br" ? `BR's log backup task ${name}` : `The continuous backup to ${name}`;
+}
+
+function errorOf({ error }: LogBackupState): string {
+  return error === null ? "" : ` (last error: ${error})`;
+}
+
+/** Ends the sentence, and adds how much time is left. */
+function detailsOf(backup: LogBackupState): string {
+  const { heldMs } = backup;
+  if (heldMs === null) return `${errorOf(backup)}.`;
+  const when = heldMs === 0 ? "at any time" : `in ${roughDuration(heldMs)}`;
+  return `${errorOf(backup)}. Garbage collection may break its log ${when}.`;
+}
+
+function ending(backup: LogBackupState, state: ClusterState): string {
+  return `If it is no longer wanted, run ${commandsOf(backup, state).end}.`;
+}
+
+function commandsOf({ kind, name }: LogBackupState, state: ClusterState) {
+  const br = (verb: string) => command(state, `log ${verb} --task-name ${shellWord(name)}`, "br");
+  const own = (flag: string) => command(state, `kv backup ${shellWord(name)} ${flag}`);
+  return kind === "br"
+    ? { resume: br("resume"), end: br("stop") }
+    : { resume: `${own("--continuous")} as before`, end: own("--end-continuous") };
+}
