@@ -41,8 +41,6 @@ export function serveCall(
   stream: ServerHttp2Stream,
   headers: IncomingHttpHeaders,
 ): void {
-  // A stream that fails is also closed, which cancels its call.
-  stream.on("error", () => undefined);
   if (!isOpen(stream)) return;
   if (headers["content-type"]?.startsWith("application/grpc") !== true) {
     stream.respond({ ":status": 415 }, { endStream: true });

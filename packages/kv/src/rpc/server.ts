@@ -7,6 +7,7 @@ import type { Env } from "@sampan/env";
 import { openPort, type PortAddress, type PortOptions, type ServerIdentity } from "./port.ts";
 import type { Route } from "./routes.ts";
 import { serveCall } from "./server-call.ts";
+import { closeAfterGoaway, isClosing } from "./session-close.ts";
 
 export { messageBytesMax } from "./framing.ts";
 export { CallRefused } from "./handlers.ts";
@@ -58,6 +59,7 @@ export async function serveRpc(
   const sessions = new Set<Http2Session>();
   server.on("session", (session) => {
     if (session.destroyed) return;
+    closeAfterGoaway(env.clock, session);
     sessions.add(session);
     session.once("close", () => sessions.delete(session));
     session.once("connect", () => {
@@ -68,8 +70,11 @@ export async function serveRpc(
   const lastStreamId = 2 * (options.callsMax ?? callsMaxDefault) - 1;
   server.on("stream", (stream, headers) => {
     const { id = 0, session } = stream;
+    // A stream that fails is also closed, which cancels its call.
+    stream.on("error", () => undefined);
+    if (session === undefined || isClosing(session)) return;
     serveCall(env, byPath, stream, headers);
-    if (id >= lastStreamId) session?.close();
+    if (id >= lastStreamId) session.close();
   });
   const sockets = new Set<Socket>();
   const calls = (socket: Socket): void => {
