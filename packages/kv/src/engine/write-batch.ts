@@ -157,6 +157,16 @@ export function eachKey(encoded: Uint8Array, visit: (change: KeyChange) => void)
   for (let left = countOf(encoded); left > 0; left--) visit(reader.keyChange());
 }
 
+/** Visits the puts of one family in order. The keys and values are views of the batch. */
+export function eachPut(
+  encoded: Uint8Array,
+  family: Family,
+  visit: (key: Buffer, value: Buffer) => void,
+): void {
+  const reader = new BatchReader(encoded);
+  for (let left = countOf(encoded); left > 0; left--) reader.visitPut(family, visit);
+}
+
 /** Visits the deletes and range deletes in order. The keys are views of the batch. */
 export function eachDeletion(encoded: Uint8Array, visit: (change: WriteBatchEntry) => void): void {
   const reader = new BatchReader(encoded);
@@ -235,6 +245,19 @@ class BatchReader {
     this.#skip();
     this.#skip();
     return true;
+  }
+
+  /** Moves past the next change, and visits it if it is a put in the family. */
+  visitPut(wanted: Family, visit: (key: Buffer, value: Buffer) => void): void {
+    const tag = this.#byte();
+    const isDefault = tag === tags.put || tag === tags.delete || tag === tags.deleteRange;
+    const family = isDefault ? "default" : this.#family();
+    if (family === wanted && (tag === tags.put || tag === familyTags.put)) {
+      visit(this.#bytes(), this.#bytes());
+      return;
+    }
+    this.#skip();
+    if (tag !== tags.delete && tag !== familyTags.delete) this.#skip();
   }
 
   #skip(): void {

@@ -7,8 +7,10 @@ import type { ApiVersion, Timestamp } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { withWrites } from "../engine/with-writes.ts";
 import { eachKey } from "../engine/write-batch.ts";
+import { Bypasses } from "./feed/bypasses.ts";
 import { awaitEarlierWrites, GarbageIndex } from "./garbage-index.ts";
 import { ExpiredRows } from "./raw/expired-rows.ts";
+import { isBypassKey } from "./store-records.ts";
 import { CommitBound } from "./transactional/commit-bound.ts";
 import { HeldLocks } from "./transactional/held-locks.ts";
 import { HotRows } from "./transactional/hot-rows.ts";
@@ -23,6 +25,11 @@ type LockChange =
   | { readonly type: "put" | "delete"; readonly name: string }
   | { readonly type: "delete-range"; readonly from: string; readonly to: string };
 
+export interface WriteObserver {
+  /** Called in the tick in which an encoded batch is submitted. It is valid only during the call. */
+  observe(batch: Buffer, written: Promise<void>): void;
+}
+
 export class Applier {
   /** The engine that the rest of the store uses. It reads from the disk, and writes through `write`. */
   readonly engine: Engine;
@@ -36,6 +43,9 @@ export class Applier {
   readonly versions = new GarbageIndex();
   /** Where raw values will expire. */
   readonly expiry: ExpiredRows;
+  readonly bypasses: Bypasses;
+  /** The consumers of the change feed. */
+  readonly observers = new Set<WriteObserver>();
   readonly #clock: Clock;
   readonly #disk: Engine;
   readonly #bound = new CommitBound();
@@ -45,6 +55,7 @@ export class Applier {
     this.#clock = clock;
     this.#disk = disk;
     this.expiry = new ExpiredRows(clock, apiVersion);
+    this.bypasses = new Bypasses(clock, disk);
     this.engine = withWrites(disk, (batch, options) => this.write(batch, options));
   }
 
@@ -92,10 +103,13 @@ export class Applier {
         hot.note(key, timestamp);
         if (timestamp > last) last = timestamp;
       } else if (family === "write") hot.note(key, 0n);
+      else if (family === "raft" && isBypassKey(key)) this.bypasses.note();
     });
     this.expiry.note(batch);
     const bound = this.#bound.raise(batch, last);
-    await this.#disk.write(batch, options);
+    const written = this.#disk.write(batch, options);
+    for (const observer of this.observers) observer.observe(batch.encoded(), written);
+    await written;
     hot.finishWrite(write);
     if (bound !== null) this.#bound.keep(bound);
     // Apply in order: one batch may delete a key's lock and then put another.

@@ -34,6 +34,8 @@ export type SweepSegment = (range: DataRange, rowsMax: number) => Promise<Swept>
 export class GarbageIndex {
   readonly #segments: Segment[];
   readonly #end: string;
+  /** The segment of the sweep in progress, whose `due` is not known yet. */
+  #sweeping: Segment | null = null;
 
   /** The index covers the keys [start, end), by default all data keys. */
   constructor(start = "z", end = "{") {
@@ -44,6 +46,27 @@ export class GarbageIndex {
   /** Records a row. Call it in the tick in which its write is submitted to the engine. */
   // hot path
   note(key: Buffer, due: bigint): void {
+    const segment = this.#segments[this.#indexOf(key)];
+    if (segment !== undefined && due < segment.due) segment.due = due;
+  }
+
+  /** Returns the first part of the range that may have a row which is still to become due, or null. */
+  firstPending({ lower, upper }: DataRange): DataRange | null {
+    const end = upper.toString("latin1");
+    const first = this.#indexOf(lower);
+    for (let at = first; ; at++) {
+      const segment = this.#segments[at];
+      if (segment === undefined || segment.start >= end) return null;
+      if (segment.due === never && segment !== this.#sweeping) continue;
+      const next = this.#segments[at + 1]?.start ?? end;
+      return {
+        lower: at === first ? lower : Buffer.from(segment.start, "latin1"),
+        upper: next < end ? Buffer.from(next, "latin1") : upper,
+      };
+    }
+  }
+
+  #indexOf(key: Buffer): number {
     const segments = this.#segments;
     const name = key.toString("latin1");
     let low = 0;
@@ -52,8 +75,7 @@ export class GarbageIndex {
       if ((segments[middle]?.start ?? "") <= name) low = middle;
       else high = middle - 1;
     }
-    const segment = segments[low];
-    if (segment !== undefined && due < segment.due) segment.due = due;
+    return low;
   }
 
   /** Sweeps the segments that are due at `now`. Only one sweep may run at a time. */
@@ -70,6 +92,7 @@ export class GarbageIndex {
       const rowsMax = segments.length < segmentsMax ? segmentRows : Number.POSITIVE_INFINITY;
       // Writes from here on lower it again, and the sweep sees all earlier ones.
       segment.due = never;
+      this.#sweeping = segment;
       let swept: Swept;
       try {
         await awaitEarlierWrites(engine);
@@ -77,6 +100,8 @@ export class GarbageIndex {
       } catch (error) {
         segment.due = 0n;
         throw error;
+      } finally {
+        this.#sweeping = null;
       }
       if (swept.due < segment.due) segment.due = swept.due;
       if (swept.rest !== null) {

@@ -19,6 +19,7 @@ import type { MixedRows } from "./key-mode/mixed-rows.ts";
 import type { StoreMode } from "./key-mode/store-mode.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import { regionToWire } from "./regions/region-message.ts";
+import { putBypass } from "./store-records.ts";
 import type { StoreRegions } from "./store-regions.ts";
 import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 
@@ -71,6 +72,7 @@ export function createRangeCalls(deps: RangeCallDeps) {
     for (const family of families) {
       if (family !== "raft") batch.deleteRange(family, bound(startKey), bound(endKey));
     }
+    putBypass(batch);
     await engine.write(batch, { sync: true });
     deps.scheduler.memoryLocks.deleteRange({ lower: bound(startKey), upper: bound(endKey) });
     return {};

@@ -10,6 +10,7 @@
 //   01 64 | region id (u64)        the version (u64) of a frozen region whose merge is in doubt
 //   01 66 | timestamp (u64)        a safe point that GC has used; the highest one counts
 //   01 69 | file | chunk           rows that wait to be ingested (import/staged-files.ts)
+//   01 6e | timestamp (u64)        a change without a transaction (feed/bypasses.ts)
 //
 // The first two keys are those that TiKV's components/keys uses for the same purpose.
 
@@ -25,7 +26,7 @@ import {
   timestampBytes,
   timestampMax,
 } from "../core/index.ts";
-import type { Engine, EngineSnapshot, WriteBatch } from "../engine/engine.ts";
+import type { Engine, EngineSnapshot, IterateOptions, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Message } from "../proto/codec.ts";
 import { bool, one, string, uint64, type Values } from "../proto/field.ts";
@@ -71,6 +72,8 @@ const doubtsStart = Buffer.of(0x01, 0x64);
 const doubtsEnd = Buffer.of(0x01, 0x65);
 const safePointsStart = Buffer.of(0x01, 0x66);
 const safePointsEnd = Buffer.of(0x01, 0x67);
+const bypassesStart = Buffer.of(0x01, 0x6e);
+const bypassesEnd = Buffer.of(0x01, 0x6f);
 
 /** Returns null if the store is not initialized. */
 export async function readStoreRecord(engine: Engine): Promise<StoreRecord | null> {
@@ -133,19 +136,25 @@ export function putCommitBound(batch: WriteBatch, bound: Timestamp): void {
 }
 
 /** Returns the stored safe points in ascending order. */
-export async function readSafePoints(
+export function readSafePoints(
   engine: Engine,
   snapshot: EngineSnapshot | null,
 ): Promise<Timestamp[]> {
-  const safePoints: Timestamp[] = [];
-  const bounds = { lower: safePointsStart, upper: safePointsEnd, reverse: false, snapshot };
-  const rows = engine.iterate("raft", bounds);
+  return readTimestampKeys(engine, { lower: safePointsStart, upper: safePointsEnd, snapshot });
+}
+
+async function readTimestampKeys(
+  engine: Engine,
+  bounds: Omit<IterateOptions, "reverse">,
+): Promise<Timestamp[]> {
+  const timestamps: Timestamp[] = [];
+  const rows = engine.iterate("raft", { ...bounds, reverse: false });
   try {
-    while (await rows.next()) safePoints.push(readTimestamp(rows.key, safePointsStart.length));
+    while (await rows.next()) timestamps.push(readTimestamp(rows.key, bounds.lower.length));
   } finally {
     rows.close();
   }
-  return safePoints;
+  return timestamps;
 }
 
 /** The timestamp is in the key, so that a Raft snapshot cannot replace it with a lower one. */
@@ -159,6 +168,34 @@ export function deleteSafePoint(batch: WriteBatch, safePoint: Timestamp): void {
 
 function safePointKey(safePoint: Timestamp): Buffer {
   return Buffer.concat([safePointsStart, encodeTimestamp(safePoint)]);
+}
+
+/** The timestamp of a bypass that the store has yet to date. */
+export const undated = timestampMax;
+
+/** Returns the marks of bypasses in ascending order. */
+export function readBypasses(
+  engine: Engine,
+  snapshot: EngineSnapshot | null,
+): Promise<Timestamp[]> {
+  return readTimestampKeys(engine, { lower: bypassesStart, upper: bypassesEnd, snapshot });
+}
+
+/** Every batch that changes what transactional reads see, other than by a commit, must have this mark. */
+export function putBypass(batch: WriteBatch, timestamp: Timestamp = undated): void {
+  batch.put("raft", bypassKey(timestamp), Buffer.alloc(0));
+}
+
+export function deleteBypass(batch: WriteBatch, timestamp: Timestamp): void {
+  batch.delete("raft", bypassKey(timestamp));
+}
+
+export function isBypassKey(key: Buffer): boolean {
+  return key[0] === bypassesStart[0] && key[1] === bypassesStart[1];
+}
+
+function bypassKey(timestamp: Timestamp): Buffer {
+  return Buffer.concat([bypassesStart, encodeTimestamp(timestamp)]);
 }
 
 /** Builds the initial state of a store: one region for all keys, and no commits. */

@@ -18,6 +18,9 @@ import { createServeRegion } from "./backup/own-requests.ts";
 import { type BackupDeps, noBackups } from "./backup/storage.ts";
 import { createCoprocessorCommand } from "./coprocessor/command.ts";
 import { Dispatcher } from "./dispatch.ts";
+import type { ChangeFeed } from "./feed/change-feed.ts";
+import type { FeedLimits } from "./feed/consumer-feed.ts";
+import { createChangeFeed } from "./feed/store-feed.ts";
 import { Flashback } from "./flashback/flashback.ts";
 import { collectGarbage } from "./garbage.ts";
 import { limitToLocks } from "./gc-limit.ts";
@@ -100,6 +103,8 @@ export interface StoreOptions {
   readonly splitLimits?: SplitLimits;
   /** The limits on what one read may return. */
   readonly responseLimits?: ResponseLimits;
+  /** The limits on what the change feed holds for each consumer. */
+  readonly feedLimits?: FeedLimits;
   /** The most threads that evaluate large coprocessor requests. If absent, this thread does. */
   readonly queryThreads?: number;
   /** The memory for large coprocessor requests and their threads. By default there is no limit. */
@@ -161,6 +166,8 @@ export interface Store {
    * another store's wait closes, or null.
    */
   answerWait(request: WaitRequest): readonly Wait[] | null;
+  /** The commits of the regions that this store leads. The store must be running. */
+  readonly feed?: ChangeFeed;
   readonly tikv: Handlers<(typeof Tikv)["methods"]>;
   readonly backup: Handlers<(typeof Backup)["methods"]>;
   readonly importSst: Handlers<(typeof ImportSST)["methods"]>;
@@ -214,6 +221,7 @@ export async function createStore(
   };
   const leader = backend.lead({ syncMaxTs, times: scheduler.times });
   const stale = new StaleReads(env, { storeId: record.id, backend, placement, scheduler });
+  const feed = createChangeFeed(env, { backend, keyMode, scheduler, stale }, options.feedLimits);
   const stop = new AbortController();
   const sampler = new LoadSampler(env.random, apiVersion);
   const dispatcher = new Dispatcher(env, {
@@ -270,6 +278,7 @@ export async function createStore(
         keyMode.run(signal),
         timeSync.run(signal),
         applier.run(signal),
+        applier.bypasses.run(() => placement.timestamp(), signal),
         importer.run(signal),
         backend.run(signal),
         stale.run(signal, resolveLocks ?? null, lockGraceMs),
@@ -295,6 +304,7 @@ export async function createStore(
     },
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,
+    feed,
     tikv: createTikvService({ ...service, raw: raw.calls }),
     backup: backup.handlers,
     importSst: importer.handlers,

@@ -22,8 +22,11 @@ export interface ResolvedSpan {
 export type FeedEvent =
   | { readonly type: "changes"; readonly changes: readonly Change[] }
   | { readonly type: "resolved"; readonly spans: readonly ResolvedSpan[] }
-  /** The last event: garbage collection has passed the checkpoint, so commits may be gone. */
-  | { readonly type: "collected"; readonly safePoint: Timestamp };
+  /**
+   * The last event: garbage collection has passed the checkpoint, so commits may be gone. For `isBypass`,
+   * see `endsAtBypass`. Either way, the consumer needs a full copy from `safePoint` or later.
+   */
+  | { readonly type: "collected"; readonly safePoint: Timestamp; readonly isBypass?: boolean };
 
 export interface FeedRequest {
   /**
@@ -31,12 +34,18 @@ export interface FeedRequest {
    * a region that is new on this store starts with a scan from here.
    */
   checkpoint(): Timestamp;
+  /**
+   * Imports, deletions of ranges and forced recoveries bypass transactions, and are not changes. If this
+   * is true, one that may be later than the checkpoint ends the feed with `collected`.
+   */
+  readonly endsAtBypass?: boolean;
 }
 
 export interface ChangeFeed {
   /**
    * Follows splits, merges and changes of leader until the signal is aborted. A slow consumer never delays
-   * a write: the feed drops what it cannot hold, and scans for it later.
+   * a write: the feed drops what it cannot hold, and scans for it later. Fails with an `IoError` if the
+   * store has too many consumers (`busy`) or cannot read or write.
    */
   follow(request: FeedRequest, signal: AbortSignal): AsyncIterable<FeedEvent>;
 }

@@ -22,6 +22,7 @@ import type { Context, DeleteRangeRequest } from "../../proto/kvrpcpb.ts";
 import type { Rejected } from "../commands.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
 import { clipRange, type RegionGuard } from "../regions/region-guard.ts";
+import { putBypass } from "../store-records.ts";
 import type { StoreMode } from "./store-mode.ts";
 
 interface MixedRowsDeps {
@@ -112,8 +113,12 @@ export class MixedRows {
   }
 
   async #deleteVersions(range: DataRange, write: Writer): Outcome {
+    const writeMarked: Writer = (batch) => {
+      if (batch.count > 0) putBypass(batch);
+      return write(batch);
+    };
     for (const family of ["lock", "write"] as const) {
-      const rejected = await this.#deleteRows(family, range, write, deleteRecord);
+      const rejected = await this.#deleteRows(family, range, writeMarked, deleteRecord);
       if (rejected !== null) return rejected;
     }
     this.#deps.backend.memoryLocks.deleteRange(range);

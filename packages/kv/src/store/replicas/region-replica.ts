@@ -17,8 +17,10 @@ import { deleteRows, type GroupRange, type StateMachine } from "../../multiraft/
 import { regionFromWire } from "../regions/region-message.ts";
 import {
   decodeRegion,
+  putBypass,
   putRegion,
   putSafePoint,
+  readBypasses,
   readRegion,
   readSafePoints,
 } from "../store-records.ts";
@@ -117,6 +119,8 @@ export class RegionReplica implements StateMachine {
     // The rows may have been collected at a safe point that the receiver cannot get from PD.
     const safePoint = (await readSafePoints(this.#parts.data, view)).at(-1);
     if (safePoint !== undefined) putSafePoint(batch, safePoint);
+    const bypass = (await readBypasses(this.#parts.data, view)).at(-1);
+    if (bypass !== undefined) putBypass(batch, bypass);
     return regionRange(region);
   }
 

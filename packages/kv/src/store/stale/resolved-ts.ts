@@ -13,6 +13,7 @@ import {
   type Timestamp,
   timestampMax,
 } from "../../core/index.ts";
+import { withoutRawRows } from "../key-mode/without-raw-rows.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { KeyLock } from "../transactional/read-times.ts";
 import { walkStoredLocks } from "../transactional/stored-locks.ts";
@@ -92,10 +93,12 @@ function oldestOf(locks: KeyLock[]): KeyLock[] {
 
 /** Visits the locks that the engine shows in the caller's tick. */
 async function eachStoredLock(
-  { engine, env, locks }: TxnScheduler,
+  { applier, env, locks }: TxnScheduler,
   visit: (lock: KeyLock) => void,
 ): Promise<void> {
   if (locks.areNone) return;
+  // A raw cluster may have keys in the lock CF.
+  const engine = withoutRawRows(applier.engine, env.clock, { mayBeMixed: true, isMixed: false });
   const snapshot = engine.snapshot();
   try {
     const range = { ...dataRange(Buffer.alloc(0), null), snapshot };

@@ -80,6 +80,7 @@ export class StaleReads {
   readonly #gcRequests = { started: 0, answered: 0 };
   readonly #rounds = new SingleFlight<null, Round>();
   #rangesDueMs = 0;
+  #refreshDueMs = 0;
 
   constructor(env: Env, deps: StaleReadsDeps) {
     this.#env = env;
@@ -117,10 +118,22 @@ export class StaleReads {
     for (const { endKey, id, startKey } of backend.held.all) {
       if (start !== null && endKey !== null && Buffer.compare(endKey, start) <= 0) continue;
       if (end !== null && Buffer.compare(startKey, end) >= 0) break;
-      const safeTs = this.#safeTs(id);
+      const safeTs = this.safeTs(id);
       if (safeTs !== 0n && (least === 0n || safeTs < least)) least = safeTs;
     }
     return least;
+  }
+
+  /** Runs an extra round in a standalone store, whose periodic ones are rare. */
+  async refresh(): Promise<void> {
+    const { clock } = this.#env;
+    if (this.#deps.backend.isReplicated || clock.monotonic() < this.#refreshDueMs) return;
+    try {
+      const round = await this.#advance();
+      this.#refreshDueMs = clock.monotonic() + pauseAfter(round);
+    } catch (error) {
+      ignoreIoError(error);
+    }
   }
 
   /** Advances the timestamps and reports them to PD until the signal is aborted. */
@@ -139,11 +152,10 @@ export class StaleReads {
       if (clock.monotonic() < pausedUntilMs) return;
       try {
         const round = await this.#advance();
-        const pauseMs = Math.min(round.scanMs * scanPauseFactor, scanPauseMsMax);
-        pausedUntilMs = clock.monotonic() + pauseMs;
+        pausedUntilMs = clock.monotonic() + pauseAfter(round);
         abandoned?.check(round, signal);
         let least = round.timestamp;
-        for (const { id } of backend.held.all) least = earliest(least, this.#safeTs(id));
+        for (const { id } of backend.held.all) least = earliest(least, this.safeTs(id));
         if (least > 0n) await placement.reportSafeTs?.(storeId, least);
         await this.#advanceClusterSafeTs();
       } catch (error) {
@@ -161,7 +173,7 @@ export class StaleReads {
   async #advanceClusterSafeTs(): Promise<void> {
     const { backend, placement, scheduler, storeId } = this.#deps;
     const ranges = backend.held.all.map(({ endKey, id, startKey }) => {
-      return { startKey, endKey: endKey ?? noKey, safeTs: this.#safeTs(id) };
+      return { startKey, endKey: endKey ?? noKey, safeTs: this.safeTs(id) };
     });
     let { safeTs } = safeEverywhere(ranges);
     const nowMs = this.#env.clock.monotonic();
@@ -189,7 +201,7 @@ export class StaleReads {
     const readTs = "version" in request ? request.version : request.startTs;
     const { held, safeTsPeers: peers } = this.#deps.backend;
     const id = Number(context?.regionId);
-    const safeTs = this.#safeTs(id);
+    const safeTs = this.safeTs(id);
     const place = { regionId: BigInt(id), peerId: context?.peer?.id ?? 0n, safeTs };
     const message = `the replica of region ${id} is not ready for a stale read at ${readTs}`;
     const notReady = { regionError: { message, dataIsNotReady: place } };
@@ -237,7 +249,7 @@ export class StaleReads {
   }
 
   /** Returns 0 if the replica cannot serve stale reads. */
-  #safeTs(id: RegionId): Timestamp {
+  safeTs(id: RegionId): Timestamp {
     const replica = this.#deps.backend.safeTsPeers.readable(id);
     return replica === null || !this.#knowsGc(id) ? 0n : this.#current.of(id, replica.visibleIndex);
   }
@@ -260,6 +272,10 @@ export class StaleReads {
     this.#ingested = ingested;
     this.#safe.setRegions(this.#regions, this.#gcRequests.started, mayBeRestored);
   }
+}
+
+function pauseAfter({ scanMs }: Round): number {
+  return Math.min(scanMs * scanPauseFactor, scanPauseMsMax);
 }
 
 function firstKeyOf(request: RequestOf<ReadName>): Uint8Array {

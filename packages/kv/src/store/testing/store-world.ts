@@ -10,6 +10,7 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import type { BackupDeps } from "../backup/storage.ts";
+import type { FeedLimits } from "../feed/consumer-feed.ts";
 import { regionToWire } from "../regions/region-message.ts";
 import type { ResponseLimits } from "../response-limits.ts";
 import { type ApiVersion, createStore, type SplitLimits, type Store } from "../store.ts";
@@ -39,6 +40,7 @@ export interface StoreWorldOptions {
   readonly apiVersion?: ApiVersion;
   readonly splitLimits?: SplitLimits;
   readonly responseLimits?: ResponseLimits;
+  readonly feedLimits?: FeedLimits;
   readonly inMemoryPessimisticLocks?: boolean;
   readonly backups?: BackupDeps;
   readonly isDiskFull?: () => boolean;

@@ -4,6 +4,7 @@ import { dataRange } from "../../core/index.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { limitToLocks } from "../gc-limit.ts";
 import { clipRange } from "../regions/region-guard.ts";
+import { putBypass } from "../store-records.ts";
 import { collectVersions } from "./collect-versions.ts";
 import type { TxnCommand } from "./txn-scheduler.ts";
 
@@ -34,6 +35,7 @@ export const deleteRange: TxnCommand<"deleteRange"> = async (scheduler, request)
   for (const family of ["lock", "write", "default"] as const) {
     batch.deleteRange(family, lower, upper);
   }
+  putBypass(batch);
   await scheduler.proposer.propose(context, batch);
   scheduler.memoryLocks.deleteRange({ lower, upper });
   return {};

@@ -25,6 +25,7 @@ import type { PlacementDriver } from "../placement.ts";
 import { type Proposer, regionIdOf } from "../regions/propose.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
 import { type ResponseLimits, responseLimitsDefault } from "../response-limits.ts";
+import { putBypass } from "../store-records.ts";
 import type { LocalRows } from "./collect-versions.ts";
 import type { WaitWatcher } from "./deadlocks.ts";
 import type { HeldLocks } from "./held-locks.ts";
@@ -245,6 +246,7 @@ export class TxnScheduler {
       if (modify.type === "put") batch.put(modify.family, modify.key, modify.value);
       else batch.delete(modify.family, modify.key);
     }
+    if (decided.isImported === true) putBypass(batch);
     const written = this.proposer.propose(context, batch);
     this.times.announce(computed, written);
     return written.then(succeed, (error: unknown) => {

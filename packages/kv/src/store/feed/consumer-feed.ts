@@ -1,0 +1,231 @@
+// The change feed of one consumer.
+//
+//   apply.ts ── written rows ──┐
+//                              ├─► queue ─► changes, then resolved timestamps
+//   scans of missed keys ──────┘
+//
+// A replica's safe timestamp says that the engine shows every commit up to it. Every row that the engine
+// shows has passed `observe`, or was there before and is found by a scan. So a safe timestamp that was
+// read while no key was missed is resolved once the queue of that moment has been sent. Nothing here
+// depends on Raft: leadership only decides which store does the work.
+
+import { type Env, IoError } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import { latest, readInvertedTimestamp, type Timestamp, timestampBytes } from "../../core/index.ts";
+import { eachPut } from "../../engine/write-batch.ts";
+import type { WriteObserver } from "../apply.ts";
+import { awaitEarlierWrites } from "../garbage-index.ts";
+import type { StoreMode } from "../key-mode/store-mode.ts";
+import type { RegionBackend } from "../regions/region-backend.ts";
+import type { StaleReads } from "../stale/stale-reads.ts";
+import { walkRows } from "../transactional/row-walk.ts";
+import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
+import type { FeedEvent, FeedRequest, ResolvedSpan } from "./change-feed.ts";
+import { readChanges } from "./read-changes.ts";
+import { contains, miss, type RegionFeed, RegionFeeds, type Scan } from "./region-feeds.ts";
+import { RowQueue } from "./row-queue.ts";
+
+export interface FeedDeps {
+  readonly backend: Pick<RegionBackend, "hasFailed" | "held" | "leads">;
+  readonly keyMode: Pick<StoreMode, "excludes">;
+  readonly scheduler: TxnScheduler;
+  readonly stale: Pick<StaleReads, "refresh" | "safeTs">;
+  readonly limits: FeedLimits;
+}
+
+export interface FeedLimits {
+  /** Further writes are left to a scan. As much again may be on its way to the consumer. */
+  readonly queueBytesMax: number;
+  /** Scans read this much between two sends of the queue. */
+  readonly sliceBytes: number;
+}
+
+const sendIntervalMs = 250;
+const resolveIntervalMs = 1_000;
+const spansPerEventMax = 1_024;
+/** What the start of a read counts as. */
+const seekBytes = 4 * 1024;
+
+export class ConsumerFeed implements WriteObserver {
+  readonly #env: Env;
+  readonly #deps: FeedDeps;
+  readonly #request: FeedRequest;
+  readonly #feeds = new RegionFeeds();
+  readonly #queue = new RowQueue();
+  #checkpoint: Timestamp = 0n;
+  /** Resolves once all observed writes have ended. */
+  #written: Promise<void> = Promise.resolve();
+  #failure: unknown = null;
+  /** The index of the region whose turn it is to be scanned. */
+  #turn = 0;
+
+  constructor(env: Env, deps: FeedDeps, request: FeedRequest) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#request = request;
+  }
+
+  // hot path
+  observe(batch: Buffer, written: Promise<void>): void {
+    this.#written = written.catch(this.#fail);
+    eachPut(batch, "write", this.#observeRow);
+  }
+
+  readonly #fail = (error: unknown): void => {
+    this.#failure = error;
+  };
+
+  readonly #observeRow = (key: Buffer, record: Buffer): void => {
+    const feed = this.#feeds.byKey(key);
+    if (feed === null || contains(feed.missed, key) || !isAbove(key, feed.resolvedTs)) return;
+    if (this.#queue.bytes < this.#deps.limits.queueBytesMax) this.#queue.add(key, record);
+    else miss(feed, key);
+  };
+
+  async *events(signal: AbortSignal): AsyncGenerator<FeedEvent> {
+    const { clock } = this.#env;
+    await awaitEarlierWrites(this.#deps.scheduler.applier.engine);
+    for (let resolveAtMs = 0; !signal.aborted; ) {
+      const resolves = clock.monotonic() >= resolveAtMs;
+      if (resolves) {
+        resolveAtMs = clock.monotonic() + resolveIntervalMs;
+        await this.#deps.stale.refresh();
+        this.#updateRegions();
+      }
+      const startMs = clock.monotonic();
+      const hasMore = await this.#scanSlice();
+      // Scans take at most about half of the thread's time.
+      const pauseMs = Math.min(hasMore ? clock.monotonic() - startMs : Infinity, sendIntervalMs);
+      yield* this.#sendQueue();
+      if (resolves) {
+        // This is checked last, because versions may have been deleted during the reads.
+        const end = await this.#findLoss();
+        if (end !== null) return yield end;
+        yield* this.#sendResolved();
+      }
+      await sleepUnlessAborted(clock, pauseMs, signal);
+    }
+  }
+
+  #updateRegions(): void {
+    const { backend } = this.#deps;
+    if (backend.hasFailed()) throw new IoError("io", "the store's disk has failed");
+    this.#checkpoint = this.#request.checkpoint();
+    this.#feeds.update(backend.held.all, backend.leads, this.#env.clock.monotonic());
+    for (const feed of this.#feeds.all) {
+      feed.resolvedTs = latest(feed.resolvedTs, this.#checkpoint);
+      if (feed.missed === null && feed.scan === null) feed.queuedTs = this.#safeTs(feed);
+    }
+  }
+
+  /** Returns 0 unless the store leads exactly these keys, and knows how far they were collected. */
+  #safeTs({ region }: RegionFeed): Timestamp {
+    const { backend, stale } = this.#deps;
+    const isCurrent = backend.held.byId(region.id)?.epoch.version === region.epoch.version;
+    return isCurrent && backend.leads(region) ? stale.safeTs(region.id) : 0n;
+  }
+
+  /** Scans the regions in turn. Returns true if there is more to read at once. */
+  async #scanSlice(): Promise<boolean> {
+    const { all } = this.#feeds;
+    let bytesLeft = this.#deps.limits.sliceBytes;
+    for (let count = 0; count < all.length; count += 1) {
+      const feed = all[this.#turn % all.length];
+      if (feed !== undefined && (feed.missed !== null || feed.scan !== null)) {
+        if (bytesLeft <= 0) return true;
+        await this.#beginScan(feed);
+        // The replica may be removed between two reads, and come back with less.
+        while (feed.scan !== null && this.#safeTs(feed) >= latest(feed.scan.safeTs, 1n)) {
+          if (bytesLeft <= 0) return true;
+          bytesLeft -= seekBytes + (await this.#scanPage(feed, feed.scan, bytesLeft));
+        }
+      }
+      this.#turn = (this.#turn + 1) % all.length;
+    }
+    return false;
+  }
+
+  async #beginScan(feed: RegionFeed): Promise<void> {
+    const safeTs = this.#safeTs(feed);
+    if (feed.scan !== null || feed.missed === null || safeTs === 0n) return;
+    feed.scan = { rest: feed.missed, safeTs };
+    feed.missed = null;
+    await this.#untilWritten();
+  }
+
+  /** Reads the state of the caller's tick, and returns the number of bytes read. */
+  async #scanPage(feed: RegionFeed, { rest, safeTs }: Scan, bytesMax: number): Promise<number> {
+    const { engine, versions } = this.#deps.scheduler.applier;
+    // The other keys have no version above the GC safe point.
+    const range = versions.firstPending(rest);
+    let lower = range?.upper ?? rest.upper;
+    let bytes = 0;
+    if (range !== null) {
+      const snapshot = engine.snapshot();
+      const rows = { ...range, family: "write", reverse: false, snapshot } as const;
+      await walkRows({ engine, clock: this.#env.clock }, rows, ({ key, value }) => {
+        if (isAbove(key, feed.resolvedTs)) this.#queue.add(key, value);
+        bytes += key.length + value.length;
+        if (bytes >= bytesMax) lower = Buffer.concat([key, Buffer.of(0)]);
+        return bytes < bytesMax;
+      }).finally(() => snapshot.release());
+    }
+    feed.scan = contains(rest, lower) ? { rest: { lower, upper: rest.upper }, safeTs } : null;
+    if (feed.scan === null) feed.queuedTs = safeTs;
+    return bytes;
+  }
+
+  async *#sendQueue(): AsyncGenerator<FeedEvent> {
+    const { keyMode, scheduler } = this.#deps;
+    const pages = this.#queue.takePages();
+    await this.#untilWritten();
+    const deps = {
+      engine: scheduler.applier.engine,
+      isRaw: keyMode.excludes("transactional"),
+      onGone: (key: Buffer) => this.#feeds.retract(key),
+    };
+    for (let page = pages.shift(); page !== undefined; page = pages.shift()) {
+      for await (const changes of readChanges(deps, page)) yield { type: "changes", changes };
+      if (pages.length > 0) await this.#env.clock.sleep(0);
+    }
+  }
+
+  /** A failed write ends the feed, because its rows are in the queue and were not committed. */
+  async #untilWritten(): Promise<void> {
+    await this.#written;
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Returns the last event, if the store may have lost something that the consumer lacks. */
+  async #findLoss(): Promise<FeedEvent | null> {
+    const { backend, scheduler } = this.#deps;
+    if (this.#request.endsAtBypass === true) {
+      const safePoint = await scheduler.applier.bypasses.last(() => scheduler.fetchTime());
+      if (safePoint > this.#checkpoint) return { type: "collected", safePoint, isBypass: true };
+    }
+    // The consumer may have moved its checkpoint, and the safe point with it, while it took the changes.
+    this.#checkpoint = this.#request.checkpoint();
+    const safePoint = scheduler.safePoint.value;
+    if (safePoint <= this.#checkpoint) return null;
+    const isLost = this.#feeds.all.some(({ queuedTs, region, resolvedTs }) => {
+      return resolvedTs < safePoint && (queuedTs > resolvedTs || backend.leads(region));
+    });
+    return isLost ? { type: "collected", safePoint } : null;
+  }
+
+  *#sendResolved(): Generator<FeedEvent> {
+    const fromTs = this.#checkpoint;
+    const spans: ResolvedSpan[] = [];
+    for (const feed of this.#feeds.all) {
+      if (feed.queuedTs <= latest(feed.resolvedTs, fromTs)) continue;
+      feed.resolvedTs = feed.queuedTs;
+      spans.push({ region: feed.region, fromTs, resolvedTs: feed.resolvedTs });
+    }
+    while (spans.length > 0) yield { type: "resolved", spans: spans.splice(0, spansPerEventMax) };
+  }
+}
+
+function isAbove(recordKey: Buffer, timestamp: Timestamp): boolean {
+  const end = recordKey.length - timestampBytes;
+  return end > 0 && readInvertedTimestamp(recordKey, end) > timestamp;
+}

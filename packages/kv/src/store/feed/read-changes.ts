@@ -1,0 +1,95 @@
+// Turns rows of the write CF into changes, and reads their long values.
+
+import { decodeVersionKey, decodeWrite, isRawRow, versionKey } from "../../core/index.ts";
+import type { EngineReader, WriteBatch } from "../../engine/engine.ts";
+import { decodeWriteBatch } from "../../engine/write-batch.ts";
+import { malformed, missingValue } from "../transactional/stored-rows.ts";
+import type { Change } from "./change-feed.ts";
+
+export interface ReadChangesDeps {
+  readonly engine: EngineReader;
+  /** True if the cluster has only raw keys. A row that is no version is then not a damaged one. */
+  readonly isRaw: boolean;
+  /** Called for a version that was deleted before its value could be read. */
+  readonly onGone: (recordKey: Buffer) => void;
+}
+
+interface LongPut {
+  readonly change: Change;
+  readonly recordKey: Buffer;
+  readonly valueKey: Buffer;
+}
+
+/** A list of changes ends with the long value that takes it past this size. */
+const listBytesMax = 1024 * 1024;
+/** A value's size is unknown until it is read, so this limits the memory of one read. */
+const valuesPerReadMax = 16;
+
+/** Yields lists that are not empty. Fails with the `IoError` `corrupt` at a damaged version. */
+export async function* readChanges(
+  deps: ReadChangesDeps,
+  rows: WriteBatch,
+): AsyncGenerator<Change[]> {
+  const { complete, long } = decodeRows(rows, deps.isRaw);
+  let changes = complete;
+  let bytes = rows.bytes;
+  for (let count = 1; long.length > 0; ) {
+    const puts = long.splice(0, count);
+    const keys = puts.map(({ valueKey }) => valueKey);
+    const values = await deps.engine.getMany("default", keys, null);
+    const largest = Math.max(1, ...values.map((value) => value?.length ?? 0));
+    count = Math.min(valuesPerReadMax, Math.ceil(listBytesMax / largest));
+    for (const [at, put] of puts.entries()) {
+      const value = values[at] ?? (await readAgain(deps, put));
+      if (value === null) continue;
+      changes.push({ ...put.change, value });
+      bytes += value.length;
+      if (bytes < listBytesMax) continue;
+      yield changes;
+      changes = [];
+      bytes = rows.bytes;
+    }
+  }
+  if (changes.length > 0) yield changes;
+}
+
+// hot path
+function decodeRows(rows: WriteBatch, isRaw: boolean): { complete: Change[]; long: LongPut[] } {
+  const complete: Change[] = [];
+  const long: LongPut[] = [];
+  for (const row of decodeWriteBatch(rows.encoded())) {
+    if (row.type !== "put") continue;
+    const version = decodeVersionKey(row.key);
+    const write = decodeWrite(row.value);
+    if (!version.ok || !write.ok) {
+      if (isRaw || isRawRow("write", row.key, row.value)) continue;
+      throw malformed(row.key);
+    }
+    const { key, timestamp: commitTs } = version.value;
+    const { shortValue, startTs, type } = write.value;
+    const isImported = startTs === commitTs;
+    if (type === "lock" || type === "rollback" || isImported) continue;
+    const change = { key, startTs, commitTs, value: type === "put" ? shortValue : null };
+    if (type === "delete" || shortValue !== null) complete.push(change);
+    else long.push({ change, recordKey: row.key, valueKey: versionKey(key, startTs) });
+  }
+  return { complete, long };
+}
+
+/** A version and its value are deleted together, so one snapshot tells deletion from damage. */
+async function readAgain(
+  { engine, onGone }: ReadChangesDeps,
+  put: LongPut,
+): Promise<Buffer | null> {
+  const snapshot = engine.snapshot();
+  try {
+    const value = await engine.get("default", put.valueKey, snapshot);
+    if (value !== null) return value;
+    const record = await engine.get("write", put.recordKey, snapshot);
+    if (record !== null) throw missingValue(put.valueKey);
+    onGone(put.recordKey);
+    return null;
+  } finally {
+    snapshot.release();
+  }
+}

@@ -1,0 +1,290 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { IoError } from "@sampan/env";
+import { encodeRegionKey, isBeforeEnd, type Timestamp, versionKey } from "../../core/index.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { Draft } from "../../proto/codec.ts";
+import { Op } from "../../proto/kvrpcpb.ts";
+import {
+  call,
+  contextOf,
+  type Request,
+  type StoreWorld,
+  withStore,
+} from "../testing/store-world.ts";
+import { consumersMax } from "./store-feed.ts";
+import { Consumer } from "./testing/consumer.ts";
+
+const bytes = (text: string) => Buffer.from(text);
+const long = "x".repeat(300);
+const feedLimits = { queueBytesMax: 1_000, sliceBytes: 200 };
+type Rows = Record<string, string | null>;
+
+function createClient(world: StoreWorld, now: () => Timestamp) {
+  const { store } = world;
+  const { clock } = world.world.env;
+  const regionOf = (key: string) => {
+    const name = encodeRegionKey("memcomparable", bytes(key));
+    const region = world.regions().find(({ startKey, endKey }) => {
+      return Buffer.compare(startKey, name) <= 0 && isBeforeEnd(name, endKey);
+    });
+    return region ?? assert.fail(`no region has ${key}`);
+  };
+  const at = (key: string) => ({ context: contextOf(regionOf(key), world.apiVersion) });
+  const prewrite = async (rows: Rows, more: Draft<Request<"KvPrewrite">> = {}) => {
+    const mutations = Object.entries(rows).map(([key, value]) => {
+      return { op: value === null ? Op.del : Op.put, key: bytes(key), value: bytes(value ?? "") };
+    });
+    const keys = mutations.map(({ key }) => key);
+    const request = { ...at(String(keys[0])), startVersion: now(), primaryLock: keys[0], keys };
+    const response = await call(store, "KvPrewrite", { ...request, mutations, ...more });
+    assert.deepEqual([response.errors, response.regionError], [[], null]);
+    return { ...request, ...response };
+  };
+  const commit = async (request: Draft<Request<"KvCommit">>, commitVersion = now()) => {
+    const { error, regionError } = await call(store, "KvCommit", { ...request, commitVersion });
+    assert.deepEqual([error, regionError], [null, null]);
+    return commitVersion;
+  };
+  const write = async (rows: Rows) => commit(await prewrite(rows));
+  return { ...world, at, clock, commit, now, prewrite, regionOf, write };
+}
+
+type Client = ReturnType<typeof createClient>;
+
+function withFeed(
+  body: (client: Client, consumer: Consumer) => Promise<void>,
+  apiVersion: StoreWorld["apiVersion"] = "v1",
+): Promise<void> {
+  let time = 1_000n;
+  const now = () => {
+    time += 10n;
+    return time;
+  };
+  return withStore({ apiVersion, feedLimits, timestamp: now }, async (world) => {
+    const stop = new AbortController();
+    const running = world.store.run(stop.signal);
+    const consumer = new Consumer(world.world.env.clock, now());
+    await body(createClient(world, now), consumer);
+    consumer.stop();
+    stop.abort();
+    await running;
+  });
+}
+
+/** Commits and rolls back in every way, and returns the changes. */
+async function writeEveryKind({ at, commit, now, prewrite, store, write }: Client): Promise<Rows> {
+  const twoPhase = await write({ a: "1", empty: "", long });
+  const deleted = await write({ a: null });
+  const { onePcCommitTs } = await prewrite({ one: long }, { tryOnePc: true });
+  const early = await prewrite({ async: "2" }, { useAsyncCommit: true });
+  await commit(early, early.minCommitTs);
+  const overlapped = { ...at("async"), primaryKey: bytes("async"), lockTs: early.minCommitTs };
+  await call(store, "KvCheckTxnStatus", {
+    ...overlapped,
+    currentTs: now(),
+    rollbackIfNotExist: true,
+  });
+  await call(store, "KvBatchRollback", await prewrite({ undone: long }));
+  await commit(await prewrite({ a: "" }, { mutations: [{ op: Op.lock, key: bytes("a") }] }));
+  const startTs = now();
+  for (const generation of [1n, 2n]) {
+    const mutations = [{ op: Op.put, key: bytes("p"), value: bytes(long + generation) }];
+    const flush = { mutations, primaryKey: bytes("p"), startTs, minCommitTs: startTs + 1n };
+    await call(store, "KvFlush", { ...at("p"), ...flush, generation });
+  }
+  const resolved = now();
+  await call(store, "KvResolveLock", {
+    ...at("p"),
+    startVersion: startTs,
+    commitVersion: resolved,
+  });
+  return {
+    [`a@${twoPhase}`]: "1",
+    [`empty@${twoPhase}`]: "",
+    [`long@${twoPhase}`]: long,
+    [`a@${deleted}`]: null,
+    [`one@${onePcCommitTs}`]: long,
+    [`async@${early.minCommitTs}`]: "2",
+    [`p@${resolved}`]: `${long}2`,
+  };
+}
+
+test("the scan and the applied writes each give every kind of commit above the checkpoint", () =>
+  withFeed(async (client, consumer) => {
+    consumer.checkpoint = await client.write({ old: "0" });
+    const scanned = await writeEveryKind(client);
+    void consumer.follow(client.store);
+    await consumer.untilResolved(client.now());
+    assert.deepEqual(Object.fromEntries(consumer.values), scanned);
+    const applied = await writeEveryKind(client);
+    await consumer.untilResolved(client.now());
+    assert.deepEqual(Object.fromEntries(consumer.values), { ...scanned, ...applied });
+  }));
+
+test("a lock holds the resolved timestamp until its commit is sent", () =>
+  withFeed(async ({ clock, commit, now, prewrite, store }, consumer) => {
+    const locked = await prewrite({ a: "1" });
+    void consumer.follow(store);
+    const commitTs = now();
+    await clock.sleep(5_000);
+    assert.equal(consumer.resolvedTs, locked.startVersion - 1n);
+    await commit(locked, commitTs);
+    await consumer.untilResolved(commitTs);
+    assert.deepEqual([...consumer.values], [[`a@${commitTs}`, "1"]]);
+  }));
+
+test("a flashback's writes are changes", () =>
+  withFeed(async ({ at, clock, now, store, write }, consumer) => {
+    void consumer.follow(store);
+    const version = await write({ b: long });
+    await write({ b: "2", c: "2" });
+    const range = { startKey: bytes("a"), endKey: bytes("y"), version, startTs: now() };
+    // The first attempt splits the region.
+    for (const _ of [1, 2])
+      await call(store, "KvPrepareFlashbackToVersion", { ...at("b"), ...range });
+    const commitTs = now();
+    await clock.sleep(3_000);
+    await call(store, "KvFlashbackToVersion", { ...at("b"), ...range, commitTs });
+    await consumer.untilResolved(commitTs);
+    const values = ["b", "c"].map((key) => consumer.values.get(`${key}@${commitTs}`));
+    assert.deepEqual(values, [long, null]);
+  }));
+
+test("a split and a merge send nothing again", () =>
+  withFeed(async ({ now, prewrite, clock, commit, regionOf, store, write }, consumer) => {
+    // The lock keeps the other commits above the resolved timestamp, where a scan would find them.
+    const locked = await prewrite({ b: "0" });
+    await write({ a: "1", z: "1" });
+    void consumer.follow(store);
+    await consumer.untilResolved(locked.startVersion - 1n);
+    await store.split(regionOf("a"), [encodeRegionKey("memcomparable", bytes("m"))]);
+    await write({ a: "2" });
+    await clock.sleep(3_000);
+    await commit({ ...locked, context: contextOf(regionOf("b"), "v1") });
+    await store.merge(regionOf("a"), regionOf("z"));
+    assert.equal(regionOf("z").startKey.length, 0);
+    await write({ z: "2" });
+    await consumer.untilResolved(now());
+    assert.deepEqual([consumer.values.size, consumer.repeats], [5, 0]);
+  }));
+
+test("a region that overflows the queue during every scan still advances", () =>
+  withFeed(async ({ now, store, write }, consumer) => {
+    let written = 0;
+    const flood = async () => {
+      const keys = Array.from({ length: 60 }, (_, at) => `a${at}`);
+      written += keys.length;
+      await write(Object.fromEntries(keys.map((key) => [key, ""])));
+    };
+    await write(Object.fromEntries(Array.from({ length: 30 }, (_, at) => [`b${at}`, ""])));
+    consumer.onEvent = ({ type }) => (type === "changes" ? flood() : undefined);
+    void consumer.follow(store);
+    await consumer.untilResolved(now());
+    assert.ok(consumer.values.size < written, "the feed has dropped rows");
+    consumer.onEvent = () => undefined;
+    await consumer.untilResolved(await write({ c: "" }));
+    await consumer.untilResolved(now());
+    assert.equal(consumer.values.size, 31 + written);
+  }));
+
+test("garbage collection up to the checkpoint changes nothing, and beyond it ends the feed", () =>
+  withFeed(async ({ at, clock, moveSafePoint, now, store, write }, consumer) => {
+    await write({ a: long });
+    consumer.checkpoint = await write({ a: "2" });
+    moveSafePoint(now());
+    await clock.sleep(120_000);
+    const late = new Consumer(clock, consumer.checkpoint);
+    await late.follow(store);
+    assert.deepEqual([late.end?.type, late.resolvedTs], ["collected", 0n]);
+    consumer.checkpoint = late.end?.safePoint ?? 0n;
+    const commitTs = await write({ a: "3" });
+    void consumer.follow(store);
+    await consumer.untilResolved(commitTs);
+    await call(store, "KvGC", { ...at("a"), safePoint: commitTs });
+    await consumer.untilResolved(now());
+    assert.deepEqual([...consumer.values], [[`a@${commitTs}`, "3"]]);
+  }));
+
+test("garbage collection during a scan ends the feed before it resolves anything", () =>
+  withFeed(async ({ at, now, store, write }, consumer) => {
+    await write({ a: "x".repeat(1024 * 1024), b: long });
+    await write({ b: null });
+    const safePoint = now();
+    consumer.onEvent = async () => {
+      await call(store, "KvGC", { ...at("a"), safePoint });
+    };
+    await consumer.follow(store);
+    assert.deepEqual(consumer.end, { type: "collected", safePoint });
+    assert.deepEqual([consumer.values.size, consumer.resolvedTs], [2, 0n]);
+  }));
+
+for (const method of ["KvDeleteRange", "UnsafeDestroyRange"] as const) {
+  test(`${method} ends only the feeds that ask for it and start before it`, () =>
+    withFeed(async ({ at, clock, now, restart, store, write }, consumer) => {
+      const strict = (from: Timestamp) =>
+        Object.assign(new Consumer(clock, from), { endsAtBypass: true });
+      const before = await write({ b: long });
+      await call(store, method, { ...at("a"), startKey: bytes("a"), endKey: bytes("c") });
+      void consumer.follow(store);
+      await consumer.untilResolved(now());
+      const early = strict(before);
+      await early.follow((await restart((engine) => engine)).store);
+      assert.deepEqual([early.end?.isBypass, early.resolvedTs], [true, 0n]);
+      const later = strict(early.end?.safePoint ?? 0n);
+      void later.follow(store);
+      await later.untilResolved(now());
+      later.stop();
+    }));
+}
+
+for (const apiVersion of ["v1", "v1ttl", "v2"] as const) {
+  test(`raw keys of API ${apiVersion} are no changes, and their regions resolve`, () =>
+    withFeed(async ({ at, now, store }, consumer) => {
+      const put = async (key: string) => {
+        for (const cf of apiVersion === "v2" ? [""] : ["", "lock", "write"]) {
+          const request = { ...at(key), key: bytes(key), value: bytes("Put"), cf };
+          assert.deepEqual(await call(store, "RawPut", request), { error: "", regionError: null });
+        }
+      };
+      await put("r\0\0\0scanned");
+      void consumer.follow(store);
+      await consumer.untilResolved(now());
+      await put("r\0\0\0applied");
+      await consumer.untilResolved(now());
+      assert.equal(consumer.values.size, 0);
+    }, apiVersion));
+}
+
+test("a version that has lost its value is an error", () =>
+  withFeed(async ({ commit, engine, prewrite, store }, consumer) => {
+    const locked = await prewrite({ a: long });
+    await commit(locked);
+    const batch = createWriteBatch();
+    batch.delete("default", versionKey(bytes("a"), locked.startVersion));
+    await engine.write(batch, { sync: true });
+    await assert.rejects(consumer.follow(store), { code: "corrupt" });
+  }));
+
+test("a commit that the engine rejects is not sent", () =>
+  withFeed(async ({ commit, engine, prewrite, store }, consumer) => {
+    const locked = await prewrite({ a: "1" });
+    const failed = assert.rejects(consumer.follow(store), { code: "busy" });
+    await consumer.untilResolved(locked.startVersion - 1n);
+    engine.write = () => Promise.reject(new IoError("busy", "the write queue is full"));
+    await assert.rejects(commit(locked));
+    await failed;
+    assert.equal(consumer.values.size, 0);
+  }));
+
+test("consumers are limited, and one that aborts frees its place without reading on", () =>
+  withFeed(async ({ clock, now, store }, consumer) => {
+    const stuck = new Consumer(clock, now());
+    stuck.onEvent = () => new Promise(() => undefined);
+    for (let count = 0; count < consumersMax; count += 1) void stuck.follow(store);
+    await stuck.untilResolved(now());
+    await assert.rejects(consumer.follow(store), { code: "busy" });
+    stuck.stop();
+    void consumer.follow(store);
+    await consumer.untilResolved(now());
+  }));
