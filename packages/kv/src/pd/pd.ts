@@ -95,6 +95,7 @@ export interface PlacementDriverOptions {
 export interface LocalPlacementDriver {
   /** Created when the engine was first used. */
   readonly clusterId: bigint;
+  readonly etcd?: Etcd["client"];
   timestamp(): Promise<Timestamp>;
   exchangeTime(storeId: StoreId, vote: () => TimeVote): Promise<TimeReport>;
   exchangeFacts?(report: FactsReport): Promise<FactsReply>;
@@ -217,6 +218,7 @@ export async function createPlacementDriver(
   const healthRoutes = createHealthRoutes(env.clock, observed);
   return {
     clusterId,
+    etcd: etcd.client,
     timestamp: async () => {
       await oracle.catchUp();
       return oracle.next();

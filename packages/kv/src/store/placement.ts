@@ -14,9 +14,27 @@ import type {
   TimeVote,
 } from "../core/index.ts";
 import type { SafeRange } from "../core/safe-ranges.ts";
+import type { Draft } from "../proto/codec.ts";
+import type { TxnRequest, TxnResponse, WatchCreateRequest } from "../proto/etcdserverpb.ts";
+
+/** PD's etcd keys. Failures are `IoError`s. */
+export interface PlacementEtcd {
+  /** It may be executed more than once. */
+  txn(request: Draft<TxnRequest>): Promise<TxnResponse>;
+  /**
+   * Calls `onChange` once the watch is established, and after changes in the range. It ends or fails
+   * with the signal, and when PD's leader changes.
+   */
+  watch(
+    range: Draft<WatchCreateRequest>,
+    onChange: () => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void>;
+}
 
 export interface PlacementDriver {
   readonly clusterId: bigint;
+  readonly etcd?: PlacementEtcd;
   /** Returns a timestamp that is later than every one issued before, to any caller. */
   timestamp(): Promise<Timestamp>;
   /** Reports the store's time, which is read for each attempt, and returns the cluster's time. */

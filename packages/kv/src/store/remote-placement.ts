@@ -33,6 +33,7 @@ import { askFacts } from "./key-mode/ask-facts.ts";
 import { withLastAddress } from "./last-address.ts";
 import type { ClusterPlacement } from "./placement.ts";
 import { regionFromWire, regionToWire } from "./regions/region-message.ts";
+import { createRemoteEtcd, type EtcdConnection } from "./remote-etcd.ts";
 import { Subscription } from "./subscription.ts";
 
 export interface StoreRegistration {
@@ -64,11 +65,9 @@ export interface RemotePlacement extends ClusterPlacement {
 }
 
 /** A connection to the PD leader. */
-export interface PdLeaderConnection {
+export interface PdLeaderConnection extends EtcdConnection {
   readonly pd: Client<typeof PD.methods>;
   readonly header: { readonly clusterId: bigint };
-  /** Aborted when the leader stops responding. */
-  readonly lost: AbortSignal;
 }
 
 /** Finds the PD leader, and finds the new one after a failure. */
@@ -125,6 +124,7 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
 
   return {
     clusterId: header.clusterId,
+    etcd: createRemoteEtcd(calls),
     ...pdCalls(env, calls, signal),
     async report(regions, leader, leading = standaloneLeading) {
       for (const region of regions) {

@@ -75,13 +75,13 @@ async function openDirectory(
     zstd,
     async write(name, content) {
       // The destination writes the file in this folder first.
-      await Promise.all([checked(name), checked(".partial")]);
+      for (const path of [name, ".partial"]) await checked(path);
       await destination.write(name, content).catch(rethrowDenied);
       // The write may have created any of the folders above the file.
       const folders = name
         .split("/")
         .map((_, depth, parts) => join(root, ...parts.slice(0, depth)));
-      await Promise.all(folders.map(syncDirectory));
+      for (const folder of folders) await syncDirectory(folder);
     },
     read: (name, range) =>
       checked(name).then(() => destination.read(name, range).catch(rethrowDenied)),

@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, IoError, type Timer } from "@sampan/env";
-import { KV } from "../../proto/etcdserverpb.ts";
+import { KV, Watch } from "../../proto/etcdserverpb.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
 import type { HeaderError } from "../../proto/pdpb/header.ts";
 import { ErrorType } from "../../proto/pdpb/header.ts";
@@ -19,6 +19,7 @@ export interface Leader {
   readonly keyspaces: Client<typeof Keyspace.methods>;
   /** The etcd API that PD serves on the same port. */
   readonly etcd: Client<typeof KV.methods>;
+  readonly watches?: Client<typeof Watch.methods>;
   /** The header to send with every request. */
   readonly header: { readonly clusterId: bigint };
   /** Aborted when a call to this leader fails. Its streams may then hang and should be closed. */
@@ -251,12 +252,13 @@ export class Placement {
     return leader;
   }
 
-  #clientsOf(address: string): Pick<Leader, "pd" | "keyspaces" | "etcd"> {
+  #clientsOf(address: string): Pick<Leader, "pd" | "keyspaces" | "etcd" | "watches"> {
     const connection = this.#connections.to(address);
     return {
       pd: connection.client(PD),
       keyspaces: connection.client(Keyspace),
       etcd: connection.client(KV),
+      watches: connection.client(Watch),
     };
   }
 }

@@ -10,6 +10,7 @@ import { type ClusterDeps, type EtcdHandlers, etcdHandlers } from "./handlers.ts
 import { nameOf } from "./key-range.ts";
 import { Keys, type KeysDeps, plainPut, safePointName } from "./keys.ts";
 import { Leases } from "./leases.ts";
+import { createLocalClient, type LocalEtcdClient } from "./local-client.ts";
 import { metaStorageHandlers } from "./meta-storage.ts";
 import { readState } from "./records.ts";
 import { type EtcdLimits, EtcdStore, etcdLimitsDefault, type StoreDeps } from "./store.ts";
@@ -31,6 +32,7 @@ export interface EtcdKeys {
 
 export interface Etcd {
   readonly keys: EtcdKeys;
+  readonly client: LocalEtcdClient;
   readonly handlers: EtcdHandlers & { readonly MetaStorage: Handlers<typeof MetaStorage.methods> };
   /** Returns the current version of every key. */
   current(): readonly KeyValue[];
@@ -81,6 +83,7 @@ export async function openEtcd(
         await keys.deleteRange({ key: Buffer.from(key), rangeEnd: Buffer.alloc(0), prevKv: false });
       },
     },
+    client: createLocalClient(parts),
     handlers: { ...etcdHandlers(parts), MetaStorage: metaStorageHandlers(parts) },
     current: () => state.namesIn({ start: "", end: null }).flatMap((name) => state.get(name) ?? []),
     async run(signal) {

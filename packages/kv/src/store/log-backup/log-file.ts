@@ -7,6 +7,7 @@
 
 import { createHash } from "node:crypto";
 import { IoError } from "@sampan/env";
+import { physicalMs, type Timestamp } from "../../core/index.ts";
 import { type CipherInfo, CompressionType, type FileEncryptionInfo } from "../../proto/brpb.ts";
 import { createFileCipher } from "../backup/cipher.ts";
 import type { LogStorage } from "../backup/storage.ts";
@@ -31,6 +32,22 @@ export interface SectionLocation {
   readonly sha256: Uint8Array;
   readonly compressionType: number;
   readonly fileEncryptionInfo: FileEncryptionInfo | null;
+}
+
+interface TimeRange {
+  readonly minTs: Timestamp;
+  readonly maxTs: Timestamp;
+}
+
+export function logFileName({ maxTs, minTs }: TimeRange, uuid: string): string {
+  const day = new Date(physicalMs(maxTs)).toISOString().slice(0, 10).replaceAll("-", "");
+  return `v1/${day}/${minTs}-${maxTs}-${uuid}.log`;
+}
+
+/** Returns null for any other name, such as TiKV's. */
+export function parseLogFileName(name: string): TimeRange | null {
+  const [, min, max] = /^v1\/\d+\/(\d{1,20})-(\d{1,20})-[\w-]{36}\.log$/.exec(name) ?? [];
+  return min === undefined || max === undefined ? null : { minTs: BigInt(min), maxTs: BigInt(max) };
 }
 
 export function sha256Of(content: Uint8Array): Buffer {
