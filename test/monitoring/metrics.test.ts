@@ -19,7 +19,8 @@ Each process serves its metrics at \`/metrics\` on its [admin or status port](..
 [Monitoring](../guides/monitoring.md) describes the dashboard and the alerts.
 
 - \`sampan up\` has the metrics of a registry and a supernode, and \`sampan kv up\` those of a store.
-  A PD member has only \`sampan_ready\`, \`sampan_health_findings\` and \`sampan_kv_slow_score\`.
+  A PD member has only \`sampan_ready\`, \`sampan_health_findings\`, \`sampan_kv_log_backup_lag_seconds\` and
+  \`sampan_kv_slow_score\`.
 - The \`harbor_*\` metrics need [\`--harbor-metrics\`](../guides/monitoring.md#keep-harbors-dashboards).
 - A metric with labels has no samples until its first event.
 - Prometheus renames the label \`job\` of \`sampan_job_runs_total\` to \`exported_job\`.

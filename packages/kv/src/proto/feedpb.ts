@@ -27,12 +27,14 @@ const span = { startKey: bytes(1), endKey: bytes(2), fromTs: uint64(3), resolved
 export interface Span extends Values<typeof span> {}
 export const Span = message<Span>("sampan.Span", span);
 
-/** At most one field is set. An empty response is a heartbeat. */
+/** It carries one kind of event. An empty response is a heartbeat. */
 const followResponse = {
   changes: many(1, Change),
   resolved: many(2, Span),
   /** The GC safe point, if it has passed the checkpoint. The stream then ends. */
   collectedTs: uint64(3),
+  /** If true, `collectedTs` is the time of a write that bypassed transactions. */
+  isBypass: bool(4),
 };
 export interface FollowResponse extends Values<typeof followResponse> {}
 export const FollowResponse = message<FollowResponse>("sampan.FollowResponse", followResponse);

@@ -20,6 +20,7 @@ import { createCoprocessorCommand } from "./coprocessor/command.ts";
 import { Dispatcher } from "./dispatch.ts";
 import type { ChangeFeed } from "./feed/change-feed.ts";
 import type { FeedLimits } from "./feed/consumer-feed.ts";
+import { createFeedHandlers, type FeedHandlers } from "./feed/feed-service.ts";
 import { createChangeFeed } from "./feed/store-feed.ts";
 import { Flashback } from "./flashback/flashback.ts";
 import { collectGarbage } from "./garbage.ts";
@@ -168,6 +169,7 @@ export interface Store {
   answerWait(request: WaitRequest): readonly Wait[] | null;
   /** The commits of the regions that this store leads. The store must be running. */
   readonly feed?: ChangeFeed;
+  readonly feedService?: FeedHandlers;
   readonly tikv: Handlers<(typeof Tikv)["methods"]>;
   readonly backup: Handlers<(typeof Backup)["methods"]>;
   readonly importSst: Handlers<(typeof ImportSST)["methods"]>;
@@ -305,6 +307,7 @@ export async function createStore(
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,
     feed,
+    feedService: createFeedHandlers(env, { clusterId: placement.clusterId, feed, gate }),
     tikv: createTikvService({ ...service, raw: raw.calls }),
     backup: backup.handlers,
     importSst: importer.handlers,

@@ -9,7 +9,7 @@ import { Backoffer } from "../../client/routing/backoffer.ts";
 import { statusOf, unimplemented } from "../../client/transport.ts";
 import type { Timestamp } from "../../core/index.ts";
 import type * as feedpb from "../../proto/feedpb.ts";
-import type { Change } from "../../store/feed/change-feed.ts";
+import type { Change, FeedEvent } from "../../store/feed/change-feed.ts";
 import type { ClusterAccess } from "../cluster-access.ts";
 import { Frontier } from "./frontier.ts";
 import { streamFromStore } from "./store-stream.ts";
@@ -19,8 +19,8 @@ export type ClusterEvent =
   | { readonly type: "changes"; readonly changes: readonly Change[] }
   /** Earlier events had every commit of the cluster above the checkpoint, up to this timestamp. */
   | { readonly type: "resolved"; readonly timestamp: Timestamp }
-  /** The last event: garbage collection has passed the last resolved timestamp. */
-  | { readonly type: "collected"; readonly safePoint: Timestamp };
+  /** The last event: GC has passed the last resolved timestamp, or a write has bypassed transactions. */
+  | Extract<FeedEvent, { type: "collected" }>;
 
 export type FeedAccess = Pick<
   ClusterAccess,
@@ -66,10 +66,12 @@ export async function* followCluster(
   try {
     for await (const { consumed, response } of deliveries) {
       if (signal.aborted) return;
-      const { changes, collectedTs, resolved } = response;
+      const { changes, collectedTs, isBypass, resolved } = response;
       const before = frontier.timestamp;
       // A lower safe point has passed only the store's copy of the checkpoint, which a new call renews.
-      if (collectedTs > before) return yield { type: "collected", safePoint: collectedTs };
+      if (collectedTs > before || isBypass) {
+        return yield { type: "collected", safePoint: collectedTs, isBypass };
+      }
       if (changes.length > 0) yield { type: "changes", changes: changes.map(changeOf) };
       if (resolved.length > 0) frontier.add(resolved);
       if (frontier.timestamp > before) yield { type: "resolved", timestamp: frontier.timestamp };

@@ -5,6 +5,7 @@ import type { ApiVersion } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createPlacementDriver, type HttpApiRequest, type HttpApiResponse } from "../../pd/pd.ts";
 import { KV } from "../../proto/etcdserverpb.ts";
+import { Feed } from "../../proto/feedpb.ts";
 import { Health } from "../../proto/health.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
 import { PD } from "../../proto/pdpb.ts";
@@ -38,7 +39,11 @@ export async function openNode(
       ...routes(Keyspace, handlers.Keyspace),
       ...routes(KV, handlers.KV),
     ],
-    store: [...routes(Tikv, store.tikv), ...routes(Health, store.health)],
+    store: [
+      ...routes(Tikv, store.tikv),
+      ...routes(Feed, store.feedService ?? {}),
+      ...routes(Health, store.health),
+    ],
     page: (request) => placement.page(request),
     listenAt: async (pdAddress, address) => {
       clientUrls.push(`http://${pdAddress}`);

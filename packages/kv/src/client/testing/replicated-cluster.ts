@@ -9,6 +9,7 @@ import type { Envelope } from "../../multiraft/message-form.ts";
 import { FailingNetwork, FailingNode } from "../../multiraft/testing/failing-node.ts";
 import { createPlacementDriver, type LocalPlacementDriver } from "../../pd/pd.ts";
 import { KV } from "../../proto/etcdserverpb.ts";
+import { Feed } from "../../proto/feedpb.ts";
 import { Health } from "../../proto/health.ts";
 import { ImportSST } from "../../proto/import-sstpb.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
@@ -198,6 +199,7 @@ export class ReplicatedCluster {
     const all = [
       ...routes(Tikv, opened.tikv),
       ...routes(ImportSST, opened.importSst),
+      ...routes(Feed, opened.feedService ?? {}),
       ...routes(Health, opened.health),
     ];
     const options = { endpoints: [pdAddress], apiVersion: "v1" } as const;

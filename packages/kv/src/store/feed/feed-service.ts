@@ -20,7 +20,7 @@ export interface FeedServiceDeps {
 type Response = Draft<FollowResponse>;
 
 const heartbeatMs = 2_000;
-/** A client that asks for nothing in this time loses its feed, which may pin an engine snapshot. */
+/** A client that asks for nothing in this time loses its feed, because a store has only a few. */
 const idleMsMax = 10 * 60_000;
 /** A larger change is sent alone. */
 const responseBytesMax = 2 ** 20;
@@ -103,7 +103,8 @@ async function* readFeed(
   checkpoint: () => Timestamp,
   signal: AbortSignal,
 ): AsyncGenerator<Response> {
-  for await (const event of feed.follow({ checkpoint }, signal)) yield* responsesOf(event);
+  const events = feed.follow({ checkpoint, endsAtBypass: true }, signal);
+  for await (const event of events) yield* responsesOf(event);
 }
 
 function responsesOf(event: FeedEvent): Response[] {
@@ -124,7 +125,7 @@ function responsesOf(event: FeedEvent): Response[] {
       return parts.map((resolved) => ({ resolved }));
     }
     case "collected":
-      return [{ collectedTs: event.safePoint }];
+      return [{ collectedTs: event.safePoint, isBypass: event.isBypass ?? false }];
   }
 }
 
