@@ -7,6 +7,7 @@
 //           F | timestamp (u64)            GC fence: the next commit as of that rollback, or 0
 //           l | timestamp (u64) | varint   the last put or delete (last-change.ts)
 //           S | varint                     the transaction's source
+//           B | timestamp (u64)            Sampan's own: the safe point when BR restored the record
 //
 // Fields are written in this order. A reader stops at an unknown tag, because newer versions append
 // their fields at the end.
@@ -42,6 +43,8 @@ export interface Write {
   readonly lastChange: LastChange;
   /** Zero if not set. */
   readonly source: bigint;
+  /** Set if the record was restored at its original timestamp: the safe point at that time. */
+  readonly restoredAbove?: Timestamp;
 }
 
 export type WriteRecordError = "empty" | "unknown-type" | "cut-short" | "bad-last-change";
@@ -53,9 +56,10 @@ export const writeTags = {
   gcFence: 0x46,
   lastChange: 0x6c,
   source: 0x53,
+  restoredAbove: 0x42,
 } as const;
 
-const fixedBytesMax = 1 + varintBytesMax + 2 + 1 + 2 * (1 + u64Bytes) + 2 * varintBytesMax + 1;
+const fixedBytesMax = 1 + varintBytesMax + 2 + 1 + 3 * (1 + u64Bytes) + 2 * varintBytesMax + 1;
 const protectedValue = Buffer.from("p");
 
 /** Creates a record whose only optional field is the value. */
@@ -110,6 +114,10 @@ export function encodeWrite(write: Write): Buffer {
     writer.u8(writeTags.source);
     writer.varint(write.source);
   }
+  if (write.restoredAbove !== undefined) {
+    writer.u8(writeTags.restoredAbove);
+    writer.u64(write.restoredAbove);
+  }
   return writer.finish();
 }
 
@@ -137,6 +145,7 @@ function readFields(reader: ByteReader, type: WriteType, startTs: Timestamp): Wr
   let gcFence: Timestamp | null = null;
   let lastChange: LastChange | null = lastChangeUnknown;
   let source = 0n;
+  let restoredAbove: Timestamp | null = null;
   let known = true;
   while (known && !reader.atEnd) {
     const tag = reader.u8();
@@ -145,8 +154,10 @@ function readFields(reader: ByteReader, type: WriteType, startTs: Timestamp): Wr
     else if (tag === writeTags.gcFence) gcFence = reader.u64();
     else if (tag === writeTags.lastChange) lastChange = readLastChange(reader);
     else if (tag === writeTags.source) source = reader.varint();
+    else if (tag === writeTags.restoredAbove) restoredAbove = reader.u64();
     else known = false;
     if (lastChange === null) return null;
   }
-  return { type, startTs, shortValue, overlappedRollback, gcFence, lastChange, source };
+  const write = { type, startTs, shortValue, overlappedRollback, gcFence, lastChange, source };
+  return restoredAbove === null ? write : { ...write, restoredAbove };
 }

@@ -29,6 +29,7 @@ export class WriteRow {
   #startLow = 0;
   #fenceAt = -1;
   #lastChangeAt = -1;
+  #restoredAt = -1;
 
   get startTs(): Timestamp {
     return fromHalves(this.#startHigh, this.#startLow);
@@ -39,6 +40,7 @@ export class WriteRow {
     this.valueStart = -1;
     this.#fenceAt = -1;
     this.#lastChangeAt = -1;
+    this.#restoredAt = -1;
     this.type = bytes[0] ?? 0;
     const at = this.#readStart(bytes);
     return at > 0 && isType(this.type) && this.#readFields(bytes, at);
@@ -65,6 +67,11 @@ export class WriteRow {
       key[end + index] = ~(bytes[at + index] ?? 0);
     }
     return key.compare(version) > 0 ? key : null;
+  }
+
+  /** See `Write.restoredAbove`. A restored record has neither a hint nor a source before this field. */
+  restoredAbove(bytes: Buffer): Timestamp | null {
+    return this.#restoredAt < 0 ? null : bytes.readBigUInt64BE(this.#restoredAt);
   }
 
   /** Returns true if the hint shows that the key had no value before this record. */
@@ -123,6 +130,9 @@ export class WriteRow {
           break;
         case writeTags.lastChange:
           if (bytes.length > at + 1 + u64Bytes) this.#lastChangeAt = at + 1;
+          return true;
+        case writeTags.restoredAbove:
+          if (bytes.length > at + u64Bytes) this.#restoredAt = at + 1;
           return true;
         // Readers need neither the later fields nor unknown ones.
         default:

@@ -5,6 +5,7 @@ import { countOf, type Problem, roughDuration, shellWord } from "@sampan/env/hea
 import { addressOf } from "../client/routing/placement.ts";
 import { collectorLifeTimeMs } from "../core/collector-service.ts";
 import { restoreMarksOf } from "../core/index.ts";
+import { isLogRestoreBarrier } from "../core/restore-calls.ts";
 import type { ClusterState, RegionSample, StoreState } from "./cluster-state.ts";
 import { logBackupChecks } from "./log-backup.health.ts";
 import { type ClusterCheck, command, stateCheck, tlsNote } from "./state-check.ts";
@@ -252,7 +253,9 @@ const safePointStuck = stateCheck(
     if (state.gc === null) return [];
     const { holders, safePointMs, unchangedMs } = state.gc;
     const ageMs = state.nowMs - safePointMs;
-    const others = holders.filter((id) => collectorLifeTimeMs(id) === null);
+    // A log restore holds the safe point where it finds it, which in a new cluster is at zero.
+    const isRecent = (id: string) => isLogRestoreBarrier(id) && unchangedMs < stallMs;
+    const others = holders.filter((id) => collectorLifeTimeMs(id) === null && !isRecent(id));
     if (others.length > 0 && ageMs >= stallMs) {
       const time = new Date(safePointMs).toISOString();
       return others.map((id) => ({
@@ -386,5 +389,8 @@ function releaseRemedy(state: ClusterState, service: string): string {
   }
   const pd = state.members.find(({ isLeader }) => isLeader)?.url ?? "";
   const url = shellWord(`${pd}/pd/api/v1/gc/safepoint/${encodeURIComponent(service)}`);
-  return `Resume that service. If it is gone for good, run \`curl -X DELETE ${url}\`${tlsNote(pd)}.`;
+  const advice = isLogRestoreBarrier(service)
+    ? "Run the unfinished `br restore point` again. To give it up, drop its databases and"
+    : "Resume that service. If it is gone for good,";
+  return `${advice} run \`curl -X DELETE ${url}\`${tlsNote(pd)}.`;
 }

@@ -8,6 +8,7 @@ import { CallRefused, type Handlers } from "../rpc/handlers.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import type { Headers } from "./header.ts";
 import { membersResponse, type PdMembers } from "./pd-members.ts";
+import { timestampAfter } from "./reset-timestamp.ts";
 import type { StoreMessage, Stores } from "./stores.ts";
 
 export interface ClusterDeps {
@@ -42,9 +43,8 @@ export function clusterHandlers(deps: ClusterDeps) {
         yield { header: headers.ok, count, timestamp: toTimestampMessage(oracle.nextRun(count)) };
       }
     },
-    GetMinTS: headers.checked(async () => {
-      await oracle.catchUp();
-      return { timestamp: toTimestampMessage(oracle.next()) };
+    GetMinTS: headers.checked(async ({ after }) => {
+      return { timestamp: toTimestampMessage(await timestampAfter(oracle, after)) };
     }),
 
     GetStore: headers.checked(({ storeId }) => {

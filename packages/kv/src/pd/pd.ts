@@ -11,13 +11,13 @@ import {
   physicalMs,
   type Region,
   type RegionId,
-  restoreMarksOf,
   type StoreId,
   supportedFeatures,
   type TimeReport,
   type Timestamp,
   type TimeVote,
 } from "../core/index.ts";
+import type { RestoreCalls } from "../core/restore-calls.ts";
 import type { SafeRange } from "../core/safe-ranges.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
@@ -42,6 +42,7 @@ import { openIds } from "./ids.ts";
 import { handleKeyspaceApi } from "./keyspace-api.ts";
 import { keyspaceHandlers } from "./keyspace-handlers.ts";
 import { openKeyspaces } from "./keyspaces.ts";
+import { localRestoreCalls } from "./local-restore-calls.ts";
 import { MinResolvedTs, safeTsHandlers } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { regionHandlers } from "./region-handlers.ts";
@@ -102,6 +103,7 @@ export interface LocalPlacementDriver {
   allocateIds(count: number): Promise<readonly number[]>;
   safePoint(): Promise<Timestamp>;
   unfinishedRestore(): Promise<string | null>;
+  readonly restores?: RestoreCalls;
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   reportSafeTs(storeId: StoreId, safeTs: Timestamp): Promise<void>;
   exchangeSafeRanges?(storeId: StoreId, ranges: readonly SafeRange[]): Promise<Timestamp>;
@@ -140,12 +142,6 @@ export interface LocalPlacementDriver {
 /** A store attaches once it leads a region. An election takes up to 2 s, and may be repeated. */
 const attachMsMax = 10_000;
 const attachPollMs = 20;
-
-/** Returns the ID of the backup whose restore has left its mark among the barriers, or null. */
-function backupBeingRestored(barriers: readonly { readonly id: string }[]): string | null {
-  const [mark] = restoreMarksOf(barriers.map(({ id }) => id));
-  return mark?.backupId ?? null;
-}
 
 /** Passes a split to the store that leads the region. */
 function splitAtLeader(
@@ -227,7 +223,7 @@ export async function createPlacementDriver(
     exchangeFacts: (report) => facts.exchange(report),
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
-    unfinishedRestore: async () => backupBeingRestored(safePoints.barriers(time.passedMs())),
+    ...localRestoreCalls(oracle, { safePoints, time }),
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
     exchangeSafeRanges: async (storeId, ranges) => gcLimit.exchange(storeId, ranges),

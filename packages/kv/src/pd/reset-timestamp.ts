@@ -1,6 +1,6 @@
 // PD's route that moves timestamps forward, which a restore uses (PD's pkg/tso/admin.go).
 
-import { physicalMs } from "../core/index.ts";
+import { physicalMs, type Timestamp } from "../core/index.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import {
   errorResponse,
@@ -29,13 +29,27 @@ export async function handleResetTimestamp(
   if (timestamp >= timestampLimit) {
     return errorResponse(400, `cannot reset the timestamp to ${timestamp}: it must be below 2^60`);
   }
-  const aheadMs = physicalMs(timestamp) - Math.max(physicalMs(oracle.last), oracle.wallMs());
+  const aheadMs = aheadMsOf(oracle, timestamp);
   if (!isForced && (aheadMs < 0 || aheadMs >= gapMsMax)) {
     const why = "it is in the past or more than 24 hours ahead; set force-use-larger";
     return errorResponse(403, `cannot reset the timestamp to ${timestamp}: ${why}`);
   }
   await oracle.advancePast(timestamp);
   return okResponse("Reset ts successfully.");
+}
+
+/** See `RestoreCalls`. BR moves the timestamps past a full backup, but not past a log or an incremental one. */
+export async function timestampAfter(
+  oracle: TimestampOracle,
+  after: Timestamp,
+): Promise<Timestamp> {
+  if (after > oracle.last && aheadMsOf(oracle, after) < gapMsMax) await oracle.advancePast(after);
+  await oracle.catchUp();
+  return oracle.next();
+}
+
+function aheadMsOf(oracle: TimestampOracle, timestamp: Timestamp): number {
+  return physicalMs(timestamp) - Math.max(physicalMs(oracle.last), oracle.wallMs());
 }
 
 function parseFields(body: string): Readonly<Record<string, unknown>> {

@@ -1,6 +1,6 @@
 // TiKV's bulk import service, as far as TiDB uses it to build an index, and BR to restore.
 
-import { CipherInfo, StorageBackend } from "./brpb.ts";
+import { CipherInfo, FileEncryptionInfo, StorageBackend } from "./brpb.ts";
 import { RegionError } from "./errorpb.ts";
 import { bool, bytes, enumeration, many, one, string, uint64, type Values } from "./field.ts";
 import { Context } from "./kvrpcpb/context.ts";
@@ -130,6 +130,8 @@ export const DuplicateDetectResponse = message<DuplicateDetectResponse>(
 const rewriteRule = {
   oldKeyPrefix: bytes(1),
   newKeyPrefix: bytes(2),
+  /** Zero keeps the timestamps. */
+  newTimestamp: uint64(3),
 };
 export interface RewriteRule extends Values<typeof rewriteRule> {}
 export const RewriteRule = message<RewriteRule>("import_sstpb.RewriteRule", rewriteRule);
@@ -159,6 +161,44 @@ export const DownloadResponse = message<DownloadResponse>(
   downloadResponse,
 );
 
+/** One section of a log file. */
+const kvMeta = {
+  name: string(1),
+  length: uint64(2),
+  cf: string(3),
+  /** True if the entries are rows that were deleted from the column family. */
+  isDelete: bool(4),
+  /** The entries from `startTs` up to and including this timestamp are restored. */
+  restoreTs: uint64(5),
+  sha256: bytes(8),
+  startTs: uint64(10),
+  rangeOffset: uint64(11),
+  rangeLength: uint64(12),
+  compressionType: enumeration(13),
+  fileEncryptionInfo: one(14, FileEncryptionInfo),
+};
+export interface KVMeta extends Values<typeof kvMeta> {}
+export const KVMeta = message<KVMeta>("import_sstpb.KVMeta", kvMeta);
+
+/** A request has either one section and its rule, or lists of both. */
+const applyRequest = {
+  meta: one(1, KVMeta),
+  rewriteRule: one(2, RewriteRule),
+  storageBackend: one(3, StorageBackend),
+  context: one(4, Context),
+  /** It identifies one run of BR. */
+  storageCacheId: string(5),
+  cipherInfo: one(11, CipherInfo),
+  metas: many(12, KVMeta),
+  rewriteRules: many(13, RewriteRule),
+};
+export interface ApplyRequest extends Values<typeof applyRequest> {}
+export const ApplyRequest = message<ApplyRequest>("import_sstpb.ApplyRequest", applyRequest);
+
+const applyResponse = { error: one(2, Failure) };
+export interface ApplyResponse extends Values<typeof applyResponse> {}
+export const ApplyResponse = message<ApplyResponse>("import_sstpb.ApplyResponse", applyResponse);
+
 /** In bytes per second. Zero sets no limit. */
 const speedLimitRequest = { speedLimit: uint64(1) };
 export interface SetDownloadSpeedLimitRequest extends Values<typeof speedLimitRequest> {}
@@ -176,6 +216,8 @@ export const ImportSST = service("import_sstpb.ImportSST", {
   Ingest: unary(IngestRequest, IngestResponse),
   MultiIngest: unary(MultiIngestRequest, IngestResponse),
   Download: unary(DownloadRequest, DownloadResponse),
+  Apply: unary(ApplyRequest, ApplyResponse),
+  ClearFiles: unary(empty("ClearRequest"), empty("ClearResponse")),
   SetDownloadSpeedLimit: unary(
     SetDownloadSpeedLimitRequest,
     empty("SetDownloadSpeedLimitResponse"),

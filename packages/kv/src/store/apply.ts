@@ -9,6 +9,7 @@ import { withWrites } from "../engine/with-writes.ts";
 import { eachKey } from "../engine/write-batch.ts";
 import { Bypasses } from "./feed/bypasses.ts";
 import { awaitEarlierWrites, GarbageIndex } from "./garbage-index.ts";
+import { PastWrites } from "./past-writes.ts";
 import { ExpiredRows } from "./raw/expired-rows.ts";
 import { isBypassKey } from "./store-records.ts";
 import { CommitBound } from "./transactional/commit-bound.ts";
@@ -41,6 +42,8 @@ export class Applier {
   readonly hot: HotRows;
   /** Where the write CF has versions that GC has yet to examine, by commit timestamp. */
   readonly versions = new GarbageIndex();
+  /** The writes below the safe point. */
+  readonly past = new PastWrites();
   /** Where raw values will expire. */
   readonly expiry: ExpiredRows;
   readonly bypasses: Bypasses;
@@ -85,6 +88,7 @@ export class Applier {
     const write = hot.startWrite();
     const lockChanges: LockChange[] = [];
     let last: Timestamp = 0n;
+    let isPast = false;
     eachKey(batch.encoded(), (change) => {
       if (change.type === "delete-range") {
         if (change.family === "write") hot.clear();
@@ -102,6 +106,7 @@ export class Applier {
         this.versions.note(key, timestamp);
         hot.note(key, timestamp);
         if (timestamp > last) last = timestamp;
+        isPast ||= this.past.includes(timestamp);
       } else if (family === "write") hot.note(key, 0n);
       else if (family === "raft" && isBypassKey(key)) this.bypasses.note();
     });
@@ -109,7 +114,7 @@ export class Applier {
     const bound = this.#bound.raise(batch, last);
     const written = this.#disk.write(batch, options);
     for (const observer of this.observers) observer.observe(batch.encoded(), written);
-    await written;
+    await (isPast ? this.past.track(written) : written);
     hot.finishWrite(write);
     if (bound !== null) this.#bound.keep(bound);
     // Apply in order: one batch may delete a key's lock and then put another.

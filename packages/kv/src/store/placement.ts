@@ -13,6 +13,7 @@ import type {
   Timestamp,
   TimeVote,
 } from "../core/index.ts";
+import type { RestoreCalls } from "../core/restore-calls.ts";
 import type { SafeRange } from "../core/safe-ranges.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { TxnRequest, TxnResponse, WatchCreateRequest } from "../proto/etcdserverpb.ts";
@@ -50,6 +51,8 @@ export interface PlacementDriver {
   safePoint(): Promise<Timestamp>;
   /** Returns the ID of a backup that has been restored into the cluster only in part, or null. */
   unfinishedRestore(): Promise<string | null>;
+  /** Without these, the store cannot restore a log backup. */
+  readonly restores?: RestoreCalls;
   /** Reports new or changed regions, or a new leader, so that PD routes clients to them. */
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   /** Reports the least safe timestamp of the store's replicas. */

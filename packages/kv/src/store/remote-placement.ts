@@ -29,6 +29,7 @@ import {
 } from "../proto/pdpb.ts";
 import type { Client } from "../rpc/client.ts";
 import { askTime } from "../timestamps/ask-time.ts";
+import { remoteRestoreCalls } from "./import/remote-restore-calls.ts";
 import { askFacts } from "./key-mode/ask-facts.ts";
 import { withLastAddress } from "./last-address.ts";
 import type { ClusterPlacement } from "./placement.ts";
@@ -290,6 +291,7 @@ function pdCalls<Leader extends PdLeaderConnection>(
       const [mark] = restoreMarksOf((gcState?.gcBarriers ?? []).map(({ barrierId }) => barrierId));
       return mark?.backupId ?? null;
     },
+    restores: remoteRestoreCalls(reach),
     ...safeTsCalls(reach),
     async allocateIds(count) {
       const ids: number[] = [];

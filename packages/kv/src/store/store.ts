@@ -27,6 +27,7 @@ import { collectGarbage } from "./garbage.ts";
 import { limitToLocks } from "./gc-limit.ts";
 import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
+import { logRestoreHandlers, setGcEnabled, withSchemaPuts } from "./import/point-restore.ts";
 import { Restorer } from "./import/restorer.ts";
 import { MixedRows } from "./key-mode/mixed-rows.ts";
 import { StoreMode } from "./key-mode/store-mode.ts";
@@ -134,6 +135,8 @@ export interface Store {
   isCutFromPd?(): boolean;
   /** Returns true if the store has refused requests for overload in the last seconds. */
   isOverloaded?(): boolean;
+  /** Holds or releases the GC safe point of the whole cluster, for BR's log restore. */
+  setGcEnabled?(isEnabled: boolean): Promise<void>;
   /**
    * Writes the store's in-memory locks and transfers its leaders to other stores before it stops, within
    * a few seconds. The store must be running, and accepts no leaders afterwards.
@@ -236,7 +239,7 @@ export async function createStore(
     admission,
     scheduler,
     mixed,
-    raw: raw.commands,
+    raw: withSchemaPuts(raw.commands, scheduler, keys),
     coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
       threads: options.queryThreads ?? 0,
@@ -248,15 +251,9 @@ export async function createStore(
   const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
   const backups = { ...(options.backups ?? noBackups), regions, scheduler, serveRegion };
   const backup = new BackupService(env, { ...backups, apiVersion, clusterId: placement.clusterId });
-  const importer = new Importer(env, {
-    restorer: new Restorer(env, { ...backups, dispatcher, placement, isDiskFull }),
-    engine,
-    backend,
-    dispatcher,
-    scheduler,
-    placement,
-    isDiskFull,
-  });
+  const restores = { ...backups, dispatcher, placement, isDiskFull };
+  const restorer = new Restorer(env, restores);
+  const importer = new Importer(env, { ...restores, restorer, engine, backend });
   const service = { ...keys, dispatcher, engine, regions, scheduler, stale };
   return {
     id: record.id,
@@ -297,6 +294,7 @@ export async function createStore(
     slowScore: backend.slowScore,
     isCutFromPd: backend.isCutFromPd,
     isOverloaded: () => dispatcher.queue.meter.isOverloaded,
+    setGcEnabled: (isEnabled) => setGcEnabled(placement, isEnabled),
     resign: backend.resign,
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: createMetricsRefresh(env, service),
@@ -310,7 +308,7 @@ export async function createStore(
     feedService: createFeedHandlers(env, { clusterId: placement.clusterId, feed, gate }),
     tikv: createTikvService({ ...service, raw: raw.calls }),
     backup: backup.handlers,
-    importSst: importer.handlers,
+    importSst: { ...importer.handlers, ...logRestoreHandlers(env, restores) },
     health: { Check: () => ({ status: ServingStatus.serving }) },
   };
 }

@@ -1,4 +1,4 @@
-// The admin port: metrics, health checks and a debug page. It is read-only and unauthenticated, so
+// The admin port: metrics, health checks and a debug page. It is unauthenticated, so
 // it listens on loopback unless the operator declares the network trusted.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
@@ -19,6 +19,8 @@ export interface AdminServerDependencies {
   readonly pages: Readonly<Record<string, () => Promise<object> | object | null>>;
   /** Updates the on-demand gauges before metrics are rendered. */
   readonly refresh: () => Promise<void>;
+  /** Handles a store's `POST /config`. Without it, the port is read-only. */
+  readonly configure?: ((request: IncomingMessage) => Promise<Answer>) | undefined;
 }
 
 export interface AdminServerOptions {
@@ -43,6 +45,8 @@ export function createAdminServer(
         status: 403,
         text: "the Host header must be a loopback name, such as 127.0.0.1\n",
       });
+    } else if (deps.configure && request.method === "POST" && pathOf(request) === "/config") {
+      void deps.configure(request).then((result) => send(response, result));
     } else if (request.method !== "GET" && request.method !== "HEAD") {
       response.setHeader("allow", "GET, HEAD");
       send(response, { status: 405, text: "the admin port is read-only\n" });
@@ -108,7 +112,7 @@ async function sendMetrics(
   }
 }
 
-interface Answer {
+export interface Answer {
   readonly status?: number;
   readonly text: string;
   readonly type?: string;

@@ -34,6 +34,7 @@ import type { StoreMemoryPlan } from "../config/store-memory.ts";
 import { listen } from "../http/listener.ts";
 import { naming, reachable } from "./address.ts";
 import { openBackupStorage } from "./backup-storage.ts";
+import { GcRatio } from "./gc-ratio.ts";
 import type { HostPlace } from "./host/host-config.ts";
 import type { KvIdentity } from "./identity.ts";
 import { createSlowScoreGauge } from "./slow-score-gauge.ts";
@@ -119,7 +120,8 @@ export async function openStore(
     ...routes(health.Health, store.health),
     ...(links === null ? [] : routes(replicationpb.Replication, deliver)),
   ];
-  const pages = statusServer(env, { ...parts, store }, storeListen);
+  const statusDeps = { ...parts, store, gcRatio: new GcRatio(store) };
+  const pages = statusServer(env, statusDeps, storeListen);
   const port = { tls: identity?.current ?? null, pages };
   const listenOptions = { address: storeListen, flag: "--store-listen" };
   const server = await serveRpc(env, answers, storeListen, port).catch(naming(listenOptions));
@@ -128,7 +130,7 @@ export async function openStore(
   identity?.renews(server);
   const address =
     storeAddress === null ? reachable(storeListen, server.port) : formatAddress(storeAddress);
-  const status = await openStatusPort(env, { ...parts, store }, closers);
+  const status = await openStatusPort(env, statusDeps, closers);
   const statusAddress = status ?? address;
   const isSecure = status === null && identity !== null;
   const statusUrl = `${isSecure ? "https" : "http"}://${statusAddress}`;
@@ -168,6 +170,7 @@ function waitFromWire({ forMs, wait }: replicationpb.WaitQuestion): WaitRequest 
 }
 
 interface StatusDeps extends OpenStoreDeps {
+  readonly gcRatio: GcRatio;
   readonly store: Store;
 }
 
@@ -186,9 +189,15 @@ function statusServer(env: NodeEnv, parts: StatusDeps, address: Address): Server
     ["store", `${store.id}`],
     ["API version", config.apiVersion],
   ] as const;
+  // A separate port has no TLS, and must not give more access than the store's own.
+  const isAsOpen =
+    parts.identity === null && (isLoopback(address.host) || !isLoopback(config.storeListen.host));
+  const { gcRatio } = parts;
+  const configure =
+    address === config.storeListen || isAsOpen ? gcRatio.update.bind(gcRatio) : undefined;
   return createAdminServer(
     env,
-    { health: phase, debug: () => [{ title: "Store", rows }], pages, refresh },
+    { health: phase, debug: () => [{ title: "Store", rows }], pages, refresh, configure },
     { title: "sampan kv", loopbackOnly: isLoopback(address.host) },
   );
 }
@@ -222,7 +231,7 @@ async function openStatusPort(
 }
 
 /** Uses TiKV's configuration names, because clients read the API version from here. */
-function shownConfig(parts: OpenStoreDeps): object {
+function shownConfig(parts: StatusDeps): object {
   const { apiVersion } = parts.config;
   // BR makes regions of the split size, so these are the limits in effect.
   const limits = splitLimitsOf(parts);
@@ -237,6 +246,7 @@ function shownConfig(parts: OpenStoreDeps): object {
     "pessimistic-txn": { "in-memory": parts.config.inMemoryPessimisticLocks },
     // BR sends a store eight requests at a time for each thread.
     import: { "num-threads": 1 },
+    gc: { "ratio-threshold": parts.gcRatio.value },
     "log-backup": { enable: true },
   };
 }

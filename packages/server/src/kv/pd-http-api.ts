@@ -38,7 +38,7 @@ async function answer(
     return;
   }
   try {
-    const sent = await readBody(request);
+    const sent = await readBody(request, bodyBytesMax);
     if (sent === null) {
       send(response, 413, { error: `the request body is larger than ${bodyBytesMax} bytes` });
       return;
@@ -62,13 +62,13 @@ async function answer(
 }
 
 /** Returns null if the body is too large. */
-async function readBody(request: IncomingMessage): Promise<string | null> {
+export async function readBody(request: IncomingMessage, bytesMax: number): Promise<string | null> {
   const parts: Buffer[] = [];
   let bytes = 0;
   for await (const part of request.iterator({ destroyOnReturn: false })) {
     parts.push(part);
     bytes += part.length;
-    if (bytes > bodyBytesMax) return null;
+    if (bytes > bytesMax) return null;
   }
   return Buffer.concat(parts).toString();
 }

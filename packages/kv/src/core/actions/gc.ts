@@ -7,6 +7,9 @@
 // An imported put keeps the put beneath it, because an import finds its duplicates afterwards, as keys
 // with several versions, and may pause for any time before that. A week after the import, mere
 // repetitions are removed, as is everything beyond `overwrittenMax` versions.
+//
+// A restored record (restore.ts) counts as written just after the safe point that it carries, however old
+// its timestamp is. It stays until the safe point has moved on, which a log restore prevents.
 
 import type { Modify } from "../modify.ts";
 import { isNewer, RowKey } from "../row-key.ts";
@@ -14,6 +17,7 @@ import {
   composeTimestamp,
   earliest,
   encodeInvertedTimestamp,
+  latest,
   readInvertedTimestamp,
   type Timestamp,
   timestampBytes,
@@ -50,6 +54,8 @@ export class GcScan {
    */
   #isBroken = false;
   #coveringDelete: Buffer | null = null;
+  /** When the covering put or delete was written to this cluster. */
+  #coveredAt: Timestamp = 0n;
   /** The key's previous put, if it was imported. */
   #imported: { readonly trimmedFrom: Timestamp; readonly record: Buffer } | null = null;
   /** The number of the key's versions that count towards `overwrittenMax`. */
@@ -67,7 +73,7 @@ export class GcScan {
     return this.#modifies.length;
   }
 
-  /** The first safe point that may free a version which was kept beneath an imported put. */
+  /** The first safe point that may free a version which was kept for an import or a restore. */
   get retainedUntil(): Timestamp {
     return this.#retainedUntil;
   }
@@ -85,14 +91,18 @@ export class GcScan {
       this.#coveringDelete = null;
       return "malformed";
     }
+    const restoredAbove = this.#record.restoredAbove(record);
+    if (restoredAbove !== null && this.#keepsRestored(restoredAbove)) return "kept";
     if (this.#isCovered) return this.#remove(version);
+    const commitTs = readInvertedTimestamp(version, version.length - timestampBytes);
+    this.#coveredAt = restoredAbove === null ? commitTs : latest(commitTs, restoredAbove + 1n);
     if (this.#rollsBackLiveTransaction(version, record)) {
       this.#isCovered = this.#record.type === writeTypeBytes.delete;
       return "kept";
     }
     switch (this.#record.type) {
       case writeTypeBytes.put:
-        return this.#stepPut(version, record);
+        return this.#stepPut(version, record, commitTs);
       case writeTypeBytes.delete:
         this.#isCovered = true;
         this.#coveringDelete = Buffer.from(version);
@@ -126,9 +136,19 @@ export class GcScan {
     return taken;
   }
 
-  #stepPut(version: Buffer, record: Buffer): GcStep {
-    const commitTs = readInvertedTimestamp(version, version.length - timestampBytes);
-    const from = trimmedFrom(this.#record.startTs, commitTs);
+  #keepsRestored(restoredAbove: Timestamp): boolean {
+    // A leader restores no version beneath another. It must have collected the records above this one
+    // before this replica did, so they hide nothing.
+    const isVersion = this.#record.type !== writeTypeBytes.rollback;
+    if (isVersion && this.#isCovered && this.#coveredAt <= restoredAbove) this.#endKey();
+    if (this.#isCovered || restoredAbove < this.#safePoint) return false;
+    this.#retainedUntil = earliest(this.#retainedUntil, restoredAbove + 1n);
+    return true;
+  }
+
+  #stepPut(version: Buffer, record: Buffer, commitTs: Timestamp): GcStep {
+    const isRestored = this.#record.restoredAbove(record) !== null;
+    const from = isRestored ? null : trimmedFrom(this.#record.startTs, commitTs);
     const above = this.#imported;
     if (above !== null && above.trimmedFrom > this.#safePoint) {
       this.#retainedUntil = earliest(this.#retainedUntil, above.trimmedFrom);

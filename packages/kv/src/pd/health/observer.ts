@@ -10,6 +10,7 @@ import {
   type Region,
   type Timestamp,
 } from "../../core/index.ts";
+import { isLogRestoreBarrier } from "../../core/restore-calls.ts";
 import type {
   ClusterState,
   GcState,
@@ -50,7 +51,10 @@ export function createObserver(
   function gcState(): GcState | null {
     const { gc, txn } = safePoints;
     const barriers = safePoints.barriers(deps.time.passedMs());
-    if (txn === 0n && barriers.every(({ id }) => collectorLifeTimeMs(id) === null)) return null;
+    const isExpected = barriers.some(
+      ({ id }) => collectorLifeTimeMs(id) !== null || isLogRestoreBarrier(id),
+    );
+    if (txn === 0n && !isExpected) return null;
     if (seen?.safePoint !== gc) seen = { safePoint: gc, atMs: clock.monotonic() };
     return {
       safePointMs: physicalMs(txn),

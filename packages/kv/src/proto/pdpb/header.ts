@@ -69,6 +69,8 @@ export const TsoResponse = message<TsoResponse>("pdpb.TsoResponse", tsoResponse)
 
 const getMinTSRequest = {
   header: one(1, RequestHeader),
+  /** Sampan's extension: a restored timestamp that the result should exceed. */
+  after: uint64(1000),
 };
 export interface GetMinTSRequest extends Values<typeof getMinTSRequest> {}
 export const GetMinTSRequest = message<GetMinTSRequest>("pdpb.GetMinTSRequest", getMinTSRequest);

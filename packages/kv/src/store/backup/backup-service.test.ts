@@ -117,12 +117,12 @@ async function restore(
   return (await world.store.importSst.MultiIngest?.(request, { signal }))?.error ?? null;
 }
 
-async function restored(world: StoreWorld): Promise<string[]> {
+async function restored(world: StoreWorld, version = 10_000n): Promise<string[]> {
   const rows: string[] = [];
   for (const region of world.regions()) {
     const { pairs } = await call(world.store, "KvScan", {
       context: contextOf(region, "v1"),
-      version: 10_000n,
+      version,
       limit: 10_000,
     });
     rows.push(...pairs.map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`));
@@ -184,6 +184,32 @@ test("an incremental backup replaces and deletes rows of a full one, even below 
         "BR gives up",
       );
     }
+  }));
+
+test("restored rows keep their timestamps, unless BR names one or the key has a newer version", () =>
+  withBackups(async (world) => {
+    await put(world, 10n, { a1: "one", a2: "two" });
+    await put(world, 20n, { a1: "changed" });
+    await put(world, 50n, { new2: null });
+    await restore(world, await filesOf(world, { endVersion: 15n }));
+    const rewriteRule = {
+      oldKeyPrefix: bytes("a"),
+      newKeyPrefix: bytes("new"),
+      newTimestamp: 700n,
+    };
+    await restore(world, await filesOf(world, { startVersion: 15n, endVersion: 30n }), {
+      rewriteRule,
+    });
+    const history = [];
+    for (const version of [10n, 11n, 699n, 700n, 10_000n])
+      history.push(`${await restored(world, version)}`);
+    assert.deepEqual(history, [
+      "",
+      "new1=one",
+      "new1=one",
+      "new1=changed",
+      "new1=changed,new2=two",
+    ]);
   }));
 
 test("a backup finds a long value behind many newer ones", () =>

@@ -67,7 +67,7 @@ function decodeRows(rows: WriteBatch, isRaw: boolean): { complete: Change[]; lon
     }
     const { key, timestamp: commitTs } = version.value;
     const { shortValue, startTs, type } = write.value;
-    const isImported = startTs === commitTs;
+    const isImported = startTs === commitTs || write.value.restoredAbove !== undefined;
     if (type === "lock" || type === "rollback" || isImported) continue;
     const change = { key, startTs, commitTs, value: type === "put" ? shortValue : null };
     if (type === "delete" || shortValue !== null) complete.push(change);

@@ -1,7 +1,14 @@
 // Reads the rows of a pair of backup files, with their keys rewritten for the table that is restored.
 
 import { IoError } from "@sampan/env";
-import { dataKey, decodeVersionKey, decodeWrite, type Key, versionKey } from "../../core/index.ts";
+import {
+  dataKey,
+  decodeVersionKey,
+  decodeWrite,
+  type Key,
+  type Timestamp,
+  versionKey,
+} from "../../core/index.ts";
 import type { EngineIterator } from "../../engine/engine.ts";
 import type { SstReader } from "../../engine/sst-files.ts";
 import type { RewriteRule } from "../../proto/import-sstpb.ts";
@@ -11,6 +18,8 @@ import { fitsInChunk } from "./stage-rows.ts";
 
 export interface RestoredRow {
   readonly key: Key;
+  readonly startTs: Timestamp;
+  readonly commitTs: Timestamp;
   /** Null for a deletion, which an incremental backup has. */
   readonly value: Uint8Array | null;
 }
@@ -64,7 +73,7 @@ export async function* readRestoredRows(
       chunk = [];
       bytes = 0;
     }
-    chunk.push({ key, value });
+    chunk.push({ key, startTs, commitTs: version.value.timestamp, value });
     bytes += rowBytes;
   }
   if (chunk.length > 0) yield chunk;

@@ -22,11 +22,12 @@ import {
 import { CallRefused } from "../../rpc/handlers.ts";
 import { createFileCipher } from "../backup/cipher.ts";
 import type { BackupDeps, BackupStorage } from "../backup/storage.ts";
-import { txnChecks } from "../commands.ts";
 import type { Dispatcher } from "../dispatch.ts";
 import { clipRange, type KeyRange } from "../regions/region-guard.ts";
-import { type RestoreWriterDeps, writeRestoredRows } from "./restore-writer.ts";
+import { naming } from "./restore-errors.ts";
+import { ledRange, type RestoreWriterDeps } from "./restore-writer.ts";
 import { readRestoredRows } from "./restored-rows.ts";
+import { writeSnapshotRows } from "./snapshot-writer.ts";
 import { epochError, fileId, uuidBytes } from "./sst-meta.ts";
 
 export interface RestorerDeps extends BackupDeps, RestoreWriterDeps {
@@ -42,10 +43,9 @@ const downloadTtlMs = 3_600_000;
 /** Each ingest keeps a pair of files on the disk. Further ingests wait. */
 const ingestsMax = 4;
 
-const checks = txnChecks((message) => ({ regionError: { message } }));
 const writeSuffix = /_write\.sst$/;
 const noKey = Buffer.alloc(0);
-const noRule = { oldKeyPrefix: noKey, newKeyPrefix: noKey };
+const noRule = { oldKeyPrefix: noKey, newKeyPrefix: noKey, newTimestamp: 0n };
 
 export class Restorer {
   readonly #env: Env;
@@ -98,7 +98,6 @@ export class Restorer {
     { context, ssts }: MultiIngestRequest,
     signal: AbortSignal,
   ): Promise<Draft<RegionError> | null> {
-    const { dispatcher, regions } = this.#deps;
     const downloads = new Map<string, Download>();
     for (const sst of ssts) {
       const download = this.#downloads.get(fileId(sst));
@@ -108,10 +107,7 @@ export class Restorer {
       if (error !== null) return error;
       downloads.set(download.name, download);
     }
-    const region = await dispatcher.serve(checks, { context }, () => {
-      const range = regions.range(context, "transactional", noKey);
-      return "start" in range ? range : { regionError: range };
-    });
+    const region = await ledRange(this.#deps, context);
     if ("regionError" in region) return region.regionError;
     for (const [name, writes] of downloads) {
       if (!writeSuffix.test(name)) {
@@ -140,7 +136,8 @@ export class Restorer {
     signal: AbortSignal,
   ): Promise<Draft<RegionError> | null> {
     if (this.#deps.isDiskFull()) return { message: "cannot restore: the store's disk is full" };
-    const { rewriteRule, sst } = pair.writes;
+    const { sst } = pair.writes;
+    const rule = pair.writes.rewriteRule ?? noRule;
     const { start = noKey, end = noKey } = sst.range ?? {};
     const isOpen = sst.endKeyExclusive || end.length === 0;
     const range = clipRange(region, [start, isOpen ? end : Buffer.concat([end, Buffer.of(0)])]);
@@ -149,9 +146,9 @@ export class Restorer {
     let values: SstReader | null = null;
     try {
       if (pair.values !== null) values = await this.#open(pair.values, signal);
-      for await (const rows of readRestoredRows({ writes, values }, rewriteRule ?? noRule, range)) {
+      for await (const rows of readRestoredRows({ writes, values }, rule, range)) {
         signal.throwIfAborted();
-        const error = await writeRestoredRows(this.#env.clock, this.#deps, rows);
+        const error = await writeSnapshotRows(this.#env.clock, this.#deps, rows, rule);
         if (error !== null) return error;
       }
       return null;
@@ -185,22 +182,6 @@ export class Restorer {
         storage.close();
       }
     });
-  }
-}
-
-/** Turns a failure into a status with the file's name. BR retries after `unavailable`, and else gives up. */
-async function naming<T>(name: string, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    if (!(error instanceof IoError)) throw error;
-    const isFinal = ["corrupt", "invalid", "not-found", "refused"].includes(error.code);
-    const reason =
-      error.code === "corrupt" ? `the file is damaged: ${error.message}` : error.message;
-    throw new CallRefused(
-      isFinal ? "failed-precondition" : "unavailable",
-      `cannot restore ${name}: ${reason}`,
-    );
   }
 }
 

@@ -2,13 +2,14 @@
 //
 // Each store collects on its own disk, never through Raft. Another peer may still have a put that
 // is gone here, and replicating the removal of the delete record that hides it would resurrect it.
-// For the same reason, a slice is rescanned if a Raft snapshot was ingested meanwhile. Deletes are
-// not synced: if a crash undoes them, the rows are garbage again.
+// For the same reason, a slice is rescanned if a Raft snapshot was ingested or a version restored
+// meanwhile. Deletes are not synced: if a crash undoes them, the rows are garbage again.
 
 import type { Env } from "@sampan/env";
 import { type DataRange, GcScan, type Modify, type Timestamp } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { PastWrites } from "../past-writes.ts";
 import { walkRows } from "./row-walk.ts";
 
 /** A slice takes one or two milliseconds and produces roughly this many deletes at most. */
@@ -23,6 +24,7 @@ export interface LocalRows {
    * if the store never ingests any.
    */
   readonly ingested?: (() => number | null) | undefined;
+  readonly past?: PastWrites;
 }
 
 export interface Collecting extends LocalRows {
@@ -49,12 +51,17 @@ export interface CollectOptions {
  * first such record is logged.
  */
 export async function collectVersions(
-  { env, engine, ingested = () => 0, pauseMs }: Collecting,
+  { env, engine, ingested = () => 0, past, pauseMs }: Collecting,
   { lower, upper }: DataRange,
   { safePoint, signal, accept, onRetained }: CollectOptions,
 ): Promise<number> {
   let scan = new GcScan(safePoint);
-  let ingestedBefore = ingested();
+  past?.watch(safePoint);
+  const countChanges = (): number | null => {
+    const [snapshots, writes] = [ingested(), past === undefined ? 0 : past.count];
+    return snapshots === null || writes === null ? null : snapshots + writes;
+  };
+  let changesBefore = countChanges();
   let removed = 0;
   let malformed = 0;
   const { clock } = env;
@@ -74,11 +81,11 @@ export async function collectVersions(
       from = Buffer.concat([key, zero]);
       return false;
     });
-    if (ingestedBefore === null || ingested() !== ingestedBefore) {
+    if (changesBefore === null || countChanges() !== changesBefore) {
       await clock.sleep(ingestPauseMs);
       from = start;
       scan = new GcScan(safePoint);
-      ingestedBefore = ingested();
+      changesBefore = countChanges();
       continue;
     }
     onRetained?.(scan.retainedUntil);

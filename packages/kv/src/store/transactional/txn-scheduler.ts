@@ -115,7 +115,7 @@ export class TxnScheduler {
     const engine = { ...allRows, ...withoutRawRows(allRows, env.clock, this.mixing) };
     this.engine = engine;
     this.proposer = deps.proposer;
-    this.local = { engine, ingested: deps.ingested };
+    this.local = { engine, ingested: deps.ingested, past: deps.applier.past };
     this.regions = deps.regions;
     this.#placement = deps.placement;
     this.waits = new LockWaits(env, deps.waits ?? null);

@@ -1,0 +1,82 @@
+// Writes the entries of a log at their original timestamps (core/actions/restore.ts).
+
+import type { Clock } from "@sampan/env";
+import {
+  discardVersion,
+  isSuperseded,
+  type NewestVersion,
+  newestVersion,
+  type RestoredVersion,
+  restoreValue,
+  restoreVersion,
+} from "../../core/actions/restore.ts";
+import {
+  earliest,
+  type Key,
+  latest,
+  type Modify,
+  type MvccReader,
+  type Timestamp,
+} from "../../core/index.ts";
+import type { Draft } from "../../proto/codec.ts";
+import type { RegionError } from "../../proto/errorpb.ts";
+import { Refusal } from "../backup/own-requests.ts";
+import type { Decision } from "../transactional/txn-scheduler.ts";
+import { type RestoredEntry, timestampOf } from "./log-entries.ts";
+import { type RestoreWriterDeps, timestampAbove, writeByRegion } from "./restore-writer.ts";
+
+const hiddenReason =
+  "the table has imported rows that are newer than the log, and would hide it; drop the restored " +
+  "databases, and restore the snapshot again once all stores run 0.5.0 or newer";
+
+/** Returns null once the entries are durable on a quorum. PD holds the safe point at `heldAt`. */
+export async function writeLogEntries(
+  clock: Clock,
+  deps: RestoreWriterDeps,
+  entries: readonly RestoredEntry[],
+  heldAt: Timestamp,
+): Promise<Draft<RegionError> | null> {
+  const { placement, scheduler } = deps;
+  const now = await timestampAbove(placement, latest(0n, ...entries.map(timestampOf)));
+  return writeByRegion(clock, deps, entries, async (context, inside) => {
+    const keys = inside.map(({ key }) => key);
+    const written = await scheduler.write({ context, keys, hasValues: true }, (reader) =>
+      decide(reader, inside, latest(earliest(heldAt, now), scheduler.safePoint.value)),
+    );
+    if (!written.ok) return { regionError: written.error };
+    return written.value.isHidden ? new Refusal(hiddenReason) : {};
+  });
+}
+
+function decide(
+  reader: MvccReader,
+  entries: readonly RestoredEntry[],
+  safePoint: Timestamp,
+): Decision & { readonly isHidden: boolean } {
+  const modifies: Modify[] = [];
+  let previous: RestoredVersion | null = null;
+  for (const entry of entries) {
+    if (entry.family === "default") {
+      modifies.push(...restoreValue(reader, entry.key, entry.startTs, entry.value));
+      continue;
+    }
+    if (previous !== null && Buffer.compare(previous.key, entry.key) === 0) {
+      if (previous.commitTs !== entry.commitTs)
+        modifies.push(...discardVersion(reader, entry, safePoint));
+    } else {
+      const newest = newestVersion(reader, entry.key);
+      if (!isSuperseded(entry, newest)) modifies.push(...restoreVersion(entry, newest, safePoint));
+      else if (hasNewTimestamp(entry.key, newest)) return { modifies: [], isHidden: true };
+      else modifies.push(...discardVersion(reader, entry, safePoint));
+    }
+    previous = entry;
+  }
+  return { modifies, isImported: true, isHidden: false };
+}
+
+/** Index entries do not count, because BR builds some indexes again after each log restore. */
+function hasNewTimestamp(key: Key, { found }: NewestVersion): boolean {
+  if (found === null || found.write.restoredAbove !== undefined) return false;
+  const isIndexEntry = /^t.{8}_i/s.test(Buffer.from(key).toString("latin1"));
+  return found.write.startTs === found.commitTs && !isIndexEntry;
+}
