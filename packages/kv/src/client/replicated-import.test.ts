@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MultiIngestRequest, WriteRequest } from "../proto/import-sstpb.ts";
+import { Consumer } from "../store/feed/testing/consumer.ts";
 import { contextOf, copied } from "../store/testing/store-world.ts";
 import {
   first,
@@ -19,6 +20,7 @@ test("replicated stores: ingested rows survive the loss of the leader", () =>
     const { regionEpoch, regionId } = contextOf(first, "v1");
     const meta = { uuid: Buffer.alloc(16), regionEpoch, regionId };
     const pairs = [{ key: Buffer.from("a"), value: Buffer.from("1") }];
+    const checkpoint = await client.timestamp();
     const batch = { commitTs: await client.timestamp(), pairs };
     const call = { signal: new AbortController().signal };
     const importInto = async ({ id, running }: ReplicatedStore) => {
@@ -38,5 +40,13 @@ test("replicated stores: ingested rows survive the loss of the leader", () =>
     const away = cluster.losePower(leader, 60_000);
     assert.equal(String(await read()), "1");
     await away;
+    const consumer = new Consumer(cluster.world.env.clock, checkpoint);
+    const { store } = (await cluster.leader())?.running ?? assert.fail("no leader");
+    void consumer.follow(store);
+    await consumer.untilResolved(await client.timestamp());
+    assert.equal(consumer.values.size, 0, "imported rows are no changes");
+    consumer.endsAtBypass = true;
+    await consumer.follow(store);
+    assert.equal(consumer.end?.isBypass, true);
     await client.close();
   }));

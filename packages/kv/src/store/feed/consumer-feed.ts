@@ -77,10 +77,16 @@ export class ConsumerFeed implements WriteObserver {
 
   readonly #observeRow = (key: Buffer, record: Buffer): void => {
     const feed = this.#feeds.byKey(key);
-    if (feed === null || contains(feed.missed, key) || !isAbove(key, feed.resolvedTs)) return;
-    if (this.#queue.bytes < this.#deps.limits.queueBytesMax) this.#queue.add(key, record);
-    else miss(feed, key);
+    if (feed === null || commitTsOf(key) <= feed.resolvedTs) return;
+    this.#offer(feed, key, record, this.#deps.limits.queueBytesMax);
   };
+
+  /** Queues a row, or leaves it to the next scan. */
+  #offer(feed: RegionFeed, key: Buffer, record: Buffer, queueBytesMax: number): void {
+    if (contains(feed.missed, key)) return;
+    if (this.#queue.bytes < queueBytesMax) this.#queue.add(key, record);
+    else miss(feed, key);
+  }
 
   async *events(signal: AbortSignal): AsyncGenerator<FeedEvent> {
     const { clock } = this.#env;
@@ -160,11 +166,19 @@ export class ConsumerFeed implements WriteObserver {
     const range = versions.firstPending(rest);
     let lower = range?.upper ?? rest.upper;
     let bytes = 0;
+    let newerBytes = 0;
     if (range !== null) {
       const snapshot = engine.snapshot();
       const rows = { ...range, family: "write", reverse: false, snapshot } as const;
       await walkRows({ engine, clock: this.#env.clock }, rows, ({ key, value }) => {
-        if (isAbove(key, feed.resolvedTs)) this.#queue.add(key, value);
+        const commitTs = commitTsOf(key);
+        if (commitTs > feed.resolvedTs && commitTs > safeTs) {
+          // Newer rows do not end a page, or writes ahead of the scan could outrun it for ever.
+          newerBytes += key.length + value.length;
+          this.#offer(feed, key, value, this.#deps.limits.queueBytesMax / 2);
+          return true;
+        }
+        if (commitTs > feed.resolvedTs) this.#queue.add(key, value);
         bytes += key.length + value.length;
         if (bytes >= bytesMax) lower = Buffer.concat([key, Buffer.of(0)]);
         return bytes < bytesMax;
@@ -172,7 +186,7 @@ export class ConsumerFeed implements WriteObserver {
     }
     feed.scan = contains(rest, lower) ? { rest: { lower, upper: rest.upper }, safeTs } : null;
     if (feed.scan === null) feed.queuedTs = safeTs;
-    return bytes;
+    return bytes + newerBytes;
   }
 
   async *#sendQueue(): AsyncGenerator<FeedEvent> {
@@ -225,7 +239,8 @@ export class ConsumerFeed implements WriteObserver {
   }
 }
 
-function isAbove(recordKey: Buffer, timestamp: Timestamp): boolean {
+/** Returns 0 for a raw key that is too short to have one. */
+function commitTsOf(recordKey: Buffer): Timestamp {
   const end = recordKey.length - timestampBytes;
-  return end > 0 && readInvertedTimestamp(recordKey, end) > timestamp;
+  return end > 0 ? readInvertedTimestamp(recordKey, end) : 0n;
 }

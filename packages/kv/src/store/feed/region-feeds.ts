@@ -43,14 +43,10 @@ export class RegionFeeds {
   /** Follows the store's regions, which are in key order. */
   update(regions: readonly Region[], leads: (region: Region) => boolean, nowMs: number): void {
     const known = new Map(this.all.map((feed) => [feed.region, feed]));
-    const changed = new Set(this.all);
-    for (const region of regions) {
-      const same = known.get(region);
-      if (same !== undefined) changed.delete(same);
-    }
+    const hasChanged = regions.filter((region) => known.has(region)).length < known.size;
     this.all = regions.flatMap((region) => {
       const isLed = leads(region);
-      const feed = known.get(region) ?? (isLed || changed.size > 0 ? this.#inherit(region) : null);
+      const feed = known.get(region) ?? (isLed || hasChanged ? this.#inherit(region) : null);
       if (feed === null) return [];
       if (isLed) feed.ledMs = nowMs;
       return nowMs - feed.ledMs <= electionMs ? feed : [];

@@ -169,11 +169,11 @@ test("a split and a merge send nothing again", () =>
     assert.deepEqual([consumer.values.size, consumer.repeats], [5, 0]);
   }));
 
-test("a region that overflows the queue during every scan still advances", () =>
+test("a region that is written faster than it is scanned or sent still advances", () =>
   withFeed(async ({ now, store, write }, consumer) => {
     let written = 0;
     const flood = async () => {
-      const keys = Array.from({ length: 60 }, (_, at) => `a${at}`);
+      const keys = Array.from({ length: 60 }, (_, at) => `c${100_000 + written + at}`);
       written += keys.length;
       await write(Object.fromEntries(keys.map((key) => [key, ""])));
     };
