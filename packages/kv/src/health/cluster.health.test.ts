@@ -188,6 +188,17 @@ test("a safe point is stuck only if a client collects, and the finding names its
     await expect();
   }));
 
+test("a log restore that has held the safe point for a day is a finding, also in a new cluster", () =>
+  withCluster(async ({ call, expect, pass, pd }) => {
+    await pd.restores?.holdSafePoint("br-restore-point");
+    await expect();
+    await pass(2 * dayMs);
+    const [held] = await expect("warning kv-safe-point-stuck br-restore-point");
+    match(held?.remedy ?? "", /`br restore point` again/);
+    await call("DELETE", /DELETE http:\S+v1\/(\S+)`/.exec(held?.remedy ?? "")?.[1] ?? "");
+    await expect();
+  }));
+
 test("a region that keeps GC below the safe point is a finding until one replica advances", () =>
   withCluster(async ({ collect, expect, pass, pd, reportSafeTs }) => {
     const report = async (afterMs: number, storeId: number, safeTs: bigint) => {

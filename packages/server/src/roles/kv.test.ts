@@ -182,6 +182,20 @@ test("kv: PD's pages are at the port of its calls, and lead to the store's", asy
         const config = (await page(`${ready.status}/config`)) as ConfigPage;
         assert.equal(config.storage["api-version"], 2);
         assert.deepEqual(await page(`http://${ready.store}/config`), config, "and there too");
+
+        const configure = async (body: string, headers = {}) => {
+          const response = await fetch(`${ready.status}/config`, { method: "POST", body, headers });
+          await response.text();
+          const holders = JSON.stringify(await page(`http://${ready.pd}/pd/api/v1/gc/safepoint`));
+          return [response.status, holders.includes("br-gc-ratio-threshold")];
+        };
+        const gcOff = '{"gc.ratio-threshold":"-1.0"}';
+        for (const bad of ["", "null", '{"log.level":"info"}', '{"gc.ratio-threshold":""}']) {
+          assert.deepEqual(await configure(bad), [400, false]);
+        }
+        assert.deepEqual(await configure(gcOff, { origin: "http://site.test" }), [403, false]);
+        assert.deepEqual(await configure(gcOff), [200, true]);
+        assert.deepEqual(await configure('{"gc.ratio-threshold":1.1}'), [200, false]);
         const metrics = await (await fetch(`${ready.status}/metrics`)).text();
         assert.match(metrics, /^sampan_kv_regions 1$/m);
         assert.equal((await fetch(`${pd}/nothing`)).status, 404);

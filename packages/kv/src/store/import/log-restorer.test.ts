@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { composeTimestamp, encodeWrite, newRollback } from "../../core/index.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { LogEntry } from "../log-backup/log-file.ts";
 import { call } from "../testing/store-world.ts";
 import { commit, entry, type LogTarget, long, withLogTarget } from "./testing/log-target.ts";
@@ -123,7 +124,7 @@ test("a bad section is an error that BR does not retry, and writes nothing", () 
   withLogTarget(1, async (target) => {
     const good = target.section("write", [commit("a1", 20n, "v")]);
     for (const [section, message] of [
-      [{ ...good, name: "v1/2.log" }, /2.log is missing/],
+      [{ ...good, name: "v1/2.log" }, /2.log is missing; restore to a time before/],
       [{ ...good, sha256: Buffer.alloc(32) }, /1.log is damaged/],
       [{ ...good, cf: "lock" }, /column family "lock"/],
       [target.section("write", [entry("a1", 20n, "?")]), /malformed entry/],
@@ -132,6 +133,19 @@ test("a bad section is an error that BR does not retry, and writes nothing", () 
       await assert.rejects(target.apply(section), { status: "failed-precondition", message });
     }
     await target.assertStored([]);
+  }));
+
+test("a log is refused on rows that an older release restored at new timestamps", () =>
+  withLogTarget(1, async (target) => {
+    const { key, value } = commit("b1", 900n, "full", 900n);
+    const batch = createWriteBatch();
+    batch.put("write", Buffer.concat([Buffer.from("z"), key]), value);
+    await write(target, "other", "v");
+    for (const { node } of target.cluster.stores) await node.data.write(batch, { sync: true });
+    await assert.rejects(
+      target.apply(target.section("write", [commit("a1", 20n, "log")])),
+      /would hide it/,
+    );
   }));
 
 test("with GC switched off, the safe point stays until it is switched on, also after a failed restore", () =>

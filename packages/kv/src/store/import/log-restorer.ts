@@ -2,13 +2,14 @@
 // the sections of log files that may have its keys: concurrently, in any order, and again after a failure.
 
 import { type Env, IoError } from "@sampan/env";
-import { Semaphore } from "@sampan/env/async";
+import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { logRestoreBarriers } from "../../core/restore-calls.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
-import type { ApplyRequest, ApplyResponse } from "../../proto/import-sstpb.ts";
+import type { ApplyRequest, ApplyResponse, KVMeta } from "../../proto/import-sstpb.ts";
 import { type LogStorage, openLogStorage } from "../backup/storage.ts";
-import { readSection } from "../log-backup/log-file.ts";
+import { checkLog, explainDamage } from "../log-backup/check-log.ts";
+import { readSection, sha256Of } from "../log-backup/log-file.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { type Section, selectEntries } from "./log-entries.ts";
 import { writeLogEntries } from "./log-writer.ts";
@@ -20,6 +21,8 @@ import type { RestorerDeps } from "./restorer.ts";
 const sectionsBytesMax = 64 * 1024 * 1024;
 /** Every section counts as this much at least, which limits the chunks in flight. */
 const sectionBytesMin = sectionsBytesMax / 8;
+/** A log has an empty section for each table, so that BR sends a request even if the others are lost. */
+const emptySha256 = sha256Of(Buffer.alloc(0));
 
 interface Replay {
   readonly request: ApplyRequest;
@@ -32,6 +35,9 @@ export class LogRestorer {
   readonly #env: Env;
   readonly #deps: RestorerDeps;
   readonly #memory = new Semaphore(sectionsBytesMax);
+  readonly #checks = new SingleFlight<string, void>();
+  /** The last run of BR whose log was found to be complete. */
+  #checkedRun: string | null = null;
 
   constructor(env: Env, deps: RestorerDeps) {
     this.#env = env;
@@ -58,13 +64,16 @@ export class LogRestorer {
   }
 
   async #replay(replay: Replay, sections: readonly Section[]): Promise<Draft<RegionError> | null> {
-    const { range, request, signal, storage } = replay;
+    const { range, signal } = replay;
     const { clock } = this.#env;
+    // The span of a section of values starts before that of the restore.
+    const writes = sections.find(({ meta }) => meta.cf === "write");
+    if (writes !== undefined) await this.#checkOnce(replay, writes.meta);
     const heldAt = await restoreCallsOf(this.#deps.placement).holdSafePoint(
       logRestoreBarriers.files,
     );
     const replaySection = async (section: Section): Promise<Draft<RegionError> | null> => {
-      const content = await readSection(storage, section.meta, request.cipherInfo);
+      const content = await read(replay, section.meta);
       for await (const entries of selectEntries(clock, content, section, range)) {
         signal.throwIfAborted();
         const error = await writeLogEntries(clock, this.#deps, entries, heldAt);
@@ -73,13 +82,34 @@ export class LogRestorer {
       return null;
     };
     for (const section of sections) {
-      const { length, rangeLength } = section.meta;
+      const { length, rangeLength, sha256 } = section.meta;
+      if (emptySha256.equals(sha256)) continue;
       const bytes = length === 0n ? sectionsBytesMax : Number(length + rangeLength);
       const weight = Math.min(Math.max(bytes, sectionBytesMin), sectionsBytesMax);
       const error = await this.#memory.run(weight, () => replaySection(section), { signal });
       if (error !== null) return error;
     }
     return null;
+  }
+
+  async #checkOnce({ request, storage }: Replay, meta: KVMeta): Promise<void> {
+    const run = `${request.storageCacheId} ${meta.startTs} ${meta.restoreTs}`;
+    if (run === this.#checkedRun) return;
+    await this.#checks.run(run, () => checkLog(storage, meta));
+    if (request.storageCacheId !== "") this.#checkedRun = run;
+  }
+}
+
+/** If the file is missing or damaged, the error names the times that can still be restored. */
+async function read({ request, storage }: Replay, meta: KVMeta): Promise<Buffer> {
+  try {
+    return await readSection(storage, meta, request.cipherInfo);
+  } catch (error) {
+    if (!(error instanceof IoError) || !["corrupt", "not-found"].includes(error.code)) throw error;
+    throw new IoError(
+      error.code,
+      `${error.message}; ${await explainDamage(storage, meta, meta.name)}`,
+    );
   }
 }
 

@@ -1,6 +1,6 @@
 // Writes the entries of a log at their original timestamps (core/actions/restore.ts).
 
-import type { Clock } from "@sampan/env";
+import { type Clock, IoError } from "@sampan/env";
 import {
   discardVersion,
   isSuperseded,
@@ -23,7 +23,7 @@ import type { RegionError } from "../../proto/errorpb.ts";
 import { Refusal } from "../backup/own-requests.ts";
 import type { Decision } from "../transactional/txn-scheduler.ts";
 import { type RestoredEntry, timestampOf } from "./log-entries.ts";
-import { type RestoreWriterDeps, timestampAbove, writeByRegion } from "./restore-writer.ts";
+import { type RestoreWriterDeps, restoreCallsOf, writeByRegion } from "./restore-writer.ts";
 
 const hiddenReason =
   "the table has imported rows that are newer than the log, and would hide it; drop the restored " +
@@ -37,7 +37,16 @@ export async function writeLogEntries(
   heldAt: Timestamp,
 ): Promise<Draft<RegionError> | null> {
   const { placement, scheduler } = deps;
-  const now = await timestampAbove(placement, latest(0n, ...entries.map(timestampOf)));
+  // A version in PD's future could be neither read nor replaced.
+  const newestTs = latest(0n, ...entries.map(timestampOf));
+  const now = await restoreCallsOf(placement).timestampAfter(newestTs);
+  if (now <= newestTs) {
+    const remedy = "correct PD's clock, or move its time with POST /pd/api/v1/admin/reset-ts";
+    throw new IoError(
+      "invalid",
+      `the timestamp ${newestTs} is far ahead of PD's, ${now}; ${remedy}`,
+    );
+  }
   return writeByRegion(clock, deps, entries, async (context, inside) => {
     const keys = inside.map(({ key }) => key);
     const written = await scheduler.write({ context, keys, hasValues: true }, (reader) =>

@@ -2,7 +2,7 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
-import { encodeRegionKey, type Key, type Timestamp } from "../../core/index.ts";
+import { encodeRegionKey, type Key } from "../../core/index.ts";
 import type { RestoreCalls } from "../../core/restore-calls.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
@@ -75,20 +75,6 @@ export async function ledRange(
     const range = regions.range(context, "transactional", Buffer.alloc(0));
     return "start" in range ? range : { regionError: range };
   });
-}
-
-/** Returns a new timestamp above a restored one. A version in PD's future could not be read or replaced. */
-export async function timestampAbove(
-  placement: RestoreWriterDeps["placement"],
-  restored: Timestamp,
-): Promise<Timestamp> {
-  const now = await (placement.restores?.timestampAfter(restored) ?? placement.timestamp());
-  if (now > restored) return now;
-  throw new IoError(
-    "invalid",
-    `the timestamp ${restored} is far ahead of the cluster's time, ${now}; correct PD's clock, ` +
-      "or move its time past the backup with POST /pd/api/v1/admin/reset-ts",
-  );
 }
 
 export function restoreCallsOf({ restores }: RestoreWriterDeps["placement"]): RestoreCalls {

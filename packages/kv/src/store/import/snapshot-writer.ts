@@ -1,12 +1,13 @@
 // Writes the rows of a full or incremental backup. Each becomes the newest version of its key.
 //
 // A table's rows keep their timestamps, so that a log can be replayed on top of them, unless BR names a
-// new one. A row gets the current time instead if its key already has a newer version. So do keys that are
-// restored in place, without a rewrite rule: clients may have used them, and no log follows.
+// new one. A row gets the current time instead if its key already has a newer version, or PD cannot move
+// that far ahead. So do keys without a rewrite rule: clients may have used them, and no log follows.
 
 import type { Clock } from "@sampan/env";
 import { isSuperseded, newestVersion, restoreVersion } from "../../core/actions/restore.ts";
 import {
+  earliest,
   type Key,
   latest,
   type Modify,
@@ -21,7 +22,7 @@ import type { RewriteRule } from "../../proto/import-sstpb.ts";
 import { EngineView, noLocks } from "../transactional/engine-view.ts";
 import { keyAfter, SnapshotReader } from "../transactional/snapshot-reader.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
-import { type RestoreWriterDeps, timestampAbove, writeByRegion } from "./restore-writer.ts";
+import { type RestoreWriterDeps, writeByRegion } from "./restore-writer.ts";
 import type { RestoredRow } from "./restored-rows.ts";
 import { type IngestTimes, rowTimestamp } from "./row-timestamp.ts";
 
@@ -34,7 +35,8 @@ export async function writeSnapshotRows(
 ): Promise<Draft<RegionError> | null> {
   const { placement, scheduler } = deps;
   const kept = keepsTimestamps(rule) ? all.map(({ commitTs }) => commitTs) : [];
-  const now = await timestampAbove(placement, latest(rule.newTimestamp, ...kept));
+  const newestTs = latest(rule.newTimestamp, ...kept);
+  const now = await (placement.restores?.timestampAfter(newestTs) ?? placement.timestamp());
   return writeByRegion(clock, deps, all, async (context, inside) => {
     const othersWrote = scheduler.regions.watch(context);
     const rows = await withoutPresent(scheduler, inside);
@@ -65,10 +67,12 @@ function writeRow(
   times: Omit<IngestTimes, "commitTs">,
 ): Modify[] {
   const newest = newestVersion(reader, row.key);
-  if (keepsTimestamps(rule) && !isSuperseded(row, newest))
+  if (keepsTimestamps(rule) && row.commitTs < times.now && !isSuperseded(row, newest))
     return restoreVersion(row, newest, times.safePoint);
   const commitTs =
-    rule.newTimestamp > (newest.found?.commitTs ?? 0n) ? rule.newTimestamp : times.now;
+    rule.newTimestamp > (newest.found?.commitTs ?? 0n)
+      ? earliest(rule.newTimestamp, times.now)
+      : times.now;
   const at = rowTimestamp(reader, row.key, { ...times, commitTs });
   return at === null ? [] : putCommitted(row.key, at, row.value);
 }
