@@ -9,6 +9,7 @@ import type { Envelope } from "../multiraft/message-form.ts";
 import type { Backup } from "../proto/brpb.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
 import type { ImportSST } from "../proto/import-sstpb.ts";
+import type { LogBackup } from "../proto/logbackuppb.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { Admission } from "./admission.ts";
@@ -32,6 +33,7 @@ import { Restorer } from "./import/restorer.ts";
 import { MixedRows } from "./key-mode/mixed-rows.ts";
 import { StoreMode } from "./key-mode/store-mode.ts";
 import { Latches } from "./latches.ts";
+import { createLogBackup } from "./log-backup/log-backup.ts";
 import type { ClusterPlacement, PlacementDriver } from "./placement.ts";
 import type { RangeCallDeps } from "./range-calls.ts";
 import { createRawCalls } from "./raw/raw-calls.ts";
@@ -175,6 +177,7 @@ export interface Store {
   readonly feedService?: FeedHandlers;
   readonly tikv: Handlers<(typeof Tikv)["methods"]>;
   readonly backup: Handlers<(typeof Backup)["methods"]>;
+  readonly logBackup?: Handlers<(typeof LogBackup)["methods"]>;
   readonly importSst: Handlers<(typeof ImportSST)["methods"]>;
   readonly health: Handlers<(typeof Health)["methods"]>;
 }
@@ -251,6 +254,7 @@ export async function createStore(
   const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
   const backups = { ...(options.backups ?? noBackups), regions, scheduler, serveRegion };
   const backup = new BackupService(env, { ...backups, apiVersion, clusterId: placement.clusterId });
+  const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);
   const restores = { ...backups, dispatcher, placement, isDiskFull };
   const restorer = new Restorer(env, restores);
   const importer = new Importer(env, { ...restores, restorer, engine, backend });
@@ -279,6 +283,7 @@ export async function createStore(
         applier.run(signal),
         applier.bypasses.run(() => placement.timestamp(), signal),
         importer.run(signal),
+        logBackup.run(signal),
         backend.run(signal),
         stale.run(signal, resolveLocks ?? null, lockGraceMs),
         measureRegions(env, { ...measured, growth: regions.growth, sampler }, signal),
@@ -295,7 +300,7 @@ export async function createStore(
     isCutFromPd: backend.isCutFromPd,
     isOverloaded: () => dispatcher.queue.meter.isOverloaded,
     setGcEnabled: (isEnabled) => setGcEnabled(placement, isEnabled),
-    resign: backend.resign,
+    resign: () => backend.resign().finally(() => logBackup.flushes.close()),
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: createMetricsRefresh(env, service),
     receive: (envelope) => {
@@ -308,6 +313,7 @@ export async function createStore(
     feedService: createFeedHandlers(env, { clusterId: placement.clusterId, feed, gate }),
     tikv: createTikvService({ ...service, raw: raw.calls }),
     backup: backup.handlers,
+    logBackup: logBackup.flushes.handlers,
     importSst: { ...importer.handlers, ...logRestoreHandlers(env, restores) },
     health: { Check: () => ({ status: ServingStatus.serving }) },
   };

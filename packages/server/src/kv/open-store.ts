@@ -8,7 +8,15 @@ import { IoError } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import type { Engine } from "@sampan/kv/engine";
 import { openSstFiles } from "@sampan/kv/engine/rocksdb";
-import { brpb, feedpb, health, importSstpb, replicationpb, tikvpb } from "@sampan/kv/proto";
+import {
+  brpb,
+  feedpb,
+  health,
+  importSstpb,
+  logbackuppb,
+  replicationpb,
+  tikvpb,
+} from "@sampan/kv/proto";
 import { routes, serveRpc } from "@sampan/kv/rpc";
 import type { RpcConnection } from "@sampan/kv/rpc/client";
 import {
@@ -115,6 +123,7 @@ export async function openStore(
   const answers = [
     ...routes(tikvpb.Tikv, store.tikv),
     ...routes(brpb.Backup, store.backup),
+    ...routes(logbackuppb.LogBackup, store.logBackup ?? {}),
     ...routes(importSstpb.ImportSST, store.importSst),
     ...routes(feedpb.Feed, store.feedService ?? {}),
     ...routes(health.Health, store.health),

@@ -6,6 +6,7 @@ import { Channel, sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import type { KeyValue } from "../../proto/etcdserverpb.ts";
 import type { PlacementEtcd } from "../placement.ts";
+import type { StoreRecord } from "../store-records.ts";
 import { FlushService } from "./flush-service.ts";
 import type { LogBackupDeps } from "./run-task.ts";
 import { brPrefix, watchedKeys } from "./task-keys.ts";
@@ -25,9 +26,16 @@ export interface LogBackupService {
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createLogBackup(env: Env, deps: LogBackupDeps): LogBackupService {
+export function createLogBackup(
+  env: Env,
+  deps: Omit<LogBackupDeps, "apiVersion" | "storeId">,
+  { apiVersion, id: storeId }: Pick<StoreRecord, "apiVersion" | "id">,
+): LogBackupService {
   const flushes = new FlushService();
-  return { flushes, run: (signal) => runTasks(env, { ...deps, flushes }, signal) };
+  return {
+    flushes,
+    run: (signal) => runTasks(env, { ...deps, apiVersion, flushes, storeId }, signal),
+  };
 }
 
 async function runTasks(
