@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promise
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { brpb } from "@sampan/kv/proto";
@@ -118,4 +119,28 @@ test("the store's own AWS identity is only for S3 itself and the endpoint in its
   ] as const) {
     assert.equal(mayUseOwnIdentity(endpoint, variables), expected, endpoint);
   }
+});
+
+test("a log's storage lists files, reads ranges, and reads what the zstd command wrote", async (t) => {
+  const { at, open } = await setUp(t);
+  const storage = await open(at("allowed/log"));
+  await storage.write("v1/day/a.log", content());
+  assert.equal(await text(storage.list("v1/")), "v1/day/a.log");
+  await assert.rejects(text(storage.list("../../")), refused);
+  for (const [start, end, expected] of [
+    [1, 2, "b"],
+    [1, 9, "bc"],
+    [5, 9, ""],
+  ] as const) {
+    const stream = await storage.read("v1/day/a.log", { start, end });
+    assert.equal(await text(stream ?? assert.fail()), expected);
+  }
+  const { zstd } = storage;
+  const plain = Buffer.from("abc".repeat(100));
+  const frame = Buffer.from("28b52ffd045855000018616263010026aa6e082bac9d8f", "hex");
+  for (const compressed of [frame, (await zstd.compress(plain)) ?? frame]) {
+    assert.deepEqual(await zstd.decompress(Buffer.from(compressed), 300), plain);
+  }
+  await assert.rejects(zstd.decompress(frame, 299), { code: "corrupt" });
+  await assert.rejects(zstd.decompress(plain, 300), { code: "corrupt" });
 });

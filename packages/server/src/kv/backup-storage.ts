@@ -90,7 +90,6 @@ async function openDirectory(
       await checked(folder);
       yield* destination.list(folder);
     },
-    remove: (name) => checked(name).then(() => destination.remove(name).catch(rethrowDenied)),
     close: () => destination.close(),
   };
 }

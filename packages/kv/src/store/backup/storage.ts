@@ -36,8 +36,6 @@ export interface LogStorage extends BackupStorage {
   ): Promise<AsyncIterable<Uint8Array> | null>;
   /** Yields the name of every file below a folder, in any order. `folder` ends with "/". */
   list(folder: string): AsyncIterable<string>;
-  /** Idempotent. */
-  remove(name: string): Promise<void>;
 }
 
 export interface Zstd {

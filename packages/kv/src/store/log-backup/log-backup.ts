@@ -2,7 +2,7 @@
 // no requests, and loads no other code of the writer.
 
 import { type Env, errorMessage, IoError, withAnySignal } from "@sampan/env";
-import { Channel, sleepUnlessAborted } from "@sampan/env/async";
+import { Channel, sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import type { KeyValue } from "../../proto/etcdserverpb.ts";
 import type { PlacementEtcd } from "../placement.ts";
@@ -28,13 +28,19 @@ export interface LogBackupService {
 
 export function createLogBackup(
   env: Env,
-  deps: Omit<LogBackupDeps, "apiVersion" | "storeId">,
+  deps: Omit<LogBackupDeps, "apiVersion" | "onChanges" | "storeId">,
   { apiVersion, id: storeId }: Pick<StoreRecord, "apiVersion" | "id">,
 ): LogBackupService {
   const flushes = new FlushService();
+  // BR searches a store's metrics for the part of this name that is TiKV's.
+  const batchSizes = env.metrics.histogram("sampan_tikv_log_backup_handle_kv_batch", {
+    help: "Number of changes in each batch that BR's log backup receives. `br log status` shows their rate.",
+    buckets: [100, 10_000],
+  });
+  const onChanges = (count: number): void => batchSizes.observe(count);
   return {
     flushes,
-    run: (signal) => runTasks(env, { ...deps, apiVersion, flushes, storeId }, signal),
+    run: (signal) => runTasks(env, { ...deps, apiVersion, flushes, onChanges, storeId }, signal),
   };
 }
 
@@ -78,10 +84,11 @@ async function findActivations(
   };
   for (let attempt = 0; !signal.aborted; attempt++) {
     const onChange = async (): Promise<void> => {
-      update(await readActiveTask(etcd));
+      update(await unlessAborted(readActiveTask(etcd), signal));
       attempt = 0;
     };
     await etcd.watch(watchedKeys, onChange, signal).catch((error: unknown) => {
+      if (signal.aborted) return;
       if (!(error instanceof IoError)) throw error;
       env.log.debug("cannot watch PD for a log backup task", { error: errorMessage(error) });
     });

@@ -30,6 +30,7 @@ export interface LogBackupDeps {
   readonly feed: ChangeFeed;
   readonly placement: Pick<PlacementDriver, "clusterId" | "etcd" | "timestamp">;
   readonly held: Pick<HeldRegions, "byKey">;
+  readonly onChanges: (count: number) => void;
 }
 
 export interface TaskDeps extends LogBackupDeps {
@@ -127,6 +128,7 @@ class Copier {
       const { batch, spans } = this.#filling;
       if (event.type === "changes") {
         for (const change of event.changes) if (this.#isWanted(change)) batch.add(change);
+        this.#deps.onChanges(event.changes.length);
       } else {
         for (const span of event.spans) {
           const advances = span.fromTs <= this.#checkpointTs && span.resolvedTs > createdTs;

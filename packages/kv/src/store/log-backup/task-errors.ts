@@ -1,6 +1,6 @@
 // Shows a task's failures in `br log status`, and repeats the steps that can still succeed.
 
-import { type Env, IoError } from "@sampan/env";
+import { AssertionError, type Env, errorMessage, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import type { TaskRecords } from "./task-records.ts";
@@ -33,9 +33,11 @@ export class TaskErrors {
         return await unlessAborted(step(), signal);
       } catch (error) {
         signal.throwIfAborted();
-        if (!(error instanceof IoError)) throw error;
+        if (error instanceof AssertionError) throw error;
         if (error instanceof TaskFailure) await clock.sleep(pauseDelayMs, signal);
-        await this.#show(error);
+        // Whatever a storage library throws must not stop the store.
+        const failure = error instanceof IoError ? error : new IoError("io", errorMessage(error));
+        await unlessAborted(this.#show(failure), signal);
       }
       await clock.sleep(backoffMs(retryPolicy, attempt), signal);
     }

@@ -53,7 +53,6 @@ export function createMemoryStorage(files: Map<string, Buffer>): LogStorage {
     async *list(folder) {
       yield* [...files.keys()].filter((name) => name.startsWith(folder));
     },
-    remove: async (name) => void files.delete(name),
     close: () => undefined,
   };
 }
