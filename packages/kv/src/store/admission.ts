@@ -12,7 +12,7 @@ import type { Rejected } from "./commands.ts";
 import type { KeyUse, StoreMode } from "./key-mode/store-mode.ts";
 import type { KeyMode } from "./regions/region-guard.ts";
 
-type VersionedContext = Pick<Context, "apiVersion"> | null;
+type VersionedContext = Partial<Pick<Context, "apiVersion" | "regionId">> | null;
 
 export class Admission {
   readonly #mode: StoreMode;
@@ -39,12 +39,12 @@ export class Admission {
   ): Maybe<Reply | Rejected> {
     const reason = versionError(this.#mode.apiVersion, use.mode, context);
     if (reason !== null) return reject(reason);
-    if (this.#mode.serves(use.mode)) return this.#run(run);
-    return this.#askAndRun(use, reject, run).catch((error) => this.#fault(error));
+    if (this.#mode.serves(use.mode)) return this.#run(context, run);
+    return this.#askAndRun(use, context, reject, run).catch((error) => this.#fault(context, error));
   }
 
   /** Returns synchronously if the request does. */
-  #run<Reply>(run: () => Maybe<Reply>): Maybe<Reply | Rejected> {
+  #run<Reply>(context: VersionedContext, run: () => Maybe<Reply>): Maybe<Reply | Rejected> {
     this.#mode.inFlight += 1;
     let isWaiting = false;
     try {
@@ -58,24 +58,25 @@ export class Admission {
         },
         (error: unknown) => {
           this.#mode.inFlight -= 1;
-          return this.#fault(error);
+          return this.#fault(context, error);
         },
       );
     } catch (error) {
-      return this.#fault(error);
+      return this.#fault(context, error);
     } finally {
       if (!isWaiting) this.#mode.inFlight -= 1;
     }
   }
 
-  #fault(error: unknown): Rejected {
+  #fault(context: VersionedContext, error: unknown): Rejected {
     if (!(error instanceof IoError)) throw error;
     this.#hasFailed ||= error.code === "io" || error.code === "disk-full";
-    return { regionError: faultOf(error) };
+    return { regionError: faultOf(error, context?.regionId) };
   }
 
   async #askAndRun<Reply>(
     use: KeyUse,
+    context: VersionedContext,
     reject: (reason: string) => Reply,
     run: () => Maybe<Reply>,
   ): Promise<Reply | Rejected> {
@@ -84,7 +85,7 @@ export class Admission {
     do {
       if (!(await this.#mode.request(use))) return reject(mixedModeError(mode));
     } while (isWrite && !this.#mode.serves(mode));
-    const response = await this.#run(run);
+    const response = await this.#run(context, run);
     // A read of an empty cluster may have met the first write, of the other kind.
     return !isWrite && this.#mode.excludes(mode) ? reject(mixedModeError(mode)) : response;
   }
@@ -112,7 +113,7 @@ function mixedModeError(mode: KeyMode): string {
   return `this cluster keeps ${other} data: ${mode} keys need a cluster of their own, or API V2`;
 }
 
-function faultOf(error: IoError): Draft<RegionError> {
+function faultOf(error: IoError, regionId: bigint | undefined): Draft<RegionError> {
   const message = errorMessage(error);
   switch (error.code) {
     case "busy":
@@ -121,7 +122,8 @@ function faultOf(error: IoError): Draft<RegionError> {
     // Nothing was written, so the client refreshes its region cache and retries.
     case "not-leader":
     case "superseded":
-      return { message, notLeader: {} };
+      // BR looks the region up by this ID, and crashes if there is none.
+      return { message, notLeader: { regionId } };
     case "stale-region":
       return { message, epochNotMatch: {} };
   }

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { IoError } from "@sampan/env";
 import { Op } from "../proto/kvrpcpb.ts";
 import { RawClient } from "./testing/raw-client.ts";
 import { call, contextOf, type StoreWorld, withStore } from "./testing/store-world.ts";
@@ -35,6 +36,15 @@ test("a request that writes more than 8 MiB is refused for good, and one below i
     assert.ok(prewrite.regionError?.raftEntryTooLarge);
     const got = await call(world.store, "KvGet", { context, key: name, version: 9n });
     assert.ok(got.notFound && got.error === null, "no lock is left");
+  }));
+
+test("a split that loses its leadership names the region, which BR then looks up", (t) =>
+  withStore({ apiVersion: "v2" }, async (world) => {
+    // BR names no API version.
+    const context = { ...firstContext(world), apiVersion: 0 };
+    t.mock.method(world.engine, "write", () => Promise.reject(new IoError("not-leader", "lost")));
+    const { regionError } = await call(world.store, "SplitRegion", { context, splitKeys: [key] });
+    assert.equal(regionError?.notLeader?.regionId, context.regionId);
   }));
 
 test("on a full disk a transaction still deletes, and what was begun is ended either way", () => {

@@ -4,11 +4,12 @@ import { dataRange, encodeRegionKey } from "../core/index.ts";
 import { type Engine, families } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Draft } from "../proto/codec.ts";
-import type {
-  SplitRegionRequest,
-  SplitRegionResponse,
-  UnsafeDestroyRangeRequest,
-  UnsafeDestroyRangeResponse,
+import {
+  APIVersion,
+  type SplitRegionRequest,
+  type SplitRegionResponse,
+  type UnsafeDestroyRangeRequest,
+  type UnsafeDestroyRangeResponse,
 } from "../proto/kvrpcpb.ts";
 import type { Tikv } from "../proto/tikvpb.ts";
 import type { Handlers } from "../rpc/handlers.ts";
@@ -84,8 +85,13 @@ export function createRangeCalls(deps: RangeCallDeps) {
       const reject = (message: string): Draft<SplitRegionResponse> => ({
         regionError: { message },
       });
+      // BR names no API version. With API V2, a boundary has the same form for every client.
+      const versioned =
+        keyMode.apiVersion === "v2"
+          ? { ...request.context, apiVersion: APIVersion.v2 }
+          : request.context;
       const run = () =>
-        admission.admit({ mode, isWrite: true }, request.context, reject, () => split(request));
+        admission.admit({ mode, isWrite: true }, versioned, reject, () => split(request));
       return dispatcher.serve(splitChecks, request, run);
     },
     async UnsafeDestroyRange(request) {
