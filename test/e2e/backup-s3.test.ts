@@ -50,6 +50,21 @@ test("a backup to S3 resumes after a full bucket, and survives a lost response",
   assert.deepEqual((await verifyBackup(env, destination, {}, signal)).problems, []);
 });
 
+test("a listing skips the rest of a folder that is too deep, and nothing after it", async (t) => {
+  const { server, destination } = await open(t);
+  const deep = Array.from({ length: 20 }, (_, index) => `backups/a/parts/${index}/chunk`);
+  const shallow = ["backups/a/manifest", "backups/a/records", "backups/b/manifest"];
+  for (const path of [...deep, ...shallow]) await destination.write(path, Buffer.of(1));
+  server.fault = () => ({ type: "sparse-pages" });
+  const listed: string[] = [];
+  for await (const path of destination.list("backups/", 1)) listed.push(path);
+  assert.deepEqual(
+    listed.filter((path) => !deep.includes(path)),
+    shallow,
+  );
+  assert.ok(listed.length > shallow.length && listed.length < deep.length, listed.join());
+});
+
 test("a missing bucket is not taken for an empty destination", async (t) => {
   const { destination } = await open(t, "mistyped");
   await assert.rejects(
