@@ -203,7 +203,7 @@ const suites = [
     "sql gc bank",
     "sick recover",
     "faults upgrade backup",
-    "undo bulk br lacks",
+    "undo bulk br keys lacks",
     "queries --count 100000",
     "files",
     "locks java",

@@ -16,6 +16,7 @@ import { filesCheck, recordedServer } from "./files/files.ts";
 import { flashbackChecks } from "./flashback.ts";
 import { pessimisticChecks } from "./go-tests.ts";
 import { javaChecks } from "./java-client.ts";
+import { keyStages } from "./keys.ts";
 import { type QueryOptions, queryChecks } from "./queries/queries.ts";
 import { recordCheck } from "./queries/record.ts";
 import { recoveryChecks } from "./recovery.ts";
@@ -45,6 +46,7 @@ Parts (default: sql gc):
   upgrade  TiDB on a cluster of release 0.2.0, during and after its upgrade
   backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
   br       BACKUP and RESTORE between two clusters: under load, incremental, and through S3
+  keys     br backup and br restore of raw and transactional keys, without TiDB
   undo     FLASHBACK CLUSTER beside a store of 0.3.0, after its upgrade, and with a kill
   bulk     pipelined transactions (tidb_dml_type = 'bulk')
   lacks    statements that need what the store lacks, such as TiFlash
@@ -74,7 +76,7 @@ interface Options extends BankOptions, QueryOptions {
   readonly unistore: number | undefined;
 }
 
-const partsWithBr = ["pitr"];
+const partsWithBr = ["keys", "pitr"];
 
 process.exitCode = await main(readOptions());
 
@@ -98,7 +100,7 @@ async function main(options: Options): Promise<number> {
 
 function stagesOf(options: Options): Stage[] {
   const has = (part: string) => options.parts.includes(part);
-  const stages: Stage[] = [];
+  const stages: Stage[] = has("keys") ? [...keyStages] : [];
   for (const nodes of has("sql") || has("gc") ? options.nodes : []) {
     const prepare = async (site: Site) => {
       const { ports } = await startTwoServers(nodes, site);

@@ -47,8 +47,12 @@ export async function startNode(
 }
 
 /** Each node of a cluster is a store and a PD member. */
-export async function startNodes(nodes: number, site: Site): Promise<StartedCluster> {
-  if (nodes === 1) return startNode({}, site);
+export async function startNodes(
+  nodes: number,
+  site: Site,
+  environment: Readonly<Record<string, string>> = {},
+): Promise<StartedCluster> {
+  if (nodes === 1) return startNode(environment, site);
   const pd = await freeAddress(nodes);
   const folder = join(site.folder, "store");
   const logFile = `${folder}.log`;
@@ -58,7 +62,7 @@ export async function startNodes(nodes: number, site: Site): Promise<StartedClus
   ];
   return {
     pd,
-    ...(await start(args, { environment: {}, logFile, sign: "The cluster is ready." }, site)),
+    ...(await start(args, { environment, logFile, sign: "The cluster is ready." }, site)),
   };
 }
 

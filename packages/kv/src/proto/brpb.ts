@@ -78,9 +78,12 @@ const backupRequest = {
   rateLimit: uint64(7),
   storageBackend: one(9, StorageBackend),
   isRawKv: bool(10),
+  /** The column family of raw keys. */
+  cf: string(11),
   compressionType: enumeration(12),
   compressionLevel: int32(13),
   cipherInfo: one(14, CipherInfo),
+  dstApiVersion: enumeration(15),
   subRanges: many(16, KeyRange),
 };
 export interface BackupRequest extends Values<typeof backupRequest> {}

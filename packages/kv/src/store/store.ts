@@ -252,8 +252,9 @@ export async function createStore(
     healthFeedback: createHealthFeedback(env.clock, record.id, backend.slowScore),
   });
   const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
-  const backups = { ...(options.backups ?? noBackups), regions, scheduler, serveRegion };
-  const backup = new BackupService(env, { ...backups, apiVersion, clusterId: placement.clusterId });
+  const files = options.backups ?? noBackups;
+  const backups = { ...files, apiVersion, raw, regions, scheduler, serveRegion };
+  const backup = new BackupService(env, { ...backups, keyMode, clusterId: placement.clusterId });
   const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);
   const restores = { ...backups, dispatcher, placement, isDiskFull };
   const restorer = new Restorer(env, restores);
@@ -354,8 +355,12 @@ function createRaw(
   const reads = new RawRequests(deps, apiVersion, "read");
   const requests = new RawRequests(deps, apiVersion, "write");
   const writes = { proposer: backend.proposer, mixed, rows, requests, latches: new Latches() };
+  const commands = createRawWrites(writes, apiVersion);
   return {
-    commands: { ...createRawReads(rows, reads, limits), ...createRawWrites(writes, apiVersion) },
+    rows,
+    reads,
+    restore: commands.restore,
+    commands: { ...createRawReads(rows, reads, limits), ...commands },
     calls: createRawCalls(writes, reads, apiVersion),
   };
 }

@@ -13,7 +13,7 @@ import {
   timestampBytes,
   versionKey,
 } from "../../core/index.ts";
-import type { EngineIterator, EngineReader, EngineSnapshot } from "../../engine/engine.ts";
+import type { EngineIterator, EngineReader, EngineSnapshot, Family } from "../../engine/engine.ts";
 import type { SstBuilder, SstFiles } from "../../engine/sst-files.ts";
 import { crc64 } from "../raw/crc64.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
@@ -35,7 +35,7 @@ export interface RowSelection extends KeyRange {
 
 /** As in TiKV, a pair is counted for the file that holds its value. */
 export interface FileRows {
-  readonly cf: "default" | "write";
+  readonly cf: Family;
   readonly builder: SstBuilder;
   crc64xor: bigint;
   totalKvs: number;
@@ -50,7 +50,7 @@ export interface BackupRows {
 }
 
 /** The scan lets other requests run after this many bytes, which is a few milliseconds of work. */
-const bytesPerTick = 128 * 1024;
+export const bytesPerTick: number = 128 * 1024;
 /** After this many values that the backup does not need, a seek is cheaper than reading on. */
 const valuesPassedMax = 8;
 const noValue = Buffer.alloc(0);
@@ -61,11 +61,8 @@ export async function readBackupRows(
 ): Promise<BackupRows> {
   const { clock, engine, snapshot, sstFiles } = source;
   const { bytesMax, end, endVersion, start, startVersion } = selection;
-  const fileOf = (cf: FileRows["cf"]): FileRows => {
-    return { cf, builder: sstFiles.create(), crc64xor: 0n, totalKvs: 0, totalBytes: 0 };
-  };
-  const values = fileOf("default");
-  const writes = fileOf("write");
+  const values = emptyFile(sstFiles, "default");
+  const writes = emptyFile(sstFiles, "write");
   const result = (next: Key | null): BackupRows => {
     if (values.totalKvs > 0) return { files: [values, writes], next };
     return { files: writes.totalKvs > 0 ? [writes] : [], next };
@@ -104,13 +101,13 @@ export async function readBackupRows(
       writes.builder.add(name, encodeWrite(newWrite(type, startTs, shortValue)));
       bytes += name.length + record.length;
       if (type === "delete" || shortValue !== null) {
-        count(writes, key, shortValue ?? noValue);
+        countPair(writes, key, shortValue ?? noValue);
         continue;
       }
       const valueKey = versionKey(key, startTs);
       const value = await findValue(longValues, valueKey);
       values.builder.add(valueKey, value);
-      count(values, key, value);
+      countPair(values, key, value);
       bytes += valueKey.length + value.length;
       tickBytes += value.length;
     }
@@ -120,7 +117,11 @@ export async function readBackupRows(
   }
 }
 
-function count(file: FileRows, key: Key, value: Uint8Array): void {
+export function emptyFile(sstFiles: SstFiles, cf: Family): FileRows {
+  return { cf, builder: sstFiles.create(), crc64xor: 0n, totalKvs: 0, totalBytes: 0 };
+}
+
+export function countPair(file: FileRows, key: Key, value: Uint8Array): void {
   file.crc64xor ^= crc64([key, value]);
   file.totalKvs += 1;
   file.totalBytes += key.length + value.length;

@@ -344,7 +344,7 @@ test("a backup that cannot succeed ends with an error that BR does not retry", (
         current: 1n,
         request: 9n,
       });
-      assert.match((await errorOf({ isRawKv: true }))?.msg ?? "", /sampan kv backup/);
+      assert.match((await errorOf({ isRawKv: true, cf: "lock" }))?.msg ?? "", /sampan kv backup/);
       assert.match((await errorOf({ startVersion: 31n }))?.msg ?? "", /not a valid range/);
       assert.match((await errorOf({ endVersion: 2_000n }))?.msg ?? "", /in the future/);
     },

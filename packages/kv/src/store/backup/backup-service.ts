@@ -7,13 +7,14 @@ import { type Env, IoError } from "@sampan/env";
 import { RateLimiter, Semaphore, unlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import {
-  type ApiVersion,
   blocksRead,
   collectedMessage,
   dataRange,
   encodeRegionKey,
   type Key,
+  type KeyMode,
   type Region,
+  type Timestamp,
 } from "../../core/index.ts";
 import type { SstCompression } from "../../engine/sst-files.ts";
 import {
@@ -35,15 +36,15 @@ import { walkStoredLocks } from "../transactional/stored-locks.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { type BackupRows, type FileRows, readBackupRows } from "./backup-rows.ts";
 import { createFileCipher, ivBytes } from "./cipher.ts";
-import { Refusal, type ServeRegion } from "./own-requests.ts";
+import { Refusal, type ServeRegion, wireApiVersions } from "./own-requests.ts";
+import { checkRawBackup, type RawBackupDeps, readRawBackupRows } from "./raw-backup.ts";
 import type { BackupDeps, BackupStorage } from "./storage.ts";
 
-export interface BackupServiceDeps extends BackupDeps {
+export interface BackupServiceDeps extends BackupDeps, RawBackupDeps {
   readonly regions: StoreRegions;
   readonly scheduler: TxnScheduler;
   readonly serveRegion: ServeRegion;
   readonly clusterId: bigint;
-  readonly apiVersion: ApiVersion;
 }
 
 type Response = Draft<BackupResponse>;
@@ -51,6 +52,9 @@ type Response = Draft<BackupResponse>;
 /** One request in progress. */
 interface Job {
   readonly request: BackupRequest;
+  readonly mode: KeyMode;
+  /** PD's time at the start. */
+  readonly timestamp: Timestamp;
   readonly storage: BackupStorage;
   readonly limiter: RateLimiter;
   readonly signal: AbortSignal;
@@ -81,7 +85,6 @@ const pieceBytes = 512 * 1024;
 /** BR retries for ever, unless a store reports more than ten unknown errors in one round. */
 const errorsToGiveUp = 11;
 
-const apiVersions = { v1: 0, v1ttl: 1, v2: 2 } as const;
 const compressions: Readonly<Record<number, SstCompression["type"]>> = {
   [CompressionType.lz4]: "lz4",
   [CompressionType.snappy]: "snappy",
@@ -126,8 +129,9 @@ export class BackupService {
       const msg = `cannot back up: this store is in cluster ${current}, not ${clusterId}`;
       return yield { error: { msg, clusterIdError: { current, request: clusterId } } };
     }
-    if (request.isRawKv) throw invalid("BR cannot back up raw keys here; use `sampan kv backup`");
-    if (endVersion === 0n || startVersion > endVersion) {
+    const mode = request.isRawKv ? "raw" : "transactional";
+    if (mode === "raw") checkRawBackup(this.#deps, request);
+    else if (endVersion === 0n || startVersion > endVersion) {
       throw invalid(`the timestamps ${startVersion} to ${endVersion} are not a valid range`);
     }
     // Transactions could still commit below a later timestamp, in regions that are already saved.
@@ -135,10 +139,10 @@ export class BackupService {
     if (endVersion > now) throw invalid(`the timestamp ${endVersion} is in the future`);
     const limiter = new RateLimiter(this.#env.clock, rateLimit === 0n ? null : Number(rateLimit));
     const storage = await this.#deps.openStorage(request.storageBackend);
-    const job = { request, storage, limiter, signal };
+    const job: Job = { request, mode, timestamp: now, storage, limiter, signal };
     try {
       for (const { startKey, endKey } of subRanges.length > 0 ? subRanges : [request]) {
-        const boundary = (key: Key) => encodeRegionKey(regions.coding("transactional"), key);
+        const boundary = (key: Key) => encodeRegionKey(regions.coding(mode), key);
         const [lower, upper] = [boundary(startKey), endKey.length === 0 ? null : boundary(endKey)];
         for (const region of regions.held.all) {
           if (upper !== null && Buffer.compare(region.startKey, upper) >= 0) break;
@@ -159,7 +163,7 @@ export class BackupService {
     const { signal } = job;
     // A region that this store cannot serve must not wait behind the files of others.
     const { regionError } = await this.#withDeadline(job, () =>
-      this.#deps.serveRegion<Partial<Rejected>>(region, async () => ({})),
+      this.#deps.serveRegion<Partial<Rejected>>(region, async () => ({}), job.mode),
     );
     if (regionError !== undefined) return yield* responsesTo(regionError);
     for (let from: Key | null = startKey; from !== null; ) {
@@ -207,8 +211,8 @@ export class BackupService {
   /** Saves one pair of files. */
   async #step(job: Job, region: Region, wanted: readonly [Key, Key]): Promise<Step> {
     const { apiVersion, serveRegion } = this.#deps;
-    const read = (context: Context) => this.#scan(job.request, context, wanted);
-    const scan = await serveRegion<Scan>(region, read);
+    const read = (context: Context) => this.#scan(job, context, wanted);
+    const scan = await serveRegion<Scan>(region, read, job.mode);
     if ("regionError" in scan) return { responses: responsesTo(scan.regionError), next: null };
     if ("locks" in scan) {
       const responses = scan.locks.map(({ key, lock }) => ({
@@ -224,21 +228,32 @@ export class BackupService {
     for (const rows of scan.files) {
       files.push({ ...(await this.#save(job, stem, rows)), ...bounds, startVersion, endVersion });
     }
-    return { responses: [{ ...bounds, files, apiVersion: apiVersions[apiVersion] }], next };
+    return { responses: [{ ...bounds, files, apiVersion: wireApiVersions[apiVersion] }], next };
   }
 
-  /** Reads from a snapshot, by the rules of the other reads. */
   async #scan(
-    request: BackupRequest,
+    { mode, request, timestamp }: Job,
     context: Context,
     wanted: readonly [Key, Key],
   ): Promise<Scan | Refusal> {
-    const { engine, regions, safePoint, times } = this.#deps.scheduler;
-    const { endVersion, startVersion } = request;
-    const whole = regions.range(context, "transactional", noKey);
+    const whole = this.#deps.regions.range(context, mode, noKey);
     if (!("start" in whole)) return { regionError: whole };
     const range = clipRange(whole, wanted);
     if (range === null) return { locks: [] };
+    if (mode === "transactional") return await this.#scanVersions(request, context, range);
+    const selection = { context, cf: request.cf, range, bytesMax: pairBytesMax, timestamp };
+    const rows = await readRawBackupRows(this.#env.clock, this.#deps, selection);
+    return "files" in rows ? { ...rows, range } : rows;
+  }
+
+  /** Reads from a snapshot, by the rules of the other reads. */
+  async #scanVersions(
+    request: BackupRequest,
+    context: Context,
+    range: KeyRange,
+  ): Promise<Scan | Refusal> {
+    const { engine, regions, safePoint, times } = this.#deps.scheduler;
+    const { endVersion, startVersion } = request;
     const contains = (key: Key) =>
       Buffer.compare(key, range.start) >= 0 &&
       (range.end === null || Buffer.compare(key, range.end) < 0);

@@ -12,15 +12,18 @@ const keyBits: Readonly<Record<number, number>> = {
   [EncryptionMethod.aes256Ctr]: 256,
 };
 
+export function isEncrypted(info: CipherInfo | null): boolean {
+  const method = info?.cipherType ?? EncryptionMethod.plaintext;
+  return method !== EncryptionMethod.unknown && method !== EncryptionMethod.plaintext;
+}
+
 /** Returns a function for the successive pieces of a file. In counter mode it also decrypts. */
 export function createFileCipher(
   info: CipherInfo | null,
   iv: Uint8Array,
 ): (piece: Uint8Array) => Uint8Array {
-  const { cipherType = EncryptionMethod.plaintext, cipherKey = new Uint8Array() } = info ?? {};
-  if (cipherType === EncryptionMethod.unknown || cipherType === EncryptionMethod.plaintext) {
-    return (piece) => piece;
-  }
+  if (info === null || !isEncrypted(info)) return (piece) => piece;
+  const { cipherType, cipherKey } = info;
   const bits = keyBits[cipherType];
   if (bits === undefined) {
     throw new IoError("invalid", `encryption method ${cipherType} is not supported; use AES-CTR`);

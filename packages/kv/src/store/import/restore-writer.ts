@@ -2,7 +2,7 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
-import { encodeRegionKey, type Key } from "../../core/index.ts";
+import { encodeRegionKey, type Key, type KeyMode } from "../../core/index.ts";
 import type { RestoreCalls } from "../../core/restore-calls.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
@@ -33,12 +33,12 @@ const checks = txnChecks((message) => ({ regionError: { message } }));
  */
 export async function writeByRegion<Row extends { readonly key: Key }>(
   clock: Clock,
-  deps: RestoreWriterDeps,
+  deps: RestoreWriterDeps & { readonly mode?: KeyMode },
   rows: readonly Row[],
   write: (context: Context, inside: readonly Row[]) => Promise<Partial<Rejected> | Refusal>,
 ): Promise<Draft<RegionError> | null> {
-  const { regions, serveRegion } = deps;
-  const regionKey = (key: Key) => encodeRegionKey(regions.coding("transactional"), key);
+  const { mode = "transactional", regions, serveRegion } = deps;
+  const regionKey = (key: Key) => encodeRegionKey(regions.coding(mode), key);
   let rest = rows;
   for (let failures = 0; rest[0] !== undefined; ) {
     const region = regions.held.byKey(regionKey(rest[0].key));
@@ -49,8 +49,10 @@ export async function writeByRegion<Row extends { readonly key: Key }>(
         ? -1
         : rest.findIndex(({ key }) => Buffer.compare(regionKey(key), endKey) >= 0);
     const inside = outside < 0 ? rest : rest.slice(0, outside);
-    const { regionError } = await serveRegion<Partial<Rejected>>(region, (context) =>
-      write(context, inside),
+    const { regionError } = await serveRegion<Partial<Rejected>>(
+      region,
+      (context) => write(context, inside),
+      mode,
     );
     if (regionError === undefined) {
       rest = rest.slice(inside.length);

@@ -30,6 +30,9 @@ export interface FilePair {
   readonly values: SstReader | null;
 }
 
+const noKey = Buffer.alloc(0);
+export const noRule: RewriteRule = { oldKeyPrefix: noKey, newKeyPrefix: noKey, newTimestamp: 0n };
+
 /** Yields the rows whose new keys are in the range, in chunks of one Raft entry each. */
 export async function* readRestoredRows(
   files: FilePair,

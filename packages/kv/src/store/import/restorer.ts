@@ -22,20 +22,17 @@ import {
 import { CallRefused } from "../../rpc/handlers.ts";
 import { createFileCipher } from "../backup/cipher.ts";
 import type { BackupDeps, BackupStorage } from "../backup/storage.ts";
-import type { Dispatcher } from "../dispatch.ts";
 import { clipRange, type KeyRange } from "../regions/region-guard.ts";
+import { ingestKeys, type KeyIngest, type KeyRestoreDeps } from "./keys/key-restore.ts";
 import { naming } from "./restore-errors.ts";
-import { ledRange, type RestoreWriterDeps } from "./restore-writer.ts";
-import { readRestoredRows } from "./restored-rows.ts";
+import { ledRange } from "./restore-writer.ts";
+import { noRule, readRestoredRows } from "./restored-rows.ts";
 import { writeSnapshotRows } from "./snapshot-writer.ts";
-import { epochError, fileId, uuidBytes } from "./sst-meta.ts";
+import { type Download, epochError, fileId, uuidBytes } from "./sst-meta.ts";
 
-export interface RestorerDeps extends BackupDeps, RestoreWriterDeps {
-  readonly dispatcher: Dispatcher;
+export interface RestorerDeps extends BackupDeps, KeyRestoreDeps {
   readonly isDiskFull: () => boolean;
 }
-
-type Download = DownloadRequest & { readonly sst: SSTMeta };
 
 /** BR downloads a file again if the store has forgotten the request. */
 const downloadsBytesMax = 32 * 1024 * 1024;
@@ -45,12 +42,11 @@ const ingestsMax = 4;
 
 const writeSuffix = /_write\.sst$/;
 const noKey = Buffer.alloc(0);
-const noRule = { oldKeyPrefix: noKey, newKeyPrefix: noKey, newTimestamp: 0n };
 
 export class Restorer {
   readonly #env: Env;
   readonly #deps: RestorerDeps;
-  /** By UUID. */
+  /** By UUID. The files of `br restore raw` and `br restore txn` are also here by name. */
   readonly #downloads: BoundedCache<string, Download>;
   readonly #ingests = new Semaphore(ingestsMax);
   #limiter: RateLimiter;
@@ -79,13 +75,16 @@ export class Restorer {
   download(request: DownloadRequest): Promise<Draft<DownloadResponse>> {
     const { name, requestType, sst } = request;
     return naming(name, async () => {
-      if (request.isRawKv) throw invalid("BR can restore only TiDB's tables here");
-      if (requestType !== DownloadRequestType.keyspace)
+      if (!request.isRawKv && requestType !== DownloadRequestType.keyspace)
         throw invalid("BR 6.6 or newer is required");
       if (sst?.uuid.length !== uuidBytes || sst.range === null)
         throw invalid("the request has no UUID or range");
       if (!/_(write|default)\.sst$/.test(name)) throw invalid("it is not an SST file of a backup");
       this.#downloads.set(fileId(sst), { ...request, sst });
+      if (request.isRawKv) {
+        this.#downloads.set(name, { ...request, sst });
+        return { range: sst.range, length: sst.length };
+      }
       // BR takes these for versions, and removes their timestamps.
       const asVersion = (key: Uint8Array) => Buffer.concat([key], key.length + timestampBytes);
       const range = { start: asVersion(sst.range.start), end: asVersion(sst.range.end) };
@@ -98,15 +97,44 @@ export class Restorer {
     { context, ssts }: MultiIngestRequest,
     signal: AbortSignal,
   ): Promise<Draft<RegionError> | null> {
-    const downloads = new Map<string, Download>();
+    const tables = new Map<string, Download>();
     for (const sst of ssts) {
       const download = this.#downloads.get(fileId(sst));
       if (download === undefined)
         return { message: "this store does not have the file; download it again" };
-      const error = epochError(download.sst, context);
+      let error = epochError(download.sst, context);
+      if (download.isRawKv) error ??= await this.#ingestKeys({ context, sst, download, signal });
+      else tables.set(download.name, download);
       if (error !== null) return error;
-      downloads.set(download.name, download);
     }
+    const error = tables.size === 0 ? null : await this.#ingestTables(context, tables, signal);
+    if (error === null) for (const sst of ssts) this.#downloads.delete(fileId(sst));
+    return error;
+  }
+
+  #ingestKeys(
+    request: Pick<KeyIngest, "context" | "download" | "signal" | "sst">,
+  ): Promise<Draft<RegionError> | null> {
+    const { download, signal } = request;
+    const ingest: KeyIngest = {
+      ...request,
+      open: (file) => this.#open(file, signal),
+      downloadOf: (name) => this.#downloads.get(name),
+      exists: async (name) => {
+        const storage = await this.#deps.openStorage(download.storageBackend);
+        return (await storage.size(name).finally(() => storage.close())) !== null;
+      },
+    };
+    return this.#inTurn(download.name, signal, () =>
+      ingestKeys(this.#env.clock, this.#deps, ingest),
+    );
+  }
+
+  async #ingestTables(
+    context: MultiIngestRequest["context"],
+    downloads: ReadonlyMap<string, Download>,
+    signal: AbortSignal,
+  ): Promise<Draft<RegionError> | null> {
     const region = await ledRange(this.#deps, context);
     if ("regionError" in region) return region.regionError;
     for (const [name, writes] of downloads) {
@@ -119,15 +147,24 @@ export class Restorer {
       }
       const values = downloads.get(name.replace(writeSuffix, "_default.sst")) ?? null;
       const ingestPair = () => this.#ingestPair({ writes, values }, region, signal);
-      const error = await naming(name, () => this.#ingests.run(1, ingestPair, { signal })).catch(
-        (failure: unknown) =>
-          signal.aborted ? { message: "the ingest was cancelled" } : Promise.reject(failure),
-      );
+      const error = await this.#inTurn(name, signal, ingestPair);
       // Without the details, BR asks PD for the regions and starts again.
       if (error !== null) return { message: error.message ?? "" };
     }
-    for (const sst of ssts) this.#downloads.delete(fileId(sst));
     return null;
+  }
+
+  #inTurn(
+    name: string,
+    signal: AbortSignal,
+    ingest: () => Promise<Draft<RegionError> | null>,
+  ): Promise<Draft<RegionError> | null> {
+    const unlessFull = async (): Promise<Draft<RegionError> | null> =>
+      this.#deps.isDiskFull() ? { message: "cannot restore: the store's disk is full" } : ingest();
+    return naming(name, () => this.#ingests.run(1, unlessFull, { signal })).catch(
+      (failure: unknown) =>
+        signal.aborted ? { message: "the ingest was cancelled" } : Promise.reject(failure),
+    );
   }
 
   async #ingestPair(
@@ -135,7 +172,6 @@ export class Restorer {
     region: KeyRange,
     signal: AbortSignal,
   ): Promise<Draft<RegionError> | null> {
-    if (this.#deps.isDiskFull()) return { message: "cannot restore: the store's disk is full" };
     const { sst } = pair.writes;
     const rule = pair.writes.rewriteRule ?? noRule;
     const { start = noKey, end = noKey } = sst.range ?? {};

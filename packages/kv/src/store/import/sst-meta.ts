@@ -2,8 +2,10 @@
 
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
-import type { SSTMeta } from "../../proto/import-sstpb.ts";
+import type { DownloadRequest, SSTMeta } from "../../proto/import-sstpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
+
+export type Download = DownloadRequest & { readonly sst: SSTMeta };
 
 export const uuidBytes = 16;
 

@@ -8,7 +8,7 @@ import {
   type KeyCoding,
   keyCoding,
 } from "../../core/index.ts";
-import type { EngineReader, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
+import type { EngineReader, EngineRow, Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import type { ClusterTime } from "../../timestamps/cluster-time.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { decodeRawValue, encodeRawValue, expiryMax, type RawValue } from "./raw-value.ts";
@@ -21,6 +21,10 @@ export interface RawScan {
   readonly reverse: boolean;
   /** If true, the scan may omit the values. */
   readonly keyOnly: boolean;
+}
+
+export interface RawEntry extends RawValue {
+  readonly key: Uint8Array;
 }
 
 export class RawRows {
@@ -53,7 +57,7 @@ export class RawRows {
   async scan(
     family: Family,
     { range, reverse, keyOnly }: RawScan,
-    visit: (key: Uint8Array, value: Uint8Array) => boolean,
+    visit: (key: Uint8Array, value: Uint8Array, stored: EngineRow) => Maybe<boolean>,
   ): Promise<void> {
     const rows = this.#engine.iterate(family, {
       ...this.bounds(range),
@@ -67,7 +71,8 @@ export class RawRows {
         const next = rows.next();
         if (!(next instanceof Promise ? await next : next)) return;
         const row = this.#alive(rows.value);
-        if (row !== null && !visit(this.#userKey(rows.key), row.value)) return;
+        const goesOn = row === null || visit(this.#userKey(rows.key), row.value, rows);
+        if (!(goesOn instanceof Promise ? await goesOn : goesOn)) return;
       }
     } finally {
       rows.close();
@@ -82,6 +87,11 @@ export class RawRows {
   ): void {
     const { key, value, ttlSeconds } = row;
     const expiry = ttlSeconds === 0n ? 0 : this.#expiryOf(Number(ttlSeconds));
+    batch.put(family, this.#rowKey(key), encodeRawValue(this.#version, value, expiry));
+  }
+
+  /** Writes a row of a backup, which expires at its original time. */
+  restore(batch: WriteBatch, family: Family, { key, value, expiry }: RawEntry): void {
     batch.put(family, this.#rowKey(key), encodeRawValue(this.#version, value, expiry));
   }
 

@@ -4,13 +4,13 @@ import type { ApiVersion } from "../../core/index.ts";
 import type { Family, Maybe, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { RawBatchPutRequest } from "../../proto/kvrpcpb.ts";
-import type { Commands } from "../commands.ts";
+import type { Commands, Rejected } from "../commands.ts";
 import type { MixedRows } from "../key-mode/mixed-rows.ts";
 import { keySizeError } from "../key-size.ts";
 import type { Latches } from "../latches.ts";
 import type { Proposer } from "../regions/propose.ts";
 import type { RawRequest, RawRequests } from "./raw-requests.ts";
-import type { RawRows } from "./raw-rows.ts";
+import type { RawEntry, RawRows } from "./raw-rows.ts";
 
 export interface RawWriteDeps {
   readonly proposer: Proposer;
@@ -33,6 +33,12 @@ interface RawPair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
+
+/** Writes the rows of a backup. `error` is the reason for a refusal. */
+export type RestoreRaw = (
+  request: RawRequest,
+  entries: readonly RawEntry[],
+) => Maybe<Partial<Rejected> & { readonly error?: string }>;
 
 const refuse = (error: string): { readonly error: string } => ({ error });
 
@@ -93,6 +99,12 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
   }
 
   return {
+    restore: (request, entries) => {
+      const keys = entries.map(({ key }) => key);
+      return write({ ...request, forCas: true }, { keys, isPut: true }, (batch, family) => {
+        for (const entry of entries) rows.restore(batch, family, entry);
+      });
+    },
     rawPut: (request) => put(request, [request], [request.ttl]),
     rawBatchPut: (request) => put(request, request.pairs, ttlsOf(request)),
     rawDelete: (request) => remove(request, [request.key]),
@@ -113,7 +125,7 @@ export function createRawWrites(deps: RawWriteDeps, version: ApiVersion) {
         return {};
       });
     },
-  } satisfies Commands;
+  } satisfies Commands & { readonly restore: RestoreRaw };
 }
 
 function ttlsOf({ ttl, ttls }: RawBatchPutRequest): readonly bigint[] {
