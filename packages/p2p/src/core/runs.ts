@@ -11,11 +11,14 @@ import type { Neighbour, Offer, SwarmState } from "./swarm-state.ts";
 
 /** This limit is part of the protocol. */
 export const runPiecesMax = 16;
-/** A node buffers a run for each neighbour, so they divide this size among them, down to a quarter. */
-const runBytesMax = 4 * 1024 * 1024;
-const sharesMax = 4;
-/** Slots count runs, so this limits the memory of long ones while the disk lags behind. */
-const windowBytes = 4 * runBytesMax;
+/** A node buffers a run for each neighbour, so they divide this size among them, down to a half. */
+const runBytesMax = 2 * 1024 * 1024;
+const sharesMax = 2;
+/**
+ * Slots count runs, so this limits the memory of long ones while the disk lags behind. A smaller window
+ * leaves a fast or distant link idle.
+ */
+const windowBytes = 8 * runBytesMax;
 
 /** A run is at most what the node transfers in this time, so slow links keep single pieces. */
 const runMs = 50;

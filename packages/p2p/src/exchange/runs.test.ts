@@ -124,6 +124,6 @@ test("a node whose disk lags stops requesting long runs, and continues once they
     offer(piece, 1);
     store(piece, 1);
   }
-  for (const piece of [60, 64, 68, 72]) assert.equal(offer(piece, 4), 1);
-  assert.deepEqual([offer(76, 4), store(60, 4)], [0, 1]);
+  for (let piece = 60; piece < 76; piece += 2) assert.equal(offer(piece, 2), 1);
+  assert.deepEqual([offer(76, 2), store(60, 2)], [0, 1]);
 });
