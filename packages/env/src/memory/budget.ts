@@ -10,7 +10,7 @@ import { IoError } from "../errors.ts";
 
 const MiB = 1024 * 1024;
 
-/** A `part` is the buffer of an upload to S3 that cannot go to disk. A `job` is a scan or a conversion. */
+/** A `part` is the buffer of an upload to S3 that cannot go to disk. A `job` scans, converts or backs up. */
 export const memoryUses = ["download", "upload", "part", "job"] as const;
 export type MemoryUse = (typeof memoryUses)[number];
 

@@ -3,6 +3,7 @@
 import { createBackup, createLookup, describeMissingBlobs, openDestination } from "@sampan/backup";
 import type { BackupLookup } from "@sampan/backup/source";
 import { type Env, err, ok, type Result } from "@sampan/env";
+import { memoryBudget } from "@sampan/env/memory";
 import type { Store } from "@sampan/kv/txn";
 import type { Registry } from "@sampan/registry";
 import { type CronExpression, parseCron } from "@sampan/registry/jobs";
@@ -14,6 +15,7 @@ import {
 } from "../config/backup.ts";
 import type { Config } from "../config/config.ts";
 import { followS3Keys, followSecrets } from "../config/secret-file.ts";
+import { withinBudget } from "./budget.ts";
 import { type BackupSchedule, createBackupSchedule } from "./schedule.ts";
 
 export interface ScheduledBackupDeps {
@@ -63,7 +65,12 @@ export async function openScheduledBackups(
     const destination = await openDestination(env, place.value);
     try {
       const source = registry.backupSource;
-      const created = await createBackup(env, { source, destination }, options, signal);
+      const created = await withinBudget(
+        memoryBudget(env),
+        { source, destination },
+        signal,
+        (ends) => createBackup(env, ends, options, signal),
+      );
       const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
       for (const warning of warnings) env.log.warn(`scheduled backup: ${warning}`);
       const fields = { id: backup.id, copiedBlobs, copiedBytes, deletedBackups: deleted.length };

@@ -3,6 +3,7 @@
 import type { BackupLookup, BlobItem, FileItem, Item } from "@sampan/backup/source";
 import { type Env, errorCode, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { memoryBudget } from "@sampan/env/memory";
 import type { Entry, LongSnapshots, Reader, Store } from "@sampan/kv/txn";
 import { computeDigest, type Digest, digestAlgorithm, parseDigest } from "@sampan/oci/model";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
@@ -207,7 +208,7 @@ export async function readHeldBlob(
     );
   async function* stream(location: BlobLocation): AsyncGenerator<Uint8Array> {
     try {
-      yield* streamBlobBody(blobs.body(location, { start: 0, end: blob.bytes }));
+      yield* streamBlobBody(blobs.body(location, { start: 0, end: blob.bytes }), memoryBudget(env));
     } catch (error) {
       throw errorCode(error) !== "unavailable" && (await report("digest")) ? lost() : error;
     }
