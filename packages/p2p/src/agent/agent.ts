@@ -181,9 +181,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     assemble: (download, signal) => void assemble(env, { downloads, segments }, download, signal),
   });
   const standby: Standby = new Standby(env, { ...deps, downloads, exchange, supernodes, source });
-  const access = createAccess(env, { ...routes, ...records, downloads, store });
   const { unsentPulls } = deps;
   const manifests = createManifests(env, { ...routes, ...records, unsentPulls }, ending.signal);
+  const { probe } = manifests;
+  const access = createAccess(env, { ...routes, ...records, downloads, probe, store });
   const fileAccess = createFileAccess(env, supernodes);
   const readDeps = { access, downloads, hasSupernode };
   const segments = createSegments(env, { ...readDeps, fileAccess, store, supernodes });

@@ -102,7 +102,9 @@ export function createMemorySource(): MemorySource {
       throw new IoError("protocol", "the range extends past the end of the blob");
     },
     manifest: async (wanted) => {
-      const content = manifests.get(`${wanted.repository}@${wanted.reference}`);
+      const content = (wanted.isBlob ? blobs : manifests).get(
+        `${wanted.repository}@${wanted.reference}`,
+      );
       const found = content === undefined ? content : manifestOf(wanted, content);
       return ask(`${wanted.head ? "head" : "manifest"} ${wanted.reference}`, wanted, found);
     },

@@ -5,7 +5,8 @@ import { verifyDigest } from "@sampan/oci/model";
 import { type BlobRequest, inlineBytesMax } from "../wire/messages.ts";
 import type { PrivateContent } from "./private-content.ts";
 import type { BlobFacts, PublicContent, PublicRecord } from "./public-content.ts";
-import { isOutage, isUnconfirmed } from "./refusals.ts";
+import { type Probe, recheck } from "./public-recheck.ts";
+import { isDenial, isOutage, isUnconfirmed } from "./refusals.ts";
 import { isBearerToken } from "./registry-tokens.ts";
 import type { Caller, FoundManifest, ManifestRequest, Refusal, Source } from "./source.ts";
 
@@ -13,6 +14,11 @@ export interface Records {
   readonly publicContent: PublicContent;
   /** Without it, only public content is served. */
   readonly privateContent?: PrivateContent | undefined;
+}
+
+export interface CheckedRecords extends Records {
+  /** Asks the registry, without any effect on these records. */
+  readonly probe: Probe;
 }
 
 type Ask<Wanted, Value> = (wanted: Wanted) => Promise<Result<Value, Refusal>>;
@@ -55,12 +61,27 @@ function orWhenLate<Value>(
   });
 }
 
+async function recordRefusal(
+  { privateContent, probe, publicContent }: CheckedRecords,
+  wanted: Caller & { readonly reference: string },
+  refusal: Refusal,
+  askedMs: number,
+): Promise<void> {
+  const wasPublic = publicContent.has(wanted, wanted.reference);
+  publicContent.refused(wanted, wanted.reference, refusal);
+  // The client needs the challenge to log in, and does not wait for the probes.
+  if (wanted.credential === "" && isDenial(refusal))
+    void recheck(publicContent, probe, wanted, wasPublic);
+  await privateContent?.refused(wanted, wanted.reference, refusal, askedMs);
+}
+
 /** Records the answer to a manifest request, and replaces it if the registry is down. */
 export function recordedManifest(
-  { privateContent, publicContent }: Records,
+  records: CheckedRecords,
   request: ManifestRequest,
   ask: Ask<ManifestRequest, FoundManifest>,
 ): Promise<Result<FoundManifest, Refusal>> {
+  const { privateContent, publicContent } = records;
   const record: typeof ask = async (wanted) => {
     const askedMs = publicContent.clock.now();
     const contents = [publicContent, privateContent];
@@ -73,10 +94,8 @@ export function recordedManifest(
       answer = whole.ok && wanted.head ? ok({ ...whole.value, content: null }) : whole;
     }
     if (answer.ok && answer.value.isLoginRequired) publicContent.removeRegistry(wanted);
-    for (const content of contents) {
-      if (answer.ok) content?.addManifest(wanted, answer.value);
-      else await content?.refused(wanted, wanted.reference, answer.error, askedMs);
-    }
+    if (answer.ok) for (const content of contents) content?.addManifest(wanted, answer.value);
+    else await recordRefusal(records, wanted, answer.error, askedMs);
     return answer;
   };
   const isPublic = (): boolean => publicContent.findManifest(request) !== null;
@@ -97,17 +116,19 @@ export interface BlobLookup<Value> {
 
 /** The same for a request that authorizes a blob. */
 export function recordedBlob<Value extends Pick<BlobFacts, "bytes"> & Partial<BlobFacts>>(
-  { privateContent, publicContent }: Records,
+  records: CheckedRecords,
   request: BlobRequest,
   { ask, recall }: BlobLookup<Value>,
 ): Promise<Result<Value, Refusal>> {
+  const { privateContent, publicContent } = records;
   const record: typeof ask = async (wanted) => {
     const askedMs = publicContent.clock.now();
     const answer = await ask(wanted);
-    for (const content of [publicContent, privateContent]) {
-      if (answer.ok) content?.addBlob(wanted, { content: null, ...answer.value });
-      else await content?.refused(wanted, wanted.digest, answer.error, askedMs);
-    }
+    if (answer.ok) {
+      for (const content of [publicContent, privateContent])
+        content?.addBlob(wanted, { content: null, ...answer.value });
+    } else
+      await recordRefusal(records, { ...wanted, reference: wanted.digest }, answer.error, askedMs);
     return answer;
   };
   const usable = (known: PublicRecord | null | undefined) => (known ? recall(known) : null);
@@ -159,14 +180,17 @@ export function withPublicContent(
   privateContent?: PrivateContent,
 ): Source {
   const records = { publicContent, privateContent };
+  const checked = (signal: AbortSignal): CheckedRecords => {
+    return { ...records, probe: (request) => source.manifest(request, signal) };
+  };
   return {
     ...withProofs(source, records),
     manifest: (wanted, signal) => {
       if (wanted.isProbe) return source.manifest(wanted, signal);
-      return recordedManifest(records, wanted, (one) => source.manifest(one, signal));
+      return recordedManifest(checked(signal), wanted, (one) => source.manifest(one, signal));
     },
     find: (wanted, signal) => {
-      return recordedBlob(records, wanted, {
+      return recordedBlob(checked(signal), wanted, {
         ask: (one) => source.find(one, signal),
         recall: ({ bytes, proved }) =>
           proved || bytes <= inlineBytesMax ? { bytes, ranges: true, isRecalled: true } : null,

@@ -104,7 +104,7 @@ export class PrivateContent {
 
   /** Withdraws an image that another node has found blocked or deleted. */
   blocked({ reference, status, ...of }: MessageOf<"image-blocked">): void {
-    // Without a credential, a 403 would withdraw the whole repository.
+    // Without a credential, a 403 would keep the manifests that another index shares.
     const refusal = { status: status === 403 ? 404 : status, challenge: null, message: "" };
     if (isBlock(refusal) || isHidden(refusal))
       this.#records.refused({ ...of, credential: "" }, reference, refusal);

@@ -39,8 +39,8 @@ function addImage(records: PublicContent, tag: string, credential = ""): string 
 test("a refusal deletes what it may apply to", () => {
   const all = ["tag", "digest", "config", "shared", "other"];
   const cases = [
-    [401, "", "v1", []],
-    [403, "", "digest", []],
+    [401, "", "v1", ["shared", "other"]],
+    [403, "", "digest", ["shared", "other"]],
     [401, "Bearer expired", "v1", all],
     [403, "Bearer good", "v1", ["shared", "other"]],
     [407, "", "v1", all],

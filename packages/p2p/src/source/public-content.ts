@@ -30,11 +30,18 @@ export interface PublicRecord {
   readonly confirmedMs: number;
 }
 
-export interface PublicRepository extends Repository {
-  /** Its latest manifest, or else a blob. */
+/** A manifest that has a tag or no recorded index, or a blob that no recorded manifest names. */
+export interface PublicImage extends Repository {
   readonly digest: string;
+  readonly isBlob: boolean;
   /** The time since the last anonymous request that succeeded. */
   readonly agoMs: number;
+}
+
+export type ImageName = Omit<PublicImage, "agoMs">;
+
+export function imageKey(image: ImageName): string {
+  return `${canonicalName(image)} ${image.isBlob ? "blob" : "manifest"} ${image.digest}`;
 }
 
 export interface PublicContentOptions {
@@ -61,6 +68,7 @@ export class PublicContent {
   readonly #options: PublicContentOptions;
   /** Least recently confirmed first. */
   readonly #records = new Map<string, PublicRecord>();
+  readonly #hidden = new Set<string>();
   #contentBytes = 0;
 
   /** Without a store, the records last as long as the process. */
@@ -110,10 +118,12 @@ export class PublicContent {
   }
 
   findBlob(wanted: BlobRequest): PublicRecord | null {
+    if (this.#hidden.has(canonicalName(wanted))) return null;
     return this.#unexpired(this.#get(wanted, "blob", wanted.digest), this.#options.maxAgeMs);
   }
 
   findManifest(wanted: ManifestRequest): FoundManifest | null {
+    if (this.#hidden.has(canonicalName(wanted))) return null;
     const { maxAgeMs, tagMaxAgeMs } = this.#options;
     let { reference } = wanted;
     if (!parseDigest(reference).ok) {
@@ -147,43 +157,60 @@ export class PublicContent {
     return false;
   }
 
-  /** Returns the repositories that would be served in an outage. */
-  repositories(): PublicRepository[] {
-    const latest = new Map<string, { record: PublicRecord; digest: Digest }>();
-    for (const record of this.#records.values()) {
-      const earlier = record.type === "blob" ? latest.get(record.repository) : undefined;
-      latest.set(record.repository, { record, digest: (earlier ?? record).digest });
-    }
-    return [...latest].flatMap(([name, { digest, record }]) => {
-      if (this.#unexpired(record, this.#options.maxAgeMs) === null) return [];
-      const [registry = "", ...path] = name.split("/");
-      const agoMs = Math.max(Math.ceil(elapsedSince(this.clock, record.confirmedMs)), 0);
-      return [{ registry, repository: path.join("/"), digest, agoMs }];
+  /** Returns what would be served in an outage: manifests before blobs, and the latest first. */
+  images(of?: Repository): PublicImage[] {
+    const all = of === undefined ? [...this.#records.values()] : this.#recordsOf(of);
+    const roots = rootsOf(all.filter((one) => this.#unexpired(one, this.#options.maxAgeMs)));
+    const images = roots.reverse().map(({ confirmedMs, digest, repository, type }) => {
+      const [registry = "", ...path] = repository.split("/");
+      const agoMs = Math.max(Math.ceil(elapsedSince(this.clock, confirmedMs)), 0);
+      return { registry, repository: path.join("/"), digest, isBlob: type === "blob", agoMs };
     });
+    return images.sort((a, b) => Number(a.isBlob) - Number(b.isBlob));
   }
 
-  /** Deletes the records that a registry's refusal of a tag or digest may apply to. */
+  /** Serves nothing of the repository until `check` ends. Skips it if another check is running. */
+  async whileHidden(of: Repository, check: () => Promise<void>): Promise<void> {
+    const name = canonicalName(of);
+    if (this.#hidden.has(name)) return;
+    this.#hidden.add(name);
+    await check().finally(() => this.#hidden.delete(name));
+  }
+
+  /** Deletes the records of the refused tag or digest. See public-recheck.ts for the other images. */
   refused(caller: Caller, reference: string, refusal: Refusal): void {
     const { status } = refusal;
     if (isLoginRequired(refusal)) this.removeRegistry(caller);
     // A wrong password or an expired token says nothing about the content.
     if (!isDefinite(refusal) || (status === 401 && caller.credential !== "")) return;
-    const repository = canonicalName(caller);
-    const isTag = !parseDigest(reference).ok;
-    const isPrivate = isDenial(refusal) && caller.credential === "";
-    const records = [...this.#records.values()].filter((one) => one.repository === repository);
-    const digest = isTag ? this.digestOfTag(caller, reference) : reference;
-    if (isPrivate) this.removeRepository(caller);
-    else if (digest !== undefined) this.#deleteImage(records, digest);
+    const digest = parseDigest(reference).ok ? reference : this.digestOfTag(caller, reference);
+    if (digest === undefined) return;
+    if (isDenial(refusal) && caller.credential === "")
+      this.#deleteUnshared(this.#recordsOf(caller), digest);
+    else this.#deleteImage(this.#recordsOf(caller), digest);
   }
 
-  /** Returns false if the repository had no record. */
-  removeRepository(of: Repository): boolean {
-    const name = canonicalName(of);
-    const { size } = this.#records;
-    for (const record of this.#records.values())
-      if (record.repository === name) this.#delete(record);
-    return this.#records.size < size;
+  /** Returns false if the image had no record. */
+  removeImage({ digest, isBlob, ...of }: ImageName): boolean {
+    if (this.#get(of, isBlob ? "blob" : "manifest", digest) === undefined) return false;
+    this.#deleteUnshared(this.#recordsOf(of), digest);
+    return true;
+  }
+
+  /** Deletes a manifest or blob, its tags, and the parts that no other image uses. */
+  #deleteUnshared(records: readonly PublicRecord[], digest: string): void {
+    const manifests = records.filter(({ type }) => type === "manifest");
+    const uses = new Map<string, string[]>(manifests.map((one) => [one.digest, referencesOf(one)]));
+    const kept = new Set<string>(rootsOf(records).map((one) => one.digest));
+    kept.delete(digest);
+    for (const parent of kept) {
+      for (const part of uses.get(parent) ?? []) if (part !== digest) kept.add(part);
+    }
+    for (const record of records) if (!kept.has(record.digest)) this.#delete(record);
+  }
+
+  removeRepository(of: Repository): void {
+    for (const record of this.#recordsOf(of)) this.#delete(record);
   }
 
   /** Deletes the records of all repositories in the registry of this one. */
@@ -255,8 +282,13 @@ export class PublicContent {
     this.#store?.save(key, null);
   }
 
-  #get(caller: Caller, type: PublicRecord["type"], reference: string): PublicRecord | undefined {
-    return this.#records.get(keyOf({ type, repository: canonicalName(caller), reference }));
+  #recordsOf(of: Repository): PublicRecord[] {
+    const name = canonicalName(of);
+    return [...this.#records.values()].filter((one) => one.repository === name);
+  }
+
+  #get(of: Repository, type: PublicRecord["type"], reference: string): PublicRecord | undefined {
+    return this.#records.get(keyOf({ type, repository: canonicalName(of), reference }));
   }
 
   #unexpired(record: PublicRecord | undefined, maxAgeMs: number | null): PublicRecord | null {
@@ -274,9 +306,33 @@ function summaryOf({ bytes, confirmedMs, content, digest, proved }: PublicRecord
   return [digest, bytes, content !== null, proved, Math.floor(confirmedMs / rewriteMs)].join();
 }
 
+/** Returns the manifests and blobs that have a tag, or that no manifest of their repository names. */
+function rootsOf(records: readonly PublicRecord[]): PublicRecord[] {
+  const parts = new Set<string>();
+  for (const one of records) {
+    if (one.type !== "manifest") continue;
+    for (const part of referencesOf(one)) parts.add(`${one.repository} ${part}`);
+  }
+  for (const one of records)
+    if (one.type === "tag") parts.delete(`${one.repository} ${one.digest}`);
+  return records.filter(
+    (one) => one.type !== "tag" && !parts.has(`${one.repository} ${one.digest}`),
+  );
+}
+
+/** The images are listed every few seconds, and each manifest is parsed only once. */
+const references = new WeakMap<Uint8Array, string[]>();
+
 function referencesOf({ content, mediaType }: PublicRecord): string[] {
-  const parsed = content === null ? null : parseManifest(content, mediaType);
-  if (parsed?.ok !== true) return [];
+  if (content === null) return [];
+  const digests = references.get(content) ?? parseReferences(content, mediaType);
+  references.set(content, digests);
+  return digests;
+}
+
+function parseReferences(content: Uint8Array, mediaType: string): string[] {
+  const parsed = parseManifest(content, mediaType);
+  if (!parsed.ok) return [];
   const { value } = parsed;
   const parts = value.type === "index" ? value.children : [value.config, ...value.layers];
   return parts.map(({ digest }) => digest);

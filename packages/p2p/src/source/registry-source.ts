@@ -308,7 +308,7 @@ async function readManifest(
   const asked = await ask({
     method: head ? "HEAD" : "GET",
     of: wanted,
-    path: `manifests/${reference}`,
+    path: `${wanted.isBlob ? "blobs" : "manifests"}/${reference}`,
     headers: {
       ...(accept === "" ? {} : { accept }),
       ...(cache === undefined ? {} : { [cacheHeader]: cache }),
@@ -341,7 +341,8 @@ async function readManifest(
     return ok({ ...facts, digest, bytes: content.length, content, ...pullOf(response, digest) });
   }
   response.discard();
-  const digest = response.header("docker-content-digest");
+  // An object store names no digest.
+  const digest = wanted.isBlob ? reference : response.header("docker-content-digest");
   const bytes = statedLength(response);
   // Some registries omit these headers on HEAD, but clients need both. Only a body reveals a web page.
   if (digest === null || bytes === null || !parseDigest(digest).ok || hasPageMediaType(response)) {

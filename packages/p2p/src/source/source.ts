@@ -90,6 +90,8 @@ export interface ManifestRequest extends Omit<BlobRequest, "digest"> {
   readonly isPreheat?: boolean;
   /** A periodic HEAD. It renews none of the node's records, and is never followed by a GET. */
   readonly isProbe?: boolean;
+  /** Makes a probe ask for the blob with this digest. */
+  readonly isBlob?: boolean;
 }
 
 /** A request for one page of the referrers of the manifest `digest`. */

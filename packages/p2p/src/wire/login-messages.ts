@@ -43,16 +43,21 @@ export type LoginMessage =
     })
   /** The whole registry refuses anonymous clients. */
   | (Repository & { readonly type: "login-required" })
-  /** A repository that was public refuses anonymous clients. */
-  | (Repository & { readonly type: "repository-closed" })
-  /** An agent has recorded a repository as public, and wants to know when it closes. */
+  /** An image that was public is denied to anonymous clients. */
   | (Repository & {
-      readonly type: "repository-public";
+      readonly type: "image-closed";
       readonly digest: string;
+      readonly isBlob: boolean;
+    })
+  /** An agent has recorded an image as public, and wants to know when it closes. */
+  | (Repository & {
+      readonly type: "image-public";
+      readonly digest: string;
+      readonly isBlob: boolean;
       readonly agoMs: number;
     });
 
-/** An agent repeats `repository-public` after this time. */
+/** An agent repeats `image-public` after this time. */
 export const publicReportMs = 3_600_000;
 
 const name = text(nameBytesMax);
@@ -64,6 +69,6 @@ export const loginForms: Forms<LoginMessage> = {
   "login-verdict": form(114, { request, isKnown: flag, isAllowed: flag, agoMs: u48 }),
   "image-blocked": form(115, { ...repository, reference: name, status: u16 }),
   "login-required": form(116, repository),
-  "repository-closed": form(117, repository),
-  "repository-public": form(118, { ...repository, digest: name, agoMs: u48 }),
+  "image-closed": form(117, { ...repository, digest: name, isBlob: flag }),
+  "image-public": form(118, { ...repository, digest: name, isBlob: flag, agoMs: u48 }),
 };

@@ -5,7 +5,7 @@ import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { verifyDigest } from "@sampan/oci/model";
 import type { PieceStore } from "../../pieces/piece-store.ts";
-import { type Records, recordedBlob } from "../../source/outage.ts";
+import { type CheckedRecords, recordedBlob } from "../../source/outage.ts";
 import type { PublicRecord } from "../../source/public-content.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import { type BlobRequest, inlineBytesMax } from "../../wire/messages.ts";
@@ -21,7 +21,7 @@ export interface Access {
   renew(wanted: BlobRequest, signal: AbortSignal): Promise<Result<Permission, Refusal>>;
 }
 
-export interface AccessDeps extends Records {
+export interface AccessDeps extends CheckedRecords {
   readonly supernodes: Pick<Supernodes, "find">;
   readonly source: Pick<Source, "find">;
   readonly store: Pick<PieceStore, "list">;

@@ -25,6 +25,14 @@ async function isServed({ agent }: VirtualAgent, name: string, headers = {}): Pr
   return (await get(url, { ...connectTo(agent), headers })).status === 200;
 }
 
+async function isFound({ agent }: VirtualAgent, path: string): Promise<boolean> {
+  const url = `http://agent/v2/team/a/${path}?ns=registry.example`;
+  return (await get(url, connectTo(agent))).status === 200;
+}
+
+const hasImage = (agent: VirtualAgent, tag: string) =>
+  isFound(agent, `manifests/${computeDigest(contentOf(tag))}`);
+
 async function createScene(cluster: VirtualCluster, clock: Clock) {
   const { source } = cluster;
   cluster.publicRecords = new Map();
@@ -44,6 +52,20 @@ async function createScene(cluster: VirtualCluster, clock: Clock) {
     cluster,
     source,
     publish,
+    /** Pulls more images of `team/a`, which the registry then denies like any that it does not have. */
+    async addDenied(tags: readonly string[], status = 401): Promise<void> {
+      const digests: string[] = tags.map((tag) =>
+        source.putManifest("team/a", tag, contentOf(tag)),
+      );
+      for (const tag of tags) ok(await hasImage(a, tag));
+      const { manifest } = source;
+      source.manifest = async (wanted, signal) => {
+        const found = await manifest(wanted, signal);
+        if (found.ok && !digests.includes(found.value.digest)) return found;
+        return err(sourceFailure("denied", status, "denied"));
+      };
+      await clock.sleep(5_000);
+    },
     stopSupernodes: () => Promise.all(supernodes.map((each) => each.stop())),
     closeTeam(): void {
       for (const name of names.slice(0, 3)) source.close(name, login);
@@ -133,6 +155,67 @@ scenario("a project in constant use still has its other repositories checked", a
     await scene.clock.sleep(10_000);
   }
   deepEqual(await scene.servedInOutage(), ["team/a", "team/c", "open/a"]);
+});
+
+for (const status of [401, 403]) {
+  scenario(`a probe's ${status} for one image withdraws no other`, async (scene) => {
+    await scene.addDenied(["deleted"], status);
+    await scene.clock.sleep(10 * minuteMs);
+    deepEqual(await scene.servedInOutage(), names);
+    equal(await hasImage(scene.a, "deleted"), false);
+  });
+}
+
+scenario("images that turn private are withdrawn beside a newer public one", async (scene) => {
+  await scene.addDenied(["one", "two"]);
+  await scene.publish("team/a");
+  await scene.clock.sleep(5 * minuteMs);
+  deepEqual(await scene.servedInOutage(), names);
+  deepEqual([await hasImage(scene.a, "one"), await hasImage(scene.a, "two")], [false, false]);
+});
+
+for (const isAlone of [false, true]) {
+  const where = isAlone ? "without supernodes" : "with supernodes";
+  scenario(`denied pulls withdraw only the denied images, ${where}`, async (scene) => {
+    await scene.addDenied(["one", "two"]);
+    if (isAlone) await scene.stopSupernodes();
+    for (const tag of ["missing", "one"]) {
+      equal(await hasImage(scene.a, tag), false);
+      await scene.clock.sleep(5_000);
+    }
+    await scene.stopSupernodes();
+    deepEqual(await scene.servedInOutage(), names);
+    equal(await hasImage(scene.a, "two"), false);
+  });
+}
+
+scenario("a blob without its manifest is probed as a blob", async (scene) => {
+  const path = `blobs/${scene.source.putBlob("team/a", contentOf("blob"))}`;
+  const { find } = scene.source;
+  ok(await isFound(scene.a, path));
+  await scene.addDenied([]);
+  for (const isPublic of [true, false]) {
+    scene.source.find = find;
+    await scene.clock.sleep(10 * minuteMs);
+    scene.source.find = () => Promise.reject(new IoError("unreachable", "the registry is down"));
+    equal(await isFound(scene.a, path), isPublic);
+    scene.closeTeam();
+  }
+});
+
+scenario("an outage right after a denial withdraws the repository", async (scene) => {
+  await scene.addDenied(["one"]);
+  const { manifest } = scene.source;
+  let isDown = false;
+  scene.source.manifest = async (wanted, signal) => {
+    if (isDown) throw new IoError("unreachable", "the registry is down");
+    const found = await manifest(wanted, signal);
+    isDown ||= !found.ok;
+    return found;
+  };
+  await scene.clock.sleep(10 * minuteMs);
+  await scene.stopSupernodes();
+  deepEqual(await scene.servedInOutage(), names.slice(1));
 });
 
 scenario("probes are few, slow down after a 429, and then withdraw nothing", async (scene) => {

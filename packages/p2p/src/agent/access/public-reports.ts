@@ -1,11 +1,11 @@
-// Tells the supernodes which repositories this node has recorded as public, and withdraws those that they
+// Tells the supernodes which images this node has recorded as public, and withdraws those that they
 // find closed. Only supernodes ask the registries, so more nodes cause no more requests.
 
 import type { Clock } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import { type PublicContent, recordsMax } from "../../source/public-content.ts";
-import { canonicalName } from "../../source/registry-location.ts";
+import { imageKey, type PublicContent, recordsMax } from "../../source/public-content.ts";
+import type { Repository } from "../../source/registry-location.ts";
 import { nameBytesMax } from "../../wire/forms.ts";
 import type { Link } from "../../wire/link.ts";
 import { publicReportMs } from "../../wire/login-messages.ts";
@@ -15,7 +15,7 @@ import type { Supernodes } from "../supernodes/supernodes.ts";
 type Recipients = Pick<Supernodes, "connections" | "readsOtherHost">;
 
 const intervalMs = 30_000;
-/** Further repositories are reported after the next interval. */
+/** Further images are reported after the next interval. */
 const reportsMax = 128;
 
 export class PublicReports {
@@ -34,12 +34,17 @@ export class PublicReports {
   take(from: Link, message: Message): boolean {
     if (from.role !== "supernode") return false;
     if (message.type === "login-required") this.#content.removeRegistry(message);
-    else if (message.type !== "repository-closed") return false;
-    else if (!this.#content.removeRepository(message)) return true;
+    else if (message.type !== "image-closed") return false;
+    else {
+      const wasRecorded = this.#content.removeImage(message);
+      // The other images of the repository may have closed too.
+      this.#report(from, message);
+      if (!wasRecorded) return true;
+    }
     for (const link of this.#links()) {
       // A cached permission may bring a record back, which then needs a new report.
       if (message.type === "login-required") this.#reported.get(link)?.clear();
-      else this.#reported.get(link)?.delete(canonicalName(message));
+      else this.#reported.get(link)?.delete(imageKey(message));
       if (link !== from) link.send(message);
     }
     return true;
@@ -61,7 +66,7 @@ export class PublicReports {
     return connections.flatMap(({ link }) => (link?.supports("login-required") ? link : []));
   }
 
-  #report(link: Link): void {
+  #report(link: Link, of?: Repository): void {
     const reported =
       this.#reported.get(link) ??
       new BoundedCache<string, true>({
@@ -70,13 +75,13 @@ export class PublicReports {
         ttlMs: publicReportMs,
       });
     this.#reported.set(link, reported);
-    const due = this.#content.repositories().filter((each) => !reported.has(canonicalName(each)));
+    const due = this.#content.images(of).filter((each) => !reported.has(imageKey(each)));
     for (const each of due.slice(0, reportsMax)) {
-      reported.set(canonicalName(each), true);
+      reported.set(imageKey(each), true);
       // Another host may deny a name that it does not know.
       if (this.#supernodes.readsOtherHost(link, each.registry)) continue;
       if ([each.registry, each.repository].every((name) => Buffer.byteLength(name) <= nameBytesMax))
-        link.send({ type: "repository-public", ...each });
+        link.send({ type: "image-public", ...each });
     }
   }
 }

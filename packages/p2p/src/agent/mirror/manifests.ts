@@ -7,6 +7,7 @@ import { SingleFlight } from "@sampan/env/async";
 import { parseDigest, verifyDigest } from "@sampan/oci/model";
 import { hasManifestShape, isRegistryMediaType } from "@sampan/oci/remote";
 import { type Records, recordedManifest } from "../../source/outage.ts";
+import type { Probe } from "../../source/public-recheck.ts";
 import { createOutageNotices } from "../../source/outage-notices.ts";
 import { isCountedPull, PullReports, type UnsentPulls } from "../../source/pull-reports.ts";
 import { webPageOutage } from "../../source/registry-responses.ts";
@@ -25,19 +26,28 @@ export interface ManifestsDeps extends Records {
 }
 
 /** `stopped` aborts when the agent stops. */
-export function createManifests(env: Env, deps: ManifestsDeps, stopped: AbortSignal): Manifests {
+export function createManifests(
+  env: Env,
+  deps: ManifestsDeps,
+  stopped: AbortSignal,
+): Manifests & { readonly probe: Probe } {
   const manifest: Source["manifest"] = (wanted, signal) => ask(deps, wanted, signal);
   const reports = new PullReports(env, { ...deps, source: { manifest } }, stopped);
   const noteOutage = createOutageNotices(env);
   const flights = new SingleFlight<string, Result<FoundManifest, Refusal>>();
+  // The protocol has no probe of a blob.
+  const probe: Probe = (wanted) =>
+    wanted.isBlob ? deps.source.manifest(wanted, stopped) : manifest(wanted, stopped);
+  const records = { ...deps, probe };
   return {
+    probe,
     find: (wanted, signal) => {
       // The key contains the credential, but stays in memory only while the request is in flight.
       const { accept, credential, head, isPreheat, reference, registry, repository } = wanted;
       const key = [registry, repository, reference, head, accept, credential, isPreheat];
       return flights.runUnlessAborted(JSON.stringify(key), signal, async (until) => {
         const request = isPreheat ? wanted : { ...wanted, pulledAgoMs: 0 };
-        const found = await recordedManifest(deps, request, (one) => manifest(one, until));
+        const found = await recordedManifest(records, request, (one) => manifest(one, until));
         if (found.ok) noteOutage(wanted, found.value);
         if (found.ok && !isPreheat) reports.note(wanted, found.value, isCountedPull(found.value));
         return found;

@@ -1,4 +1,4 @@
-// Notifies the agents when a registry or a repository stops serving anonymous clients. Otherwise a node that
+// Notifies the agents when a registry or an image closes to anonymous clients. Otherwise a node that
 // has handled no refusal itself would serve the formerly public images to any client in the next outage.
 //
 // Only the registry's own answer causes a notice, so that no agent can erase the records of other nodes.
@@ -6,14 +6,14 @@
 import { type Env, errorMessage, type Result } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import { type PublicContent, recordsMax } from "../../source/public-content.ts";
-import { isDenial, isLoginRequired } from "../../source/refusals.ts";
 import {
-  canonicalName,
-  isLoopbackName,
-  type Repository,
-  upstreamHost,
-} from "../../source/registry-location.ts";
+  type ImageName,
+  imageKey,
+  type PublicContent,
+  recordsMax,
+} from "../../source/public-content.ts";
+import { isDenial, isLoginRequired } from "../../source/refusals.ts";
+import { isLoopbackName, type Repository, upstreamHost } from "../../source/registry-location.ts";
 import type {
   Caller,
   FoundManifest,
@@ -25,7 +25,7 @@ import type { Link } from "../../wire/link.ts";
 import type { Message, MessageOf } from "../../wire/messages.ts";
 import { PublicProbes, probeRoundMs } from "./public-probes.ts";
 
-type Notice = MessageOf<"login-required"> | MessageOf<"repository-closed">;
+type Notice = MessageOf<"login-required"> | MessageOf<"image-closed">;
 
 /** Beyond this, an agent that connects gets no notice of the oldest registry. */
 const registriesMax = 64;
@@ -47,8 +47,8 @@ export class ClosedRegistries {
   readonly #probes: PublicProbes;
   readonly #checked: BoundedCache<string, true>;
   readonly #registries = new BoundedCache<string, Notice>({ max: registriesMax });
-  /** The monotonic time at which each repository was found closed. */
-  readonly #repositories = new BoundedCache<string, number>({ max: recordsMax });
+  /** The monotonic time at which each image was found closed. */
+  readonly #images = new BoundedCache<string, number>({ max: recordsMax });
 
   /** `stopped` aborts when the supernode stops. */
   constructor(env: Env, deps: ClosedRegistriesDeps, stopped: AbortSignal) {
@@ -57,18 +57,22 @@ export class ClosedRegistries {
     this.#stopped = stopped;
     this.#checked = new BoundedCache({ max: registriesMax, clock: env.clock, ttlMs: checkedMs });
     const { source } = deps;
-    const onDenied = (of: Repository, refusal: Refusal): void =>
-      isLoginRequired(refusal) ? this.#closeRegistry(of) : this.#closeRepository(of);
     this.#probes = new PublicProbes(
       env,
-      { source, onDenied, onServed: (of) => this.#reopen(of) },
+      {
+        source,
+        onServed: (image) => this.#reopen(image),
+        onClosed: (image) => this.#closeImage(image),
+        onLoginRequired: (of) => this.#closeRegistry(of),
+      },
       stopped,
     );
     const observed: Partial<Source> = {
       find: async (wanted, signal) => {
         const answer = await source.find(wanted, signal);
         if (!answer.ok) this.#noteRefusal(wanted, answer.error);
-        else if (wanted.credential === "" && !answer.value.isRecalled) this.#reopen(wanted);
+        else if (wanted.credential === "" && !answer.value.isRecalled)
+          this.#reopen({ ...wanted, isBlob: true });
         return answer;
       },
       manifest: async (wanted, signal) => {
@@ -96,26 +100,26 @@ export class ClosedRegistries {
   /** Handles an agent's message. Returns false if it is not about anonymous access. */
   take(link: Link, message: Message): boolean {
     if (message.type === "login-required") this.#checkRegistry(message);
-    else if (message.type === "repository-closed") this.#probes.suspect(message);
-    else if (message.type === "repository-public") this.#takeReport(link, message);
+    else if (message.type === "image-closed") this.#probes.suspect(message);
+    else if (message.type === "image-public") this.#takeReport(link, message);
     else return false;
     return true;
   }
 
   async run(): Promise<void> {
     while (await sleepUnlessAborted(this.#env.clock, probeRoundMs, this.#stopped)) {
-      for (const each of this.#deps.publicContent?.repositories() ?? []) this.#probes.watch(each);
+      for (const each of this.#deps.publicContent?.images() ?? []) this.#probes.watch(each);
       this.#probes.beginRound();
     }
   }
 
   /** An agent that has missed a notice gets it now, even if the registry is down. */
-  #takeReport(link: Link, report: MessageOf<"repository-public">): void {
-    const { agoMs, registry, repository } = report;
+  #takeReport(link: Link, report: MessageOf<"image-public">): void {
+    const { agoMs, digest, isBlob, registry, repository } = report;
     if (!isSameRegistry(link, registry)) return;
-    const closedAt = this.#repositories.get(canonicalName(report));
+    const closedAt = this.#images.get(imageKey(report));
     if (closedAt !== undefined && this.#env.clock.monotonic() - agoMs <= closedAt)
-      notify(link, { type: "repository-closed", registry, repository });
+      notify(link, { type: "image-closed", registry, repository, digest, isBlob });
     else this.#probes.watch(report);
   }
 
@@ -124,8 +128,9 @@ export class ClosedRegistries {
     else if (answer.value.isLoginRequired) {
       if (!this.has(wanted.registry)) this.#closeRegistry(wanted);
     } else if (wanted.credential === "" && answer.value.pull !== "recalled") {
-      this.#reopen(wanted);
-      this.#probes.watch({ ...wanted, digest: answer.value.digest, agoMs: 0 });
+      const image = { ...wanted, digest: answer.value.digest, isBlob: false, agoMs: 0 };
+      this.#reopen(image);
+      this.#probes.watch(image);
     }
   }
 
@@ -135,9 +140,9 @@ export class ClosedRegistries {
     else if (caller.credential === "" && isDenial(refusal)) this.#probes.suspect(caller);
   }
 
-  #reopen(of: Repository): void {
+  #reopen(of: ImageName): void {
     this.#registries.delete(upstreamHost(of.registry, []));
-    this.#repositories.delete(canonicalName(of));
+    this.#images.delete(imageKey(of));
   }
 
   #closeRegistry({ registry, repository }: Repository): void {
@@ -149,10 +154,10 @@ export class ClosedRegistries {
     for (const link of this.#deps.agents) notify(link, notice);
   }
 
-  #closeRepository({ registry, repository }: Repository): void {
-    const notice = { type: "repository-closed", registry, repository } as const;
-    this.#repositories.set(canonicalName(notice), this.#env.clock.monotonic());
-    this.#deps.publicContent?.removeRepository(notice);
+  #closeImage({ digest, isBlob, registry, repository }: ImageName): void {
+    const notice = { type: "image-closed", registry, repository, digest, isBlob } as const;
+    this.#images.set(imageKey(notice), this.#env.clock.monotonic());
+    this.#deps.publicContent?.removeImage(notice);
     for (const link of this.#deps.agents) notify(link, notice);
   }
 

@@ -1,11 +1,19 @@
-// Asks the registries whether the repositories that nodes have recorded as public still are. The number of
-// requests depends neither on the number of nodes nor on the number of repositories.
+// Asks the registries whether the images that nodes have recorded as public still are. The number of
+// requests depends neither on the number of nodes nor on the number of images.
+//
+// A denial closes only its image, which may just be missing or blocked. The others of its project become
+// suspects, and each is probed in turn.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
-import { manifestMediaTypes } from "@sampan/oci/model";
-import { type PublicRepository, recordsMax } from "../../source/public-content.ts";
-import { isDenial, isOutage, isUnconfirmed } from "../../source/refusals.ts";
+import {
+  type ImageName,
+  imageKey,
+  type PublicImage,
+  recordsMax,
+} from "../../source/public-content.ts";
+import { probeOf } from "../../source/public-recheck.ts";
+import { isDenial, isLoginRequired, isOutage, isUnconfirmed } from "../../source/refusals.ts";
 import { canonicalName, type Repository, upstreamHost } from "../../source/registry-location.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import { publicReportMs } from "../../wire/login-messages.ts";
@@ -13,26 +21,32 @@ import { publicReportMs } from "../../wire/login-messages.ts";
 /** In each round, a registry gets one routine probe, and a limited number for suspects. */
 export const probeRoundMs = 10_000;
 const probesPerRoundMax = 20;
+/** A denied probe is not repeated. It counts as this part of one, so that a large project closes soon. */
+const denialWeight = 1 / 32;
+/** The denials that many nodes see within this time cause one search for suspects. */
+const searchMs = 1_000;
 /** The least time between the routine probes of a project, and the pause after a registry has failed. */
 const restMs = 60_000;
 /** Beyond this, further registries wait for a later round. */
 const busyRegistriesMax = 64;
-const accept = [...manifestMediaTypes, "*/*;q=0.5"].join(", ");
 
-interface Watched extends Repository {
+interface Watched extends ImageName {
+  /** The canonical name of the repository. */
+  readonly name: string;
   readonly host: string;
   /** The host and the first part of the path. Its repositories usually close together. */
   readonly project: string;
-  digest: string;
   /** Monotonic time of the last probe, or of the last anonymous request that succeeded. */
   askedAt: number;
+  probedAt: number;
   isSuspect: boolean;
 }
 
 export interface PublicProbesDeps {
   readonly source: Pick<Source, "manifest">;
-  readonly onServed: (of: Repository) => void;
-  readonly onDenied: (of: Repository, refusal: Refusal) => void;
+  readonly onServed: (image: ImageName) => void;
+  readonly onClosed: (image: ImageName) => void;
+  readonly onLoginRequired: (of: Repository) => void;
 }
 
 export class PublicProbes {
@@ -40,11 +54,14 @@ export class PublicProbes {
   readonly #deps: PublicProbesDeps;
   readonly #stopped: AbortSignal;
   readonly #watched: BoundedCache<string, Watched>;
-  /** The monotonic time of each project's last probe. */
-  readonly #turns = new BoundedCache<string, number>({ max: recordsMax });
+  /** The monotonic time of the last probe of each project and repository. */
+  readonly #turns = new BoundedCache<string, number>({ max: 2 * recordsMax });
+  /** The monotonic time of each repository's last denial, unless a later probe has succeeded. */
+  readonly #deniedAt = new BoundedCache<string, number>({ max: recordsMax });
+  readonly #searched: BoundedCache<string, true>;
   /** These three are keyed by host. */
   readonly #failed: BoundedCache<string, true>;
-  readonly #busy = new Set<string>();
+  readonly #queues = new Map<string, Watched[]>();
   readonly #probesInRound = new Map<string, number>();
 
   constructor(env: Env, deps: PublicProbesDeps, stopped: AbortSignal) {
@@ -54,31 +71,36 @@ export class PublicProbes {
     this.#stopped = stopped;
     this.#watched = new BoundedCache({ max: recordsMax, clock, ttlMs: 2 * publicReportMs });
     this.#failed = new BoundedCache({ max: recordsMax, clock, ttlMs: restMs });
+    this.#searched = new BoundedCache({ max: recordsMax, clock, ttlMs: searchMs });
   }
 
-  /** Watches the repository until no node reports it any more. */
-  watch({ agoMs, digest, registry, repository }: PublicRepository): void {
-    const name = canonicalName({ registry, repository });
+  /** Watches the image until no node reports it any more. */
+  watch({ agoMs, digest, isBlob, registry, repository }: PublicImage): void {
+    const image = { digest, isBlob, registry, repository };
+    const name = canonicalName(image);
     const askedAt = this.#env.clock.monotonic() - agoMs;
-    const watched = this.#watched.get(name) ?? {
-      registry,
-      repository,
+    const watched = this.#watched.get(imageKey(image)) ?? {
+      ...image,
+      name,
       host: upstreamHost(registry, []),
       project: name.split("/", 2).join("/"),
-      digest,
       askedAt,
+      probedAt: Number.NEGATIVE_INFINITY,
       isSuspect: false,
     };
-    if (askedAt > watched.askedAt) Object.assign(watched, { askedAt, digest });
-    this.#watched.set(name, watched);
+    watched.askedAt = Math.max(watched.askedAt, askedAt);
+    this.#watched.set(imageKey(image), watched);
+    if (this.#isDoubtful(watched)) this.#probeSoon([watched]);
   }
 
-  /** Probes the repository ahead of its turn, if it is watched. */
+  /** Probes one image of the repository ahead of its turn, and all that have not just been probed. */
   suspect(of: Repository): void {
-    const watched = this.#watched.peek(canonicalName(of));
-    if (watched === undefined || watched.isSuspect) return;
-    watched.isSuspect = true;
-    void this.#probeAll(watched.host, [watched]);
+    const name = canonicalName(of);
+    if (this.#searched.has(name)) return;
+    this.#searched.set(name, true);
+    const dueAt = this.#env.clock.monotonic() - restMs;
+    const all = this.#all().filter((each) => each.name === name);
+    this.#probeSoon(all.filter(({ probedAt }, at) => at === 0 || probedAt <= dueAt));
   }
 
   forgetRegistry(host: string): void {
@@ -95,12 +117,33 @@ export class PublicProbes {
       hosts.get(watched.host)?.push(watched);
     }
     for (const [host, all] of hosts) {
+      if (this.#queues.has(host)) continue;
       const suspects = all.filter(({ isSuspect }) => isSuspect);
+      suspects.sort((a, b) => a.askedAt - b.askedAt);
       void this.#probeAll(host, [...this.#chooseDue(all), ...suspects]);
     }
   }
 
-  /** Returns at most one repository. Projects take turns, so that a large one does not delay the others. */
+  #all(): Watched[] {
+    return Array.from(this.#watched.entries(), ([, watched]) => watched);
+  }
+
+  /** Returns true if the latest news of the image's repository is a denial. */
+  #isDoubtful({ askedAt, name }: Watched): boolean {
+    return askedAt < (this.#deniedAt.peek(name) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** The images must be of one registry. */
+  #probeSoon(images: readonly Watched[]): void {
+    const added = images.filter(({ isSuspect }) => !isSuspect);
+    for (const each of added) each.isSuspect = true;
+    if (added[0] === undefined) return;
+    const queue = this.#queues.get(added[0].host);
+    if (queue === undefined) void this.#probeAll(added[0].host, added);
+    else queue.unshift(...added);
+  }
+
+  /** Returns at most one image. Projects and repositories take turns, so that large ones delay no other. */
   #chooseDue(all: readonly Watched[]): Watched[] {
     const dueAt = this.#env.clock.monotonic() - restMs;
     const turnOf = ({ askedAt, project }: Watched) => this.#turns.peek(project) ?? askedAt;
@@ -108,42 +151,63 @@ export class PublicProbes {
       (each) => !each.isSuspect && Math.max(each.askedAt, turnOf(each)) <= dueAt,
     );
     if (due.length === 0) return [];
-    return [due.reduce((a, b) => ((turnOf(a) - turnOf(b) || a.askedAt - b.askedAt) <= 0 ? a : b))];
+    const ownTurnOf = ({ askedAt, name }: Watched) => this.#turns.peek(name) ?? askedAt;
+    const compare = (a: Watched, b: Watched) =>
+      turnOf(a) - turnOf(b) || ownTurnOf(a) - ownTurnOf(b) || a.askedAt - b.askedAt;
+    return [due.reduce((a, b) => (compare(a, b) <= 0 ? a : b))];
   }
 
   /** Sends one probe at a time. Suspects that it does not reach are left for the next round. */
   async #probeAll(host: string, queue: Watched[]): Promise<void> {
-    if (this.#busy.has(host) || this.#busy.size >= busyRegistriesMax) return;
-    this.#busy.add(host);
-    for (const watched of queue) {
-      const count = this.#probesInRound.get(host) ?? 0;
-      if (count >= probesPerRoundMax || this.#failed.has(host)) break;
-      if (!this.#watched.has(canonicalName(watched))) continue;
-      this.#probesInRound.set(host, count + 1);
-      const denial = await this.#probe(watched);
-      watched.isSuspect = false;
-      if (denial === null) continue;
-      this.#watched.delete(canonicalName(watched));
-      this.#deps.onDenied(watched, denial);
-      for (const [, other] of this.#watched.entries()) {
-        if (other.project !== watched.project || other.isSuspect) continue;
-        other.isSuspect = true;
-        queue.push(other);
+    if (this.#queues.size >= busyRegistriesMax) return;
+    this.#queues.set(host, queue);
+    const count = (): number => this.#probesInRound.get(host) ?? 0;
+    for (let watched = queue.shift(); watched !== undefined; watched = queue.shift()) {
+      if (!this.#watched.has(imageKey(watched))) continue;
+      const isDoubtful = this.#isDoubtful(watched);
+      if (!this.#failed.has(host)) {
+        if (count() >= probesPerRoundMax) break;
+        const denial = await this.#probe(watched);
+        this.#probesInRound.set(host, count() + (denial === null ? 1 : denialWeight));
+        watched.isSuspect = false;
+        if (denial !== null) this.#takeDenial(watched, denial);
       }
+      // The whole repository may have closed, and the outage must not keep it public.
+      if (isDoubtful && this.#failed.has(host) && !this.#stopped.aborted) this.#close(watched);
     }
-    this.#busy.delete(host);
+    this.#queues.delete(host);
   }
 
-  /** Returns null unless the registry has denied access. A HEAD request spends no pull limit. */
+  #takeDenial(watched: Watched, denial: Refusal): void {
+    if (isLoginRequired(denial)) {
+      this.#deps.onLoginRequired(watched);
+      return;
+    }
+    this.#close(watched);
+    this.#deniedAt.set(watched.name, this.#env.clock.monotonic());
+    const others = this.#all().filter(
+      (each) => each.project === watched.project && !each.isSuspect,
+    );
+    for (const each of others) each.isSuspect = true;
+    const isSibling = ({ name }: Watched): number => Number(name === watched.name);
+    this.#queues.get(watched.host)?.push(...others.sort((a, b) => isSibling(b) - isSibling(a)));
+  }
+
+  #close(watched: Watched): void {
+    this.#watched.delete(imageKey(watched));
+    this.#deps.onClosed(watched);
+  }
+
+  /** Returns null unless the registry has denied access. */
   async #probe(watched: Watched): Promise<Refusal | null> {
-    const { digest: reference, host, registry, repository } = watched;
-    const request = { registry, repository, reference, accept, credential: "", head: true };
+    const { host, name, project, registry } = watched;
     watched.askedAt = this.#env.clock.monotonic();
-    this.#turns.set(watched.project, watched.askedAt);
+    watched.probedAt = watched.askedAt;
+    for (const key of [project, name]) this.#turns.set(key, watched.askedAt);
     try {
-      const probe = { ...request, isPreheat: true, isProbe: true };
-      const answer = await this.#deps.source.manifest(probe, this.#stopped);
+      const answer = await this.#deps.source.manifest(probeOf(watched), this.#stopped);
       if (answer.ok) {
+        this.#deniedAt.delete(name);
         this.#deps.onServed(watched);
         return null;
       }

@@ -75,8 +75,8 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
     agoMs: 5,
   },
   "login-verdict": { type: "login-verdict", request: 7, isKnown: true, isAllowed: false, agoMs: 5 },
-  "repository-closed": { type: "repository-closed", ...image },
-  "repository-public": { type: "repository-public", ...image, digest, agoMs: 2 ** 33 },
+  "image-closed": { type: "image-closed", ...image, digest, isBlob: false },
+  "image-public": { type: "image-public", ...image, digest, isBlob: true, agoMs: 2 ** 33 },
   "login-required": { type: "login-required", registry: "r.example", repository: "team/app" },
   "image-blocked": {
     type: "image-blocked",

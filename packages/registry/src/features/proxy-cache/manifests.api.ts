@@ -10,6 +10,7 @@ import {
   parseReference,
   parseTag,
   pulledAgoHeader,
+  type Reference,
   uncountedHeader,
 } from "@sampan/oci/model";
 import { scannedRepositoryOf } from "../../auth/identity.ts";
@@ -50,6 +51,8 @@ export interface ProxyRequest {
 
 /** containerd gives up if the response headers take 30 seconds. */
 export const headersWaitMs = 25_000;
+/** A supernode must not take a slow upstream for an outage of this registry. */
+const probeTimeoutMs = 5_000;
 
 export interface ManifestDeps extends CacheDeps {
   readonly checks: readonly PullCheck[];
@@ -79,8 +82,8 @@ export function createServeManifest(
   async function serveManifest(request: ProxyRequest): Promise<Reply> {
     const { context, route, call, repository } = request;
     const reference = parseReference(call.argument);
-    // A probe must not bring back an image that was evicted or deleted.
-    if (!reference.ok || isProbe(call.request)) return route.handle(context, call);
+    if (!reference.ok) return route.handle(context, call);
+    if (isProbe(call.request)) return serveProbe(deps, request, reference.value);
     const reportedMs = parsePulledAgo(headerOf(call.request, pulledAgoHeader)) ?? 0;
     const isReport = call.request.method === "HEAD" && reportedMs > 0;
     if (isReport && reference.value.type === "digest")
@@ -194,6 +197,31 @@ export function createServeManifest(
   }
 
   return serveManifest;
+}
+
+/**
+ * A probe must not bring back an image that was evicted. Nor is such an image a miss, which a mirror or a
+ * virtual project may have to turn into a denial.
+ */
+async function serveProbe(
+  { tasks }: CacheDeps,
+  { context, route, call, repository }: ProxyRequest,
+  reference: Reference,
+): Promise<Reply> {
+  const stored = await route.handle(context, call);
+  if (stored.status !== 404 || reference.type !== "digest") return stored;
+  const head = await tasks.run(probeTimeoutMs, async (signal) =>
+    (await repository.upstream(signal)).headManifest(reference, signal),
+  );
+  // An outage of the upstream must not hide that another member of a virtual project has turned private.
+  if (!head.ok) return stored;
+  const { mediaType, size } = head.value;
+  return manifestReply(
+    context,
+    call,
+    { digest: reference.digest, mediaType, bytes: size ?? 0 },
+    null,
+  );
 }
 
 /** Returns the age of the pull that the request stands for, or null if it is no pull. */

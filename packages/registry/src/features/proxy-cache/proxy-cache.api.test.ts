@@ -51,7 +51,11 @@ test("a probe fetches no image, and neither passes nor violates a policy", async
   const probe = async (method = "HEAD") =>
     (await send(method, path, { headers: { [probeHeader]: "true" } })).status;
   upstream.add(one, "v1");
-  assert.deepEqual([await probe(), upstream.requests], [404, []]);
+  assert.deepEqual([await probe(), await probe()], [200, 200]);
+  assert.deepEqual(
+    upstream.requests.map((each) => each.split(" ")[0]),
+    ["HEAD", "HEAD"],
+  );
   await pull("v1", one);
   await stored("v1");
   assert.equal(await probe(), 200);

@@ -1,5 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
+import { probeHeader } from "@sampan/oci/model";
 import { buildArtifact, content } from "@sampan/oci/testing";
 import { attachCopy } from "../lazy-pull/testing/attach-copy.ts";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
@@ -288,6 +289,25 @@ test("a mirror does not reveal the repositories of a private library", async (co
   await api(200, "PUT", "/overrides?name=library/secret");
   await push("library/secret", inside);
   deepEqual(await probe(), before);
+});
+
+test("a probe finds an image that is not cached, and none of a private member", async (context) => {
+  const { api, create, push, send, token, upstream } = await open(context);
+  await create("all", { virtual_members: ["corp", "hub"] });
+  await push("corp/team/own", inside);
+  upstream.add(outside, "v1");
+  const probe = async (name: string, digest: unknown) => {
+    const headers = { ...(await token(`${name}:pull`)).headers, [probeHeader]: "true" };
+    return (await send("HEAD", `/v2/${name}/manifests/${digest}`, { headers })).status;
+  };
+  equal(await probe("all/team/app", outsideDigest), 200);
+  equal(await probe("all/team/app", otherDigest), 401);
+  for (const digest of [insideDigest, otherDigest]) equal(await probe("all/team/own", digest), 401);
+  await api(200, "PUT", "/projects/hub", { public: false });
+  equal(await probe("all/team/app", outsideDigest), 401);
+  await api(200, "PUT", "/projects/hub", { public: true });
+  upstream.intercept = (_, response) => Boolean(response.writeHead(500).end());
+  equal(await probe("all/team/app", insideDigest), 401);
 });
 
 test("a virtual project refuses rules that would have no effect, and says why", async (context) => {
