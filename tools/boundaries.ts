@@ -447,11 +447,11 @@ export const areas: readonly Area[] = [
     types: ["packages/kv/src/pd"],
     why: "these commands must reach a cluster only over the network",
   },
-  {
-    path: "packages/cli/src/kv/backup-actions.ts",
+  ...["actions", "continuous"].map((name) => ({
+    path: `packages/cli/src/kv/backup-${name}.ts`,
     values: ["packages/backup", "packages/cli", "packages/env", "packages/kv/src/backup"],
     why: "it connects a cluster to a backup destination",
-  },
+  })),
   { path: "packages/sim", values: ["packages"], why: "a composition root" },
   { path: "bench", values: ["packages"], why: "a composition root" },
   { path: "test", values: ["packages"], why: "a composition root" },

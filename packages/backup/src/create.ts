@@ -14,14 +14,14 @@ import {
 import { copyBlobs } from "./copy-blobs.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { deriveKeys, encryptionScheme, saltBytes } from "./encryption.ts";
-import { manifestPath, newBackupId, readOwner, writeOwner } from "./layout.ts";
+import { manifestPath, newBackupId, type Owner, readOwner, writeOwner } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
 import { ruleOutOutage } from "./lost-blobs.ts";
 import { type BackupInfo, describe, encodeManifest, type Manifest } from "./manifest.ts";
 import { passphraseWarnings } from "./passphrase-change.ts";
 import { createMeter, type Meter, type OnProgress } from "./progress.ts";
 import { pruneBackups, removeFolder } from "./prune.ts";
-import type { BackupSession, BackupSource, Origin } from "./source.ts";
+import type { BackupSession, BackupSource } from "./source.ts";
 
 export interface CreateOptions {
   /** Encrypts the records and files, and signs the manifest. */
@@ -111,7 +111,11 @@ export async function createBackup(
   }
 }
 
-async function claim(destination: Destination, origin: Origin, hasBackups: boolean): Promise<void> {
+export async function claim(
+  destination: Destination,
+  origin: Owner,
+  hasBackups: boolean,
+): Promise<void> {
   const owner = await readOwner(destination);
   if (owner?.kind === origin.kind && owner.installation === origin.installation) return;
   if (owner !== null && hasBackups) {

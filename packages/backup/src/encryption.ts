@@ -1,6 +1,6 @@
 // The keys of one backup, derived from a passphrase and a salt that no other backup has.
 
-import { createCipheriv, createDecipheriv, createHmac, scrypt } from "node:crypto";
+import { createCipheriv, createDecipheriv, createHmac, hkdfSync, scrypt } from "node:crypto";
 import { IoError } from "@sampan/env";
 
 export const encryptionScheme = "scrypt-aes-256-gcm";
@@ -17,6 +17,8 @@ export interface Keys {
   /** Throws if the chunk was altered. */
   decrypt(number: number, stored: Buffer): Buffer;
   sign(bytes: Uint8Array): string;
+  /** Returns independent keys for each salt, without the cost of a passphrase. */
+  derive(salt: string): Keys;
 }
 
 export async function deriveKeys(passphrase: string, salt: Uint8Array): Promise<Keys> {
@@ -27,6 +29,10 @@ export async function deriveKeys(passphrase: string, salt: Uint8Array): Promise<
       error === null ? resolve(bytes) : reject(error),
     );
   });
+  return keysOf(derived);
+}
+
+function keysOf(derived: Buffer): Keys {
   const cipherKey = derived.subarray(0, 32);
   const signingKey = derived.subarray(32, 64);
   return {
@@ -42,6 +48,7 @@ export async function deriveKeys(passphrase: string, salt: Uint8Array): Promise<
       return Buffer.concat([decipher.update(stored.subarray(0, -tagBytes)), decipher.final()]);
     },
     sign: (bytes) => createHmac("sha256", signingKey).update(bytes).digest("hex"),
+    derive: (salt) => keysOf(Buffer.from(hkdfSync("sha256", cipherKey, salt, "", derived.length))),
   };
 }
 

@@ -13,7 +13,7 @@ const markerBytesMax = 4_096;
 
 const idPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{4}$/;
 const blobPattern = /^blobs\/(sha256|sha512)\/[0-9a-f]{2}\/([0-9a-f]{64}|[0-9a-f]{128})$/;
-const lockPattern = /^locks\/(create|read|delete)\.([0-9a-f]+)\.(\d+)\.([0-9a-f]+)\.\d+$/;
+const lockPattern = /^locks\/(create|read|delete|log)\.([0-9a-f]+)\.(\d+)\.([0-9a-f]+)\.\d+$/;
 
 export const backupFolder = (id: string): string => `backups/${id}/`;
 export const manifestPath = (id: string): string => `${backupFolder(id)}manifest.jsonl`;

@@ -18,18 +18,20 @@ export const staleMs = 30_000;
 const pollMs = 500;
 const waitMsMax = 3 * staleMs;
 
-export type LockMode = "create" | "read" | "delete";
+export type LockMode = "create" | "read" | "delete" | "log";
 
 const conflicts: Readonly<Record<LockMode, readonly string[]>> = {
   create: ["create", "delete"],
   read: ["delete"],
   delete: ["create", "read", "delete"],
+  log: ["log"],
 };
 
 const activities: Readonly<Record<string, string>> = {
   create: "another backup is being written",
   read: "a backup is being restored or verified",
   delete: "backups are being deleted",
+  log: "a continuous backup is running",
 };
 
 export interface Lock {
@@ -141,7 +143,7 @@ function holdLock(env: Env, destination: Destination, stem: string): Lock {
   };
 }
 
-async function listLocks(destination: Destination): Promise<LockFile[]> {
+export async function listLocks(destination: Destination): Promise<LockFile[]> {
   const files: LockFile[] = [];
   for await (const path of destination.list("locks/")) {
     const file = parseLockPath(path);

@@ -14,10 +14,11 @@ import {
   requireManifest,
 } from "./catalog.ts";
 import { readSeries } from "./chunks.ts";
-import type { Destination } from "./destinations/destination.ts";
+import { type Destination, removeEach } from "./destinations/destination.ts";
 import { createDigestFilter, type DigestFilter } from "./digest-filter.ts";
 import { backupFolder, damagePath, digestOfPath, manifestPath } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
+import { pruneLogs } from "./log/prune.ts";
 import { hasOtherPassphrase } from "./passphrase-change.ts";
 import type { Origin } from "./source.ts";
 
@@ -44,6 +45,14 @@ export async function deleteBackup(
     return [id];
   };
   return await deleteChosen(env, destination, choose, signal);
+}
+
+export async function removeIncomplete(
+  env: Env,
+  destination: Destination,
+  signal: AbortSignal,
+): Promise<void> {
+  await deleteChosen(env, destination, async () => [], signal);
 }
 
 interface Retention {
@@ -139,6 +148,7 @@ async function deleteChosen(
     for (const { id, hasManifest } of folders) {
       if (!hasManifest) await removeFolder(destination, id);
     }
+    await pruneLogs(destination, signal);
     return { deleted, removedBlobs, warnings };
   } finally {
     await lock.release();
@@ -155,7 +165,7 @@ async function removeBlobs(
   const batch: string[] = [];
   async function removeBatch(): Promise<void> {
     await lock.confirm();
-    await removeAll(destination, batch.splice(0));
+    await removeEach(destination, batch.splice(0));
   }
   for await (const path of destination.list("blobs/")) {
     signal.throwIfAborted();
@@ -175,14 +185,5 @@ async function removeBlobs(
 }
 
 export async function removeFolder(destination: Destination, id: string): Promise<void> {
-  const batch: string[] = [];
-  for await (const path of destination.list(backupFolder(id))) {
-    if (batch.push(path) === removalsPerBatchMax) await removeAll(destination, batch.splice(0));
-  }
-  await removeAll(destination, batch);
-}
-
-async function removeAll(destination: Destination, paths: readonly string[]): Promise<void> {
-  const results = await Promise.allSettled(paths.map((path) => destination.remove(path)));
-  for (const result of results) if (result.status === "rejected") throw result.reason;
+  await removeEach(destination, destination.list(backupFolder(id)));
 }

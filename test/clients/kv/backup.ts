@@ -5,7 +5,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createNodeEnv } from "@sampan/env/node";
 import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
-import { expectRefusal, run } from "../../harness/command.ts";
+import { expectRefusal, launch, run } from "../../harness/command.ts";
 import type { Bench, Check } from "../client.ts";
 import { sampanProgram } from "../registry/registry-under-test.ts";
 import { startCluster, startStore } from "./store.ts";
@@ -37,9 +37,7 @@ export async function prepareBackup(bench: Bench): Promise<readonly Check[]> {
         const body = JSON.stringify({ name: keyspace });
         await fetch(`http://${pd}/pd/api/v2/keyspaces`, { method: "POST", body });
         await withBank(pd, async (client) => {
-          const opening = await client.begin();
-          for (const account of accounts) opening.put(account, `${openingBalance}`);
-          await opening.commit();
+          await openAccounts(client);
           await client.regions("transactional").split(accounts.filter((_, at) => at % 100 === 50));
           await client.raw.put("session", "open", { ttlSeconds: 86_400 });
           const { output, transfers } = await whileTransferring(client, () =>
@@ -67,6 +65,10 @@ export async function prepareBackup(bench: Bench): Promise<readonly Check[]> {
       },
     },
     {
+      name: "logs transfers across a kill, and restores the balances of a time in between",
+      run: () => withBank(pd, (client) => checkContinuous(bench, client, { pd, command })),
+    },
+    {
       name: "is refused a restore into a cluster with keys, or into a registry",
       async run() {
         const again = command("kv", "restore", "--pd", pd);
@@ -76,6 +78,45 @@ export async function prepareBackup(bench: Bench): Promise<readonly Check[]> {
       },
     },
   ];
+}
+
+async function checkContinuous(
+  bench: Bench,
+  client: KvClient,
+  { pd, command }: { readonly pd: string; command(...args: string[]): string[] },
+): Promise<void> {
+  const sampan = (...args: string[]) => run(process.execPath, command(...args));
+  async function logUntil(sign: RegExp, signal: NodeJS.Signals): Promise<string> {
+    const child = launch(process.execPath, command("kv", "backup", "--continuous", "--pd", pd));
+    await child
+      .waitFor(`${sign}`, () => sign.test(child.output()))
+      .finally(() => child.kill(signal));
+    return (await child.ended).stdout;
+  }
+  await openAccounts(client);
+  await logUntil(/created backup/, "SIGTERM");
+  const { transfers } = await whileTransferring(client, () =>
+    logUntil(/resumed the log/, "SIGKILL"),
+  );
+  assert.match(await logUntil(/resumed the log/, "SIGTERM"), /stopped: the log ends/);
+  assert.equal((await sampan("backup", "verify")).match(/restorable from/g)?.length, 1);
+
+  const target = await startStore({ apiVersion: "v2", keys: "transactions" }, bench);
+  const tooEarly = command("kv", "restore", "--pd", target, "--to", "2020-01-01 08:00+01:00");
+  await expectRefusal(process.execPath, tooEarly, { says: /2020-01-01T07:00.*restorable from/s });
+  const to = transfers[transfers.length >> 1]?.commitTs ?? assert.fail();
+  await sampan("kv", "restore", "--pd", target, "--to", `${to}`);
+  await withBank(target, async (restored) => {
+    const balances = (await (await restored.begin()).getMany(accounts)).map(Number);
+    assert.deepEqual(balances, balancesAt(transfers, to));
+  });
+  assert.match(await sampan("kv", "backup", "--end-continuous", "--pd", pd), /ended/);
+}
+
+async function openAccounts(client: KvClient): Promise<void> {
+  const opening = await client.begin();
+  for (const account of accounts) opening.put(account, `${openingBalance}`);
+  await opening.commit();
 }
 
 interface Transfer {

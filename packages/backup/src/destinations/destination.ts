@@ -5,6 +5,7 @@ import { IoError } from "@sampan/env";
 import { forEachConcurrently, Semaphore } from "@sampan/env/async";
 
 const callsAtOnce = 16;
+const removalsAtOnce = 64;
 
 export interface Destination {
   /** The directory or `s3://` URL, for messages. */
@@ -22,10 +23,16 @@ export interface Destination {
   list(folder: string, depth?: number): AsyncIterable<string>;
   /** Idempotent. */
   remove(path: string): Promise<void>;
-  /** Makes all earlier writes and removals durable, also those of a process that was killed. */
-  sync(): Promise<void>;
-  /** Frees the space of interrupted writes. Only writes of empty files may run at the same time. */
-  removePartialWrites(): Promise<void>;
+  /**
+   * Makes all earlier writes and removals durable, also those of a process that was killed. With a path,
+   * it need do so only for that file.
+   */
+  sync(path?: string): Promise<void>;
+  /**
+   * Frees the space of interrupted writes, either below `log/` or elsewhere. Only writes of empty files
+   * may run there at the same time.
+   */
+  removePartialWrites(area?: "log"): Promise<void>;
   /** Returns null unless the destination has a cheaper way to handle many small files. */
   batches?(): Promise<Batches | null>;
   close(): void;
@@ -71,6 +78,17 @@ export async function batchesOf(destination: Destination): Promise<Batches> {
         ),
     }
   );
+}
+
+export async function removeEach(
+  destination: Destination,
+  paths: AsyncIterable<string> | Iterable<string>,
+): Promise<void> {
+  const batch: string[] = [];
+  const removeBatch = () =>
+    forEachConcurrently(batch.splice(0), removalsAtOnce, (path) => destination.remove(path));
+  for await (const path of paths) if (batch.push(path) === removalsAtOnce) await removeBatch();
+  await removeBatch();
 }
 
 export interface SizedStream {

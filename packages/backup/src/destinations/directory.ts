@@ -26,7 +26,8 @@ export function createDirectoryDestination(directory: string): RangedDestination
       await inFolder(target, () => writeFile(target, "", { mode: 0o600 }));
       return;
     }
-    const partial = join(root, partialFolder, randomUUID());
+    // A log is written while other commands remove their partial writes.
+    const partial = join(root, path.startsWith("log/") ? "log" : "", partialFolder, randomUUID());
     const file = await inFolder(partial, () => open(partial, "wx", 0o600));
     try {
       try {
@@ -84,8 +85,12 @@ export function createDirectoryDestination(directory: string): RangedDestination
 
   async function remove(path: string): Promise<void> {
     await rm(join(root, path), { force: true });
-    // A folder of a backup goes with its last file. Removing it fails while it has others.
-    for (let folder = dirname(path); folder.startsWith("backups/"); folder = dirname(folder)) {
+    // A folder of a backup or a log goes with its last file. Removing it fails while it has others.
+    for (
+      let folder = dirname(path);
+      /^(backups|log\/segments)\//.test(folder);
+      folder = dirname(folder)
+    ) {
       await rmdir(join(root, folder)).catch(() => undefined);
     }
   }
@@ -106,6 +111,11 @@ export function createDirectoryDestination(directory: string): RangedDestination
     } finally {
       await handle?.close();
     }
+  }
+
+  async function syncParents(path: string): Promise<void> {
+    await syncFolder(join(root, dirname(path)), folderDepthMax);
+    if (path.includes("/")) await syncParents(dirname(path));
   }
 
   function explain(operation: string, path: string, error: unknown): unknown {
@@ -152,12 +162,13 @@ export function createDirectoryDestination(directory: string): RangedDestination
       (await explained("read", path, unlessAbsent(stat(join(root, path)))))?.size ?? null,
     list,
     remove: (path) => explained("remove", path, remove(path)),
-    sync: () => explained("sync", "", syncFolder(root, 0)),
-    removePartialWrites: () =>
+    sync: (path) =>
+      explained("sync", "", path === undefined ? syncFolder(root, 0) : syncParents(path)),
+    removePartialWrites: (area) =>
       explained(
         "remove",
         partialFolder,
-        rm(join(root, partialFolder), { recursive: true, force: true }),
+        rm(join(root, area ?? "", partialFolder), { recursive: true, force: true }),
       ),
     close: () => undefined,
   };

@@ -116,7 +116,9 @@ export async function openS3Destination(
     list,
     remove: (path) => at(path, (key) => objects.delete(key)),
     sync: async () => undefined,
-    async removePartialWrites() {
+    async removePartialWrites(area) {
+      // The files of a log are written with one request each.
+      if (area === "log") return;
       for (const upload of await at("blobs/", (key) => objects.multipartsUnder(key))) {
         await at(upload.key.slice(prefix.length), (key) => objects.abort(key, upload.uploadId));
       }

@@ -1,10 +1,18 @@
 // `sampan backup list`, `verify` and `delete`, which work on stored backups without a registry.
 
-import { type BackupInfo, deleteBackup, listBackups, verifyBackup } from "@sampan/backup";
+import {
+  type BackupInfo,
+  deleteBackup,
+  listBackups,
+  type VerifyOptions,
+  verifyBackup,
+} from "@sampan/backup";
+import { listLogs, mergeRanges, verifyLogs } from "@sampan/backup/log";
 import { binarySize } from "../admin/client/sizes.ts";
 import { CommandFailure } from "../failure.ts";
 import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
+import { describeRanges, rangeJson } from "./log-times.ts";
 import {
   describeProgress,
   plural,
@@ -23,11 +31,21 @@ export function backupJson(backup: BackupInfo): object {
 
 export async function list(terminal: Terminal, text: string, options: StoredOptions) {
   const { access } = await readTarget(terminal, text, options);
-  const entries = await withDestination(terminal, { access, interrupted: "interrupted" }, (work) =>
-    listBackups(work.destination),
+  const { entries, logs } = await withDestination(
+    terminal,
+    { access, interrupted: "interrupted" },
+    async ({ destination }) => ({
+      entries: await listBackups(destination),
+      logs: await listLogs(destination),
+    }),
   );
+  for (const problem of logs?.problems ?? []) terminal.err(`sampan: ${problem}\n`);
   if (options.json === true) {
-    const all = entries.map((entry) => (entry.status === "complete" ? backupJson(entry) : entry));
+    const all = entries.map((entry) => {
+      if (entry.status !== "complete") return entry;
+      const span = logs?.spans.find(({ base }) => base.id === entry.id);
+      return { ...backupJson(entry), ...(span && { restorable: rangeJson(span) }) };
+    });
     return printJson(terminal, all);
   }
   for (const entry of entries) {
@@ -49,23 +67,26 @@ export async function list(terminal: Terminal, text: string, options: StoredOpti
     ];
   });
   printTable(terminal, ["ID", "STATE", "TIME", "VERSION", "ENCRYPTED", "BLOBS", "SIZE"], rows);
+  if (logs !== null) terminal.out(`\n${describeRanges(mergeRanges(logs.spans)).join("\n")}\n`);
 }
 
 export async function verify(terminal: Terminal, text: string, options: StoredOptions) {
   const { access } = await readTarget(terminal, text, options);
   const interrupted = "the check was interrupted";
-  const report = await withDestination(terminal, { access, interrupted }, (work) =>
-    verifyBackup(
-      work.env,
-      work.destination,
-      {
-        id: options.backup?.trim(),
-        passphrase: access.passphrase,
-        onProgress: (progress) => work.line.show(describeProgress(progress)),
-      },
-      work.signal,
-    ),
-  );
+  const { report, log } = await withDestination(terminal, { access, interrupted }, async (work) => {
+    const { env, destination, line, signal } = work;
+    const wanted: VerifyOptions = {
+      id: options.backup?.trim(),
+      passphrase: access.passphrase,
+      onProgress: (progress) => line.show(describeProgress(progress)),
+    };
+    const verified = await verifyBackup(env, destination, wanted, signal);
+    if (wanted.id !== undefined) return { report: verified, log: null };
+    return {
+      report: verified,
+      log: await verifyLogs(env, destination, { ...wanted, verified }, signal),
+    };
+  });
   const { backup, problems, problemCount, authenticated } = report;
   if (backup.encrypted && !authenticated) {
     terminal.err(
@@ -77,7 +98,9 @@ export async function verify(terminal: Terminal, text: string, options: StoredOp
     const lost = plural(backup.missingBlobs.length, "blob");
     terminal.err(`sampan: this backup lacks ${lost} that the registry had already lost\n`);
   }
-  if (options.json === true) printJson(terminal, { ...report, backup: backupJson(backup) });
+  const logJson = log && { log: { ...log, ranges: log.ranges.map(rangeJson) } };
+  if (options.json === true)
+    printJson(terminal, { ...report, backup: backupJson(backup), ...logJson });
   else if (problemCount > 0) for (const problem of problems) terminal.out(`${problem}\n`);
   else {
     const { records, blobs, blobBytes, metadataBytes } = backup;
@@ -86,6 +109,21 @@ export async function verify(terminal: Terminal, text: string, options: StoredOp
         ? `${plural(records, "key")}, ${binarySize(metadataBytes)}`
         : `${plural(records, "record")}, ${plural(blobs, "blob")}, ${binarySize(blobBytes)}`;
     terminal.out(`backup ${backup.id} is intact: ${content}\n`);
+  }
+  if (log !== null) {
+    const isIntact = log.problems.length === 0;
+    const lines = isIntact
+      ? [`the log is intact: ${plural(log.segments, "segment")}`]
+      : log.problems;
+    if (options.json !== true)
+      terminal.out(`${[...lines, ...describeRanges(log.ranges)].join("\n")}\n`);
+    if (!isIntact) {
+      const remedy =
+        "restore the files from a copy; later times are restorable from the next full backup";
+      throw new CommandFailure(
+        `the continuous backup has ${plural(log.problems.length, "problem")}; ${remedy}`,
+      );
+    }
   }
   if (problemCount === 0) return;
   throw new CommandFailure(

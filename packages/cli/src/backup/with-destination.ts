@@ -86,17 +86,21 @@ export interface Work {
   readonly signal: AbortSignal;
 }
 
+export function createBackupEnv(terminal: Terminal): ReturnType<typeof createNodeEnv> {
+  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
+  return createNodeEnv({
+    service: "backup",
+    log: { level: "error", format: "pretty", ...stream },
+  });
+}
+
 /** `interrupted` is the message after Ctrl-C. */
 export async function withDestination<Value>(
   terminal: Terminal,
   { access, interrupted }: { readonly access: BackupAccess; readonly interrupted: string },
   run: (work: Work) => Promise<Value>,
 ): Promise<Value> {
-  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
-  const env = createNodeEnv({
-    service: "backup",
-    log: { level: "error", format: "pretty", ...stream },
-  });
+  const env = createBackupEnv(terminal);
   const destination = await openDestination(env, access.destination);
   const signal = terminal.stopSignal();
   const line = createProgressLine(terminal, env.clock);

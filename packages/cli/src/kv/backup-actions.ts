@@ -1,25 +1,32 @@
 // The actions of `sampan kv backup` and `sampan kv restore`.
 
-import { createBackup, openBackup } from "@sampan/backup";
+import { type BackupReader, createBackup, openBackup } from "@sampan/backup";
+import { listLogIds, NotRestorable, openPoint } from "@sampan/backup/log";
 import { type Env, errorCode, errorMessage } from "@sampan/env";
-import { createNodeEnv } from "@sampan/env/node";
 import {
   abandonRestore,
+  asFullBackup,
   type ClusterAccess,
   createClusterSource,
   openClusterAccess,
   type PdAdmin,
+  type Point,
+  parsePointId,
+  pointToResume,
   type RestoreProgress,
   restoreCluster,
 } from "@sampan/kv/backup";
 import { confirm } from "../admin/client/results.ts";
 import { binarySize } from "../admin/client/sizes.ts";
+import { describeRanges, formatTimestamp, type WantedTime } from "../backup/log-times.ts";
 import { backupJson, timeOf } from "../backup/stored.ts";
 import {
+  createBackupEnv,
   describeProgress,
   plural,
   readTarget,
   type StoredOptions,
+  type Work,
   withDestination,
 } from "../backup/with-destination.ts";
 import { CommandFailure } from "../failure.ts";
@@ -31,7 +38,7 @@ import { type ClusterOptions, openMs, pdAddresses, transportOf } from "./cluster
 import { callPd } from "./pd-api.ts";
 
 export type RestoreOptions = StoredOptions &
-  ClusterOptions & { readonly txn?: boolean; readonly raw?: boolean };
+  ClusterOptions & { readonly txn?: boolean; readonly raw?: boolean; readonly to?: WantedTime };
 export type AbandonOptions = ClusterOptions & {
   readonly abandon?: boolean;
   readonly yes?: boolean;
@@ -102,27 +109,56 @@ export async function restore(
   const mode = modeOf(options);
   const { access } = await readTarget(terminal, text, storageOptions(options));
   const interrupted = "the restore was interrupted; run it again to resume";
+  const { passphrase } = access;
+  const point = pointOf(options);
   const { backup, result } = await withDestination(
     terminal,
     { access, interrupted },
-    async ({ env, destination, line, signal }) => {
-      const wanted = { id: options.backup?.trim(), passphrase: access.passphrase };
-      const reader = await openBackup(env, destination, wanted, signal);
+    async (work) => {
+      const { env, destination, line, signal } = work;
+      const admin = createPdAdmin(terminal, options, line.warn);
+      const onProgress = (progress: RestoreProgress) => line.show(describeRestore(progress));
+      const write = async (reader: BackupReader, cluster: ClusterAccess) => ({
+        backup: reader.backup,
+        result: await restoreCluster(
+          env,
+          { reader, access: cluster, admin },
+          { mode, onProgress },
+          signal,
+        ),
+      });
+      if (point !== null) {
+        return await withCluster(env, terminal, options, async (cluster) => {
+          const wanted = { ...(await pointToResume(env, cluster, point)), passphrase };
+          return await withPoint(work, wanted, (reader) => write(reader, cluster));
+        });
+      }
+      const reader = await openBackup(
+        env,
+        destination,
+        { id: options.backup?.trim(), passphrase },
+        signal,
+      );
       try {
-        const admin = createPdAdmin(terminal, options, line.warn);
-        const onProgress = (progress: RestoreProgress) => line.show(describeRestore(progress));
-        const result = await withCluster(env, terminal, options, (cluster) =>
-          restoreCluster(env, { reader, access: cluster, admin }, { mode, onProgress }, signal),
-        );
-        return { backup: reader.backup, result };
+        if (options.backup === undefined && (await listLogIds(destination)).length > 0) {
+          line.warn(
+            "restoring the newest full backup without the log after it; for that, add --to latest",
+          );
+        }
+        return await withCluster(env, terminal, options, (cluster) => write(reader, cluster));
       } finally {
         await reader.close();
       }
     },
   );
 
-  for (const warning of result.warnings) terminal.err(`sampan: ${warning}\n`);
-  if (options.json === true) return printJson(terminal, { backup: backupJson(backup), ...result });
+  const warnings = [...result.warnings];
+  if (point !== null && result.keys.raw > 0) {
+    warnings.push("raw keys are not in the log, so they are as they were in the full backup");
+  }
+  for (const warning of warnings) terminal.err(`sampan: ${warning}\n`);
+  if (options.json === true)
+    return printJson(terminal, { backup: backupJson(backup), ...result, warnings });
   const { keys, keyspaces, expiredKeys, resumedKeys } = result;
   printFacts(terminal, `restored backup ${backup.id} from ${access.name}`, {
     time: timeOf(backup),
@@ -133,12 +169,39 @@ export async function restore(
   });
 }
 
+/** The messages about an unfinished restore give its point in time as the ID of a backup. */
+function pointOf({ backup, to, raw }: RestoreOptions): Point | null {
+  const id = backup?.trim();
+  const named = parsePointId(id ?? "");
+  if (named !== null) rejectUnused({ "--to": to }, "with a --backup that includes a time");
+  const point = to === undefined ? named : { ...to, id };
+  if (point !== null) rejectUnused({ "--raw": raw }, "with --to: raw keys are not in the log");
+  return point;
+}
+
+async function withPoint<Value>(
+  { env, destination, line, signal }: Work,
+  wanted: Point & { readonly passphrase: string | null },
+  body: (reader: BackupReader) => Promise<Value>,
+): Promise<Value> {
+  const onSegment = (count: number) => line.show(`checked ${plural(count, "log segment")}`);
+  try {
+    const point = await openPoint(env, destination, { ...wanted, onSegment }, signal);
+    line.warn(
+      `restoring to ${formatTimestamp(point.timestamp)} (UTC), which is TSO ${point.timestamp}`,
+    );
+    return await body(asFullBackup(point)).finally(() => point.close());
+  } catch (error) {
+    if (!(error instanceof NotRestorable)) throw error;
+    const time = wanted.to === "latest" ? "the latest time" : `${formatTimestamp(wanted.to)} (UTC)`;
+    throw new CommandFailure(
+      [`cannot restore to ${time}: ${error.message}`, ...describeRanges(error.ranges)].join("\n"),
+    );
+  }
+}
+
 export async function abandon(terminal: Terminal, options: AbandonOptions): Promise<void> {
-  const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
-  const env = createNodeEnv({
-    service: "kv",
-    log: { level: "error", format: "pretty", ...stream },
-  });
+  const env = createBackupEnv(terminal);
   const ask = (id: string) =>
     confirm(
       { terminal, options },
@@ -159,7 +222,7 @@ function modeOf({ raw, txn }: RestoreOptions): "raw" | "transactional" | undefin
 }
 
 /** Omits the cluster's options, so that none is taken for a setting of the same name. */
-function storageOptions({
+export function storageOptions({
   pd,
   caFile,
   clientCertificate,
@@ -178,7 +241,7 @@ function describeRestore({ phase, done, total }: RestoreProgress): string {
   return `${phase === "checking" ? "checked" : "restored"} ${done} of ${plural(total, "key")}`;
 }
 
-async function withCluster<Value>(
+export async function withCluster<Value>(
   env: Env,
   terminal: Terminal,
   options: ClusterOptions,

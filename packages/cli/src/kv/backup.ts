@@ -1,12 +1,15 @@
 // `sampan kv backup` and `sampan kv restore`. The actions load on first use.
 
+import { parseDuration } from "@sampan/env/parse";
 import type { Command } from "commander";
 import { addAccess, addKeep } from "../backup/backup.ts";
 import { locationHelp } from "../backup/location.ts";
+import { parseWantedTime } from "../backup/log-times.ts";
 import { CommandFailure } from "../failure.ts";
-import { rejectUnused } from "../input.ts";
+import { expectParsed, invalidValue, rejectUnused } from "../input.ts";
 import type { Terminal } from "../terminal.ts";
-import type { AbandonOptions, BackupOptions, RestoreOptions } from "./backup-actions.ts";
+import type { AbandonOptions, RestoreOptions } from "./backup-actions.ts";
+import type { ContinuousOptions } from "./backup-continuous.ts";
 import { addClusterOptions } from "./cluster.ts";
 
 export function addKvBackup(kv: Command, terminal: Terminal): void {
@@ -20,15 +23,26 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
         "`sampan docs backup`.",
     );
   addKeep(backup)
+    .option("--continuous", "keep running and log every commit, for `sampan kv restore --to`")
+    .option(
+      "--full-every <DURATION>",
+      "with --continuous: the time between full backups [default: 24h]",
+      parseInterval,
+    )
+    .option(
+      "--gc-hold <DURATION>",
+      "with --continuous: how long garbage collection waits for a stalled log [default: 24h]",
+      parseInterval,
+    )
+    .option("--end-continuous", "end a stopped continuous backup for good; its files stay")
     .option("--txn", "an API V1 cluster has transactional keys; default: detected")
     .option("--raw", "an API V1 cluster has raw keys; default: detected")
     .option("-q, --quiet", "print the ID only");
   addAccess(addClusterOptions(backup, { withKeyspace: false }), { withPassphrase: true })
     .addHelpText("after", backupExamples)
-    .action(async (location: string, options: BackupOptions) => {
-      const { backUp } = await import("./backup-actions.ts");
-      await backUp(terminal, location, options);
-    });
+    .action((location: string, options: ContinuousOptions) =>
+      runBackup(terminal, location, options),
+    );
 
   const restore = kv
     .command("restore")
@@ -39,19 +53,25 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
         "clients until the restore has finished. To resume an interrupted restore, run it " +
         "again.",
     )
+    .option(
+      "--to <TIME>",
+      "restore a continuous backup to a time (UTC unless it has a zone), a TSO or `latest`",
+      parseWantedTime,
+    )
     .option("--backup <ID>", "the backup to restore [default: the newest]")
     .option("--txn", "restore the transactional keys of an API V1 backup that has both kinds")
     .option("--raw", "restore the raw keys of an API V1 backup that has both kinds")
     .option("--abandon", "give up an unfinished restore, and serve the keys written so far")
     .option("--yes", "with --abandon: skip the confirmation prompt");
   addAccess(addClusterOptions(restore, { withKeyspace: false }), { withPassphrase: true })
-    .addHelpText("after", "\nExamples:\n  sampan kv restore /mnt/kv-backups --pd 10.0.1.5:2379")
+    .addHelpText("after", restoreExamples)
     .action(async (location: string | undefined, options: RestoreOptions & AbandonOptions) => {
       if ((location === undefined) !== (options.abandon === true)) {
         throw new CommandFailure("specify either a source or --abandon", 2);
       }
       const choices = { "--backup": options.backup, "--txn": options.txn, "--raw": options.raw };
-      if (location === undefined) rejectUnused(choices, "with --abandon");
+      if (location === undefined)
+        rejectUnused({ ...choices, "--to": options.to }, "with --abandon");
       else rejectUnused({ "--yes": options.yes }, "without --abandon");
       const { abandon, restore } = await import("./backup-actions.ts");
       if (location === undefined) await abandon(terminal, options);
@@ -59,7 +79,50 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
     });
 }
 
+async function runBackup(
+  terminal: Terminal,
+  location: string,
+  options: ContinuousOptions,
+): Promise<void> {
+  const { continuous, endContinuous, fullEvery, gcHold, json, keep, quiet, raw, txn } = options;
+  const forOneBackup = { "--txn": txn, "--raw": raw, "--quiet": quiet };
+  if (continuous === true) {
+    rejectUnused(
+      { ...forOneBackup, "--json": json, "--end-continuous": endContinuous },
+      "with --continuous",
+    );
+    return await (await import("./backup-continuous.ts")).backUpContinuously(
+      terminal,
+      location,
+      options,
+    );
+  }
+  rejectUnused({ "--full-every": fullEvery, "--gc-hold": gcHold }, "without --continuous");
+  if (endContinuous === true) {
+    rejectUnused({ ...forOneBackup, "--keep": keep }, "with --end-continuous");
+    return await (await import("./backup-continuous.ts")).endContinuous(
+      terminal,
+      location,
+      options,
+    );
+  }
+  await (await import("./backup-actions.ts")).backUp(terminal, location, options);
+}
+
+function parseInterval(text: string): number {
+  const expected = "a duration from 1m to 365d";
+  const ms = expectParsed(text, parseDuration(text), expected);
+  if (ms < 60_000 || ms > 365 * 86_400_000) throw invalidValue(text, "is out of range", expected);
+  return ms;
+}
+
 const backupExamples = `
 Examples:
   sampan kv backup /mnt/kv-backups --pd 10.0.0.5:2379
-  sampan kv backup s3://backups/kv --keep 14 --backup-passphrase-file secret.txt`;
+  sampan kv backup s3://backups/kv --keep 14 --backup-passphrase-file secret.txt
+  sampan kv backup /mnt/kv-backups --continuous --keep 14`;
+
+const restoreExamples = `
+Examples:
+  sampan kv restore /mnt/kv-backups --pd 10.0.1.5:2379
+  sampan kv restore /mnt/kv-backups --to "2026-01-31 08:00:00+01:00" --pd 10.0.1.5:2379`;

@@ -3,6 +3,8 @@
 export { type ClusterAccess, openClusterAccess } from "./cluster-access.ts";
 export { type ClusterEvent, checkFeed, followCluster } from "./feed/follow-cluster.ts";
 export { endProgress, holdMsDefault, reportProgress } from "./feed/progress.ts";
+export { endLog, openLogSource } from "./log-source.ts";
+export { asFullBackup, type Point, parsePointId, pointToResume } from "./point-restore.ts";
 export {
   type PdAdmin,
   type RestoreOptions,

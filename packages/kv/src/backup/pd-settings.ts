@@ -23,8 +23,16 @@ export interface SettingsDeps {
 }
 
 const groupPrefix = "resource_group/settings/";
-/** The etcd keys that belong to TiDB or to upstream PD, in order. */
-const knownPrefixes = ["/ms/", "/pd/", "/tidb/", "/topology/", "resource_group/", "tidb/"];
+/** The etcd keys that belong to Sampan, TiDB or upstream PD, in order. */
+const knownPrefixes = [
+  "/ms/",
+  "/pd/",
+  "/sampan/",
+  "/tidb/",
+  "/topology/",
+  "resource_group/",
+  "tidb/",
+];
 /** The keys between two known prefixes that are searched for one without a lease. */
 const otherKeysMax = 1_000;
 const namesShownMax = 5;

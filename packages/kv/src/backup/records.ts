@@ -30,8 +30,12 @@ export function modeOfRow({ kind }: Row): KeyMode {
 const kinds = ["transactional", ...rawFamilies] as const;
 const expiryBytes = 8;
 
+export function recordKey(kind: Row["kind"], key: Uint8Array): Uint8Array {
+  return Buffer.concat([Buffer.of(kinds.indexOf(kind)), key]);
+}
+
 export function encodeRow({ kind, key, value, expiresAtS }: Row): RecordItem {
-  const tagged = Buffer.concat([Buffer.of(kinds.indexOf(kind)), key]);
+  const tagged = recordKey(kind, key);
   if (kind === "transactional") return { type: "record", key: tagged, value };
   const expiry = Buffer.alloc(expiryBytes);
   expiry.writeBigUInt64BE(expiresAtS);

@@ -89,11 +89,13 @@ export async function restoreCluster(
   signal: AbortSignal,
 ): Promise<RestoreResult> {
   const { reader, access } = deps;
-  const { id: backupId, records: total, origin } = reader.backup;
+  const { id: backupId, records, origin } = reader.backup;
   checkOrigin(reader);
   const resumeAt = await readProgress(env, access, backupId);
   if (resumeAt === null) await checkEmpty(env, access, signal);
-  const onRead = (done: number) => onProgress?.({ phase: "checking", done, total });
+  // A log may add keys to those that its backup counts.
+  const onRead = (done: number) =>
+    onProgress?.({ phase: "checking", done, total: Math.max(done, records) });
   const plan = selectKind(await planRestore(reader, { regionBytes, onRead }, signal), mode);
   const { omitted } = plan;
   const otherFlag = omitted?.mode === "raw" ? "--raw" : "--txn";
@@ -137,7 +139,7 @@ export async function restoreCluster(
     for (const write of writes) expiredKeys += await write;
     for (const { length } of round) done += length;
     await saveProgress(env, access, { backupId, records: done });
-    onProgress?.({ phase: "writing", done, total: total - (omitted?.keys ?? 0) });
+    onProgress?.({ phase: "writing", done, total: plan.keys.transactional + plan.keys.raw });
   }
   await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
   const keyspaces = plan.keyspaces.map(({ name }) => name);

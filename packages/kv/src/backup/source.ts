@@ -42,10 +42,7 @@ async function openSession(
   signal: AbortSignal,
 ): Promise<BackupSession> {
   const { apiVersion, clusterId } = access;
-  const [mark] = await readRestoreMarks(env, access);
-  if (mark !== undefined) {
-    throw refuse(`the restore of backup ${mark.backupId} into it is unfinished; finish it first`);
-  }
+  await checkNotRestoring(env, access);
   const timestamp = await access.txn.timestamps.next();
   // The kinds are detected after the timestamp is taken, or the first keys could be missed.
   const recorded = await readKeyKinds(env, access);
@@ -110,6 +107,13 @@ async function openSession(
     readBlob: () => Promise.reject(new IoError("not-found", "a KV cluster has no blobs")),
     close: () => hold.remove(),
   };
+}
+
+export async function checkNotRestoring(env: Env, access: ClusterAccess): Promise<void> {
+  const [mark] = await readRestoreMarks(env, access);
+  if (mark !== undefined) {
+    throw refuse(`the restore of backup ${mark.backupId} into it is unfinished; finish it first`);
+  }
 }
 
 async function findKinds(

@@ -20,6 +20,8 @@ export interface TestNode {
   page(request: HttpApiRequest): Promise<HttpApiResponse>;
   /** Advertises both addresses to clients. */
   listenAt(pdAddress: string, storeAddress: string): Promise<void>;
+  /** Runs the store's background work until the signal is aborted. */
+  run(signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -49,6 +51,7 @@ export async function openNode(
       clientUrls.push(`http://${pdAddress}`);
       await placement.register({ id: store.id, address, statusAddress: "", labels: {} });
     },
+    run: (signal) => store.run(signal),
     close: () => placement.close(),
   };
 }

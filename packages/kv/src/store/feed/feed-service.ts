@@ -43,6 +43,7 @@ async function* serve(
   const ended = new AbortController();
   const responses = readFeed(deps.feed, () => checkpoint, ended.signal);
   const end = (): void => {
+    idle.cancel();
     ended.abort();
     responses.return(undefined).catch(() => undefined);
   };
@@ -62,7 +63,6 @@ async function* serve(
   } catch (error) {
     throw error instanceof IoError ? new CallRefused("unavailable", error.message) : error;
   } finally {
-    idle.cancel();
     signal.removeEventListener("abort", end);
     end();
   }

@@ -1,0 +1,141 @@
+// The full backups of a continuous backup: finds those that its log can build on, and takes new ones.
+
+import { type Env, errorCode } from "@sampan/env";
+import { Mutex } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
+import { listFolders } from "../catalog.ts";
+import { type CreateResult, createBackup } from "../create.ts";
+import { readManifest } from "../manifest.ts";
+import { removeIncomplete } from "../prune.ts";
+import type { Head } from "./head.ts";
+import type { FullBackup, WriterDeps } from "./writer.ts";
+
+/** The pause after each of a series of backups that fail, or whose logs break. */
+const pauses = { firstMs: 2_000, maxMs: 3_600_000 };
+
+export interface FullBackupOptions {
+  readonly passphrase: string | null;
+  readonly fullEveryMs: number;
+  /** Null keeps all. */
+  readonly keep: number | null;
+}
+
+type Deps = Pick<WriterDeps, "source" | "destination">;
+
+interface Found extends FullBackup {
+  readonly seenMs: number;
+}
+
+export class FullBackups {
+  readonly #env: Env;
+  readonly #deps: Deps;
+  readonly #options: FullBackupOptions;
+  readonly #listings = new Mutex();
+  /** The oldest is first. The value is null if the backup is unreadable or has another passphrase. */
+  #found = new Map<string, Found | null>();
+  #attempts = 0;
+  #notBeforeMs = 0;
+
+  constructor(env: Env, deps: Deps, options: FullBackupOptions) {
+    this.#env = env;
+    this.#deps = deps;
+    this.#options = options;
+  }
+
+  get ids(): string[] {
+    return [...this.#found.keys()];
+  }
+
+  /** Includes the backups of other commands, whose `keep` may delete those of this one. */
+  basesOf({ start }: Head): Found[] {
+    return this.#usable().filter(({ timestamp }) => timestamp > start);
+  }
+
+  refresh(): Promise<void> {
+    return this.#listings.run(() => this.#list());
+  }
+
+  async #list(): Promise<void> {
+    const found = new Map<string, Found | null>();
+    for (const { id, hasManifest } of await listFolders(this.#deps.destination)) {
+      if (!hasManifest) continue;
+      const known = this.#found.get(id);
+      found.set(id, known === undefined ? await this.#read(id) : known);
+    }
+    this.#found = found;
+  }
+
+  /** Returns how long it is until a backup is due, and until the pause after the last attempt ends. */
+  async schedule(head: Head): Promise<{ readonly leftMs: number; readonly pauseMs: number }> {
+    const newest = this.basesOf(head).at(-1);
+    const now = await this.#deps.source.now();
+    const leftMs = newest === undefined ? 0 : this.#options.fullEveryMs - this.#ageMs(newest, now);
+    const pauseMs = this.#notBeforeMs - this.#env.clock.monotonic();
+    if (pauseMs < -pauses.maxMs) this.#attempts = 0;
+    return { leftMs, pauseMs };
+  }
+
+  async take(signal: AbortSignal): Promise<CreateResult> {
+    const { passphrase, fullEveryMs } = this.#options;
+    try {
+      return await createBackup(
+        this.#env,
+        this.#deps,
+        { passphrase, keep: await this.#keep() },
+        signal,
+      );
+    } catch (error) {
+      // The unfinished backup would take the space that the log needs.
+      if (errorCode(error) === "disk-full")
+        await removeIncomplete(this.#env, this.#deps.destination, signal);
+      throw error;
+    } finally {
+      const pauseMs = Math.min(backoffMs(pauses, this.#attempts++), fullEveryMs / 2);
+      this.#notBeforeMs = this.#env.clock.monotonic() + pauseMs;
+    }
+  }
+
+  /** The extra backups after gaps must not displace the time that `keep` scheduled ones would cover. */
+  async #keep(): Promise<number | null> {
+    const { keep, fullEveryMs } = this.#options;
+    if (keep === null || keep === 1) return keep;
+    const now = await this.#deps.source.now();
+    const recent = this.#usable().filter(
+      (each) => this.#ageMs(each, now) < (keep - 1) * fullEveryMs,
+    );
+    // The other two are the new backup, and the one on which the start of that time builds.
+    return Math.max(keep, recent.length + 2);
+  }
+
+  /** Timestamps stand still after a clock has leapt ahead and been corrected. */
+  #ageMs({ timestamp, seenMs }: Found, now: bigint): number {
+    const { source } = this.#deps;
+    return Math.max(
+      source.timeMsOf(now) - source.timeMsOf(timestamp),
+      this.#env.clock.monotonic() - seenMs,
+    );
+  }
+
+  #usable(): Found[] {
+    return [...this.#found.values()].filter((backup) => backup !== null);
+  }
+
+  async #read(id: string): Promise<Found | null> {
+    const { passphrase } = this.#options;
+    try {
+      const stored = await readManifest(this.#deps.destination, id);
+      if (stored === null) return null;
+      const { encryption, origin } = stored.manifest;
+      if (passphrase !== null) await stored.unlock(passphrase);
+      else if (encryption !== null) return null;
+      const timestamp = BigInt(origin.timestamp);
+      const seenAt = await this.#deps.source.now();
+      // A backup from the future was made before the source was put back in time.
+      if (timestamp > seenAt) return null;
+      return { id, timestamp, seenAt, seenMs: this.#env.clock.monotonic() };
+    } catch (error) {
+      if (["corrupt", "newer-format", "passphrase"].includes(errorCode(error) ?? "")) return null;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,120 @@
+// A log's head says how far the log reaches, and from which backups. It is replaced after the segments
+// that it counts are durable, so a missing last segment cannot be taken for the end of the log.
+
+import { errorCode, errorMessage, IoError } from "@sampan/env";
+import type { Destination } from "../destinations/destination.ts";
+import { deriveKeys, type Keys } from "../encryption.ts";
+import { fieldsOf } from "../layout.ts";
+import { fieldReaders, readSealed, type SealedFile } from "./sealed-file.ts";
+
+export const headsFolder = "log/heads/";
+export const headPath = (id: bigint): string => `${headsFolder}${id}`;
+/** An empty file, without which a lost head would go unnoticed. */
+export const witnessPath = (id: bigint): string => `${headPath(id)}.exists`;
+
+/** Both ends are included. */
+export interface TimeRange {
+  readonly from: bigint;
+  readonly to: bigint;
+}
+
+/** A full backup during which the log was unbroken. */
+export interface Base {
+  readonly id: string;
+  readonly timestamp: bigint;
+  /** No earlier segment has a change above the timestamp. */
+  readonly firstSegment: number;
+}
+
+export interface Head {
+  readonly id: bigint;
+  /** The segments had every change above `start`, up to `checkpoint`. */
+  readonly start: bigint;
+  readonly checkpoint: bigint;
+  /** The number of the last segment. The first is 1. */
+  readonly segments: number;
+  /** The greatest timestamp of any change in the segments. It may be above the checkpoint. */
+  readonly highest: bigint;
+  /** Each writer puts its run into the names of its segments, so it never replaces another's. */
+  readonly runs: readonly { readonly id: bigint; readonly firstSegment: number }[];
+  readonly bases: readonly Base[];
+  /** The timestamps that did not show the time of day. */
+  readonly wrongClock: readonly TimeRange[];
+  readonly encryption: { readonly salt: string; readonly check: string } | null;
+}
+
+export interface StoredHead {
+  readonly head: Head;
+  readonly file: SealedFile;
+}
+
+export interface UnreadableHead {
+  readonly head: null;
+  readonly problem: string;
+}
+
+/** Returns the oldest first. */
+export async function listLogIds(destination: Destination): Promise<bigint[]> {
+  const ids = new Set<bigint>();
+  for await (const path of destination.list(headsFolder)) {
+    const id = /^(\d{1,20})(\.exists)?$/.exec(path.slice(headsFolder.length))?.[1];
+    if (id !== undefined) ids.add(BigInt(id));
+  }
+  return [...ids].sort((a, b) => Number(a - b));
+}
+
+export async function readHead(
+  destination: Destination,
+  id: bigint,
+): Promise<StoredHead | UnreadableHead> {
+  try {
+    const file = await readSealed(destination, headPath(id));
+    const { count, list, text, timestamp } = fieldReaders(destination, headPath(id));
+    const { start, checkpoint, segments, highest, runs, bases, wrongClock, encryption } =
+      file.fields;
+    const { salt, check } = fieldsOf(encryption);
+    const head: Head = {
+      id,
+      start: timestamp(start),
+      checkpoint: timestamp(checkpoint),
+      segments: count(segments),
+      highest: timestamp(highest),
+      runs: list(runs).map((run) => ({
+        id: timestamp(run["id"]),
+        firstSegment: count(run["firstSegment"]),
+      })),
+      bases: list(bases).map((base) => ({
+        id: text(base["id"]),
+        timestamp: timestamp(base["timestamp"]),
+        firstSegment: count(base["firstSegment"]),
+      })),
+      wrongClock: list(wrongClock).map(({ from, to }) => ({
+        from: timestamp(from),
+        to: timestamp(to),
+      })),
+      encryption: encryption === null ? null : { salt: text(salt), check: text(check) },
+    };
+    return { head, file };
+  } catch (error) {
+    if (errorCode(error) !== "corrupt" && errorCode(error) !== "newer-format") throw error;
+    return { head: null, problem: errorMessage(error) };
+  }
+}
+
+/** Throws `passphrase` unless the log was written with this one, or both are absent; or `corrupt`. */
+export async function unlockHead(
+  { head: { encryption }, file }: StoredHead,
+  passphrase: string | null,
+): Promise<{ readonly keys: Keys | null; readonly description: Buffer }> {
+  const keys =
+    encryption === null || passphrase === null
+      ? null
+      : await deriveKeys(passphrase, Buffer.from(encryption.salt, "hex"));
+  if (keys?.check !== encryption?.check || (keys === null && passphrase !== null)) {
+    const found = encryption === null ? "is not encrypted" : "has another passphrase";
+    throw new IoError("passphrase", `the log ${found}`);
+  }
+  return { keys, description: await file.open(keys) };
+}
+
+export const later = (a: bigint, b: bigint): bigint => (a > b ? a : b);

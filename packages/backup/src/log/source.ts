@@ -1,0 +1,54 @@
+// What a continuous backup reads besides full backups: the changes of the records, by timestamp.
+
+import type { BackupSource, Origin } from "../source.ts";
+
+export interface LogChange {
+  readonly key: Uint8Array;
+  readonly timestamp: bigint;
+  /** Null for a deletion. */
+  readonly value: Uint8Array | null;
+}
+
+/** Changes come in no particular order, and one may come more than once. */
+export type LogEvent =
+  | { readonly type: "changes"; readonly changes: readonly LogChange[] }
+  /** Earlier events had every change up to this timestamp. */
+  | { readonly type: "resolved"; readonly timestamp: bigint }
+  | Broken;
+
+/** The source has changed in a way that the log cannot record, so the log must end. */
+export interface Broken {
+  readonly type: "broken";
+  readonly cause: string;
+}
+
+export interface Unbroken {
+  readonly type: "unbroken";
+  /** What a restore needs besides the records. Only the newest description is kept. */
+  readonly description: Uint8Array;
+  /** True if the source's timestamps do not show the time of day. */
+  readonly isClockWrong: boolean;
+}
+
+export interface LogPosition {
+  readonly id: bigint;
+  /** A process that takes the log over has a greater one. */
+  readonly run: bigint;
+  readonly checkpoint: bigint;
+}
+
+/** Its full backups must have their records in the order of the keys. Methods throw `IoError`. */
+export interface LogSource extends BackupSource {
+  readonly owner: Pick<Origin, "kind" | "installation">;
+  /** Returns a timestamp that is greater than all earlier ones. */
+  now(): Promise<bigint>;
+  timeMsOf(timestamp: bigint): number;
+  /** Records a new log, and forgets the one that it replaces. */
+  begin(log: LogPosition, replaced: bigint | null): Promise<void>;
+  /** Yields the changes above the checkpoint until the signal is aborted. */
+  follow(checkpoint: bigint, signal: AbortSignal): AsyncIterable<LogEvent>;
+  /** Checks that the source has not lost what the log has, before its checkpoint moves to `next`. */
+  confirm(log: LogPosition, next: bigint): Promise<Broken | Unbroken>;
+  /** Makes the source retain the changes above the checkpoint. Calls must not overlap. */
+  report(log: LogPosition, problem: string | null): Promise<void>;
+}

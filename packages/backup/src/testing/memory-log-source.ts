@@ -1,0 +1,95 @@
+// A source of changes in memory, which keeps its whole history.
+
+import { setTimeout } from "node:timers/promises";
+import type { LogChange, LogSource } from "../log/source.ts";
+import { createMemorySource } from "./memory-source.ts";
+
+type Changes = Readonly<Record<string, string | null>>;
+
+export interface MemoryLogSource extends LogSource {
+  timeMs: number;
+  isClockWrong: boolean;
+  /** The numbers of batches of changes that were yielded, and of reports. */
+  rounds: number;
+  reports: number;
+  /** The problem in the last report. */
+  problem: string | null;
+  commit(changes: Changes): bigint;
+  /** Like `commit`, but it breaks the log. */
+  bypass(changes: Changes): bigint;
+  entriesAt(timestamp: bigint): [key: string, value: string][];
+}
+
+const ticksPerMs = 1_000_000_000n;
+
+export function createMemoryLogSource(): MemoryLogSource {
+  const history: LogChange[] = [];
+  let ticks = 0n;
+  let bypassedAt = 0n;
+  const tick = (): bigint => BigInt(source.timeMs) * ticksPerMs + ++ticks;
+  const source: MemoryLogSource = {
+    owner: { kind: "kv", installation: "test" },
+    timeMs: 0,
+    isClockWrong: false,
+    rounds: 0,
+    reports: 0,
+    problem: null,
+    commit(changes) {
+      const timestamp = tick();
+      for (const [key, value] of Object.entries(changes)) {
+        history.push({
+          key: Buffer.from(key),
+          timestamp,
+          value: value === null ? null : Buffer.from(value),
+        });
+      }
+      return timestamp;
+    },
+    bypass(changes) {
+      bypassedAt = source.commit(changes);
+      return bypassedAt;
+    },
+    entriesAt(at) {
+      const entries = new Map<string, string>();
+      for (const { key, value } of history.filter(({ timestamp }) => timestamp <= at)) {
+        if (value === null) entries.delete(`${key}`);
+        else entries.set(`${key}`, `${value}`);
+      }
+      return [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
+    },
+    open(signal) {
+      const timestamp = tick();
+      const origin = { ...source.owner, timestamp: `${timestamp}`, timeMs: source.timeMs };
+      return createMemorySource({
+        origin,
+        records: Object.fromEntries(source.entriesAt(timestamp)),
+      }).open(signal);
+    },
+    now: async () => tick(),
+    timeMsOf: (timestamp) => Number(timestamp / ticksPerMs),
+    begin: async () => undefined,
+    /** It yields the newest change first, and each twice. What is resolved lags by one round. */
+    async *follow(checkpoint, signal) {
+      for (let resolved = checkpoint; !signal.aborted; ) {
+        const next = tick();
+        await setTimeout(1);
+        if (bypassedAt > checkpoint) return yield { type: "broken", cause: "bypassed" };
+        const changes = history.filter(({ timestamp }) => timestamp > resolved).reverse();
+        source.rounds += 1;
+        yield { type: "changes", changes: [...changes, ...changes] };
+        resolved = next;
+        yield { type: "resolved", timestamp: resolved };
+      }
+    },
+    confirm: async () => ({
+      type: "unbroken",
+      description: Buffer.alloc(0),
+      isClockWrong: source.isClockWrong,
+    }),
+    async report(_, problem) {
+      source.reports += 1;
+      source.problem = problem;
+    },
+  };
+  return source;
+}

@@ -1,0 +1,138 @@
+// Continuous backups of in-memory clusters, restored into others.
+
+import assert from "node:assert/strict";
+import type { Destination } from "@sampan/backup";
+import { listLogIds, listLogs, openPoint, runContinuousBackup } from "@sampan/backup/log";
+import { createMemoryDestination } from "@sampan/backup/testing";
+import { Tikv } from "../proto/tikvpb.ts";
+import { LogMarks } from "./log-marks.ts";
+import { endLog, openLogSource } from "./log-source.ts";
+import { asFullBackup, type Point, pointToResume } from "./point-restore.ts";
+import { type RestoreOptions, restoreCluster } from "./restore.ts";
+import {
+  dump,
+  numbered,
+  put,
+  scenario,
+  signal,
+  type TestCluster,
+  type World,
+} from "./testing/backup-world.ts";
+
+const sourceOptions = { destination: "memory", version: "test" };
+
+function continuous({ env, pass }: World, { access, run }: TestCluster) {
+  const destination: Destination = createMemoryDestination();
+  run();
+  return {
+    destination,
+    /** Runs the backup until the present is restorable. Returns the causes of gaps. */
+    async catchUp(): Promise<string> {
+      const source = await openLogSource(env, access, sourceOptions, signal);
+      const now = await source.now();
+      const stop = new AbortController();
+      let causes = "";
+      let isOver = false;
+      const running = runContinuousBackup(
+        env,
+        { source, destination },
+        {
+          passphrase: null,
+          keep: null,
+          fullEveryMs: 86_400_000,
+          onNotice(notice) {
+            if (notice.type === "broken") causes += notice.cause;
+          },
+        },
+        stop.signal,
+      ).finally(() => {
+        isOver = true;
+      });
+      while (!isOver) {
+        if (((await listLogs(destination))?.spans.at(-1)?.to ?? 0n) >= now) stop.abort();
+        // Fast time would use up the limit of the stop.
+        await (stop.signal.aborted ? running : pass(1_000));
+      }
+      return causes;
+    },
+    async restore(target: TestCluster, wanted: Point, options: RestoreOptions = {}) {
+      const point = await pointToResume(env, target.access, wanted);
+      const reader = asFullBackup(await openPoint(env, destination, point, signal));
+      return await restoreCluster(env, { ...target, reader }, options, signal).finally(
+        reader.close,
+      );
+    },
+  };
+}
+
+scenario(
+  "a restore to a time has later keyspaces, and resumes only with that time",
+  async (world) => {
+    const source = await world.start("v2");
+    const client = await source.connect("DEFAULT");
+    await put(client, { kept: "1", deleted: "1" });
+    await client.raw.put("raw", "1");
+    const { catchUp, restore } = continuous(world, source);
+    await catchUp();
+    await source.admin.createKeyspace({ name: "later" });
+    await put(await source.connect("later"), numbered(600));
+    const deletion = await client.begin();
+    deletion.delete("deleted");
+    const to = (await deletion.commit()) ?? assert.fail();
+    await put(client, { kept: "too late" });
+    assert.ok((await source.collect()) < to, "a stopped backup holds the safe point");
+    assert.equal(await catchUp(), "");
+
+    const target = await world.start("v2");
+    await target.admin.createKeyspace({ name: "takes-the-id" });
+    const crash: RestoreOptions = {
+      onProgress: ({ phase }) => assert.notEqual(phase, "writing", "crash"),
+    };
+    await assert.rejects(restore(target, { to }, crash), /crash/);
+    await assert.rejects(
+      restore(target, { to: to - 1n }),
+      new RegExp(`with --backup \\S+-to-${to}`),
+    );
+    assert.equal((await restore(target, { to: "latest" })).resumedKeys, 602);
+    const restored = await target.connect("DEFAULT");
+    assert.deepEqual(await dump(restored), { kept: "1" });
+    assert.equal(`${await restored.raw.get("raw")}`, "1");
+    assert.deepEqual(await dump(await target.connect("later")), numbered(600));
+
+    const now = await source.access.txn.timestamps.next();
+    assert.equal(await endLog(world.env, source.access, "memory"), true);
+    assert.ok((await source.collect()) > now);
+  },
+);
+
+scenario(
+  "a range deletion, or a cluster that went back in time, starts a new log",
+  async (world) => {
+    const source = await world.start();
+    await put(await source.connect(), { a: "1", c: "1" });
+    const { catchUp, destination, restore } = continuous(world, source);
+    await catchUp();
+    const store = source.access.transport.connect("store.test:1").client(Tikv);
+    await store.UnsafeDestroyRange({ startKey: Buffer.from("a"), endKey: Buffer.from("b") });
+    const to = await source.access.txn.timestamps.next();
+    assert.match(await catchUp(), /range deletion/);
+    const target = await world.start();
+    await assert.rejects(restore(target, { to }), /outside the log/);
+    await restore(target, { to: "latest" });
+    assert.deepEqual(await dump(await target.connect()), { c: "1" });
+
+    const id = (await listLogIds(destination)).at(-1) ?? assert.fail();
+    await new LogMarks(world.env, source.access).put(id, {
+      destination: "memory",
+      run: id,
+      checkpoint: id,
+    });
+    assert.match(await catchUp(), /put back to an earlier state/);
+  },
+);
+
+scenario("a cluster of raw keys cannot have a continuous backup", async ({ env, start }) => {
+  const raw = await start();
+  await (await raw.connect()).raw.put("a", "1");
+  await assert.rejects(openLogSource(env, raw.access, sourceOptions, signal), /holds raw keys/);
+});
