@@ -36,6 +36,8 @@ export interface SimulatedCluster {
 export interface ClusterFeature {
   /** Clients run these among the standard workloads. */
   readonly workloads?: readonly Workload<NodeTarget>[];
+  /** Called before the faults and garbage collection begin. */
+  setUp?(): Promise<void>;
   /** Starts background work, and schedules faults within `durationMs`. `client` is never killed. */
   start?(client: Client<NodeTarget>, durationMs: number): void;
   /** The age of the transaction that the feature's own client is running, or 0. */

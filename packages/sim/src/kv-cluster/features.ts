@@ -1,5 +1,6 @@
 // The features of the cluster simulation. Each name selects a random stream.
 
+import { createChangeFeed } from "./change-feed.ts";
 import { createContendedKeys } from "./contended-keys.ts";
 import type { CreateFeature } from "./feature.ts";
 import { createLongLocks } from "./long-locks.ts";
@@ -17,6 +18,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   "contended-keys": createContendedKeys,
   "long-locks": createLongLocks,
   "sick-members": createSickMembers,
+  "change-feed": createChangeFeed,
   "wrong-clocks": createWrongClocks,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,

@@ -2,7 +2,7 @@
 
 import type { Env, Random } from "@sampan/env";
 import type { MergeOptions } from "@sampan/kv/pd";
-import type { LogLimits } from "@sampan/kv/store";
+import type { LogLimits, StoreOptions } from "@sampan/kv/store";
 import { drawNodeSettings, type NodeSettings } from "../kv-node/settings.ts";
 import { prefixOf } from "../kv-node/target.ts";
 import { drawLives } from "../lives.ts";
@@ -18,6 +18,8 @@ export interface ClusterSettings extends NodeSettings {
   readonly hasRules: boolean;
   readonly storeDownMs: number;
   readonly merge: MergeOptions;
+  /** Null if no consumer follows the change feed. */
+  readonly feed: Pick<StoreOptions, "feedLimits"> | null;
   readonly logLimits: LogLimits;
   readonly linkConditions: LinkConditions;
   /** True if a registry stores its metadata in the cluster while the other clients run. */
@@ -66,6 +68,16 @@ export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
     sites,
     hasRules: sites !== null && layout.int(4) > 0,
     merge: drawMergeOptions(layout),
+    feed: node.keys === "raw" ? null : drawFeed(layout),
+  };
+}
+
+/** One seed in four has no feed, and one the default limits. In the others, a few writes fill a queue. */
+function drawFeed(random: Random): ClusterSettings["feed"] {
+  const kind = random.int(4);
+  if (kind >= 2) return kind === 3 ? null : {};
+  return {
+    feedLimits: { queueBytesMax: 64 << random.int(6), sliceBytes: 4_200 + random.int(4_000) },
   };
 }
 

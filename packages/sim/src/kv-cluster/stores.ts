@@ -7,7 +7,7 @@ import { createLockCleaner } from "@sampan/kv/client";
 import type { StoreId } from "@sampan/kv/core";
 import type { Engine } from "@sampan/kv/engine";
 import type { HttpApiRequest } from "@sampan/kv/pd";
-import { tikvpb } from "@sampan/kv/proto";
+import { feedpb, tikvpb } from "@sampan/kv/proto";
 import { routes } from "@sampan/kv/rpc";
 import {
   connectPlacement,
@@ -23,6 +23,7 @@ import type { Host } from "../faults/outages.ts";
 import { planFaults, planHangs } from "../faults/plan.ts";
 import { withRewrites } from "../kv-node/without.ts";
 import { Machine, type Running } from "../machine.ts";
+import { AppliedCommits } from "./applied-commits.ts";
 import type { ClusterWire } from "./cluster-wire.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import { DualEngineDisk } from "./dual-engine-disk.ts";
@@ -66,6 +67,8 @@ const idsTaken = 13;
 const downMsMax = 1_000;
 
 export class Stores {
+  /** Null in a run without a change feed. */
+  readonly commits: AppliedCommits | null;
   readonly #world: SimulatedWorld;
   readonly #parts: StoresParts;
   readonly #settings: ClusterSettings;
@@ -77,6 +80,7 @@ export class Stores {
     this.#world = world;
     this.#parts = parts;
     this.#settings = settings;
+    this.commits = settings.feed !== null && parts.without === null ? new AppliedCommits() : null;
   }
 
   /** Includes the stores that have not joined yet. */
@@ -205,9 +209,10 @@ export class Stores {
     const crash = () => this.#machines.get(id)?.crash(env.random.int(downMsMax));
     const { without } = this.#parts;
     const tikv = routes(tikvpb.Tikv, store.tikv);
+    const served = without === "lost-locks" ? withRewrites(tikv, without) : tikv;
     wire
       .to(storeAddress(id))
-      .serve(without === "lost-locks" ? withRewrites(tikv, without) : tikv, env);
+      .serve([...served, ...routes(feedpb.Feed, store.feedService ?? {})], env);
     links.serve(id, { host: hostOf(id), clock: env.clock, store, crash });
     const options = { endpoints: this.#parts.pd.endpoints, ...this.#settings.node };
     const resolveLocks = createLockCleaner(env, wire.transportOf(env, hostOf(id)), options);
@@ -237,12 +242,12 @@ export class Stores {
     signal: AbortSignal,
   ) {
     const { pd, links, space, without } = this.#parts;
-    const { logLimits, node } = this.#settings;
+    const { feed, logLimits, node } = this.#settings;
     const { apiVersion, splitLimits } = node;
     const placement = await connectPlacement(env, pd.link(env, hostOf(id), signal), signal);
     await initReplicatedStore(disk.data, { id, apiVersion }, id <= replicas ? first : null);
     const send = (to: StoreId, envelope: Envelope) => links.send(id, to, envelope);
-    const whole = { data: disk.data, logs: disk.logs, send };
+    const whole = { data: this.commits?.watch(disk.data) ?? disk.data, logs: disk.logs, send };
     let store: Store | null = null;
     const parts = partsWithout(without, whole, (envelope) => store?.receive(envelope));
     const ask = async (to: StoreId, question: WaitRequest) => {
@@ -260,6 +265,7 @@ export class Stores {
         // In a mixed cluster, some leaders write every lock.
         inMemoryPessimisticLocks: node.inMemoryPessimisticLocks || id % 2 === 0,
         isDiskFull: () => space.isFull(id),
+        ...feed,
         ...(splitLimits && { splitLimits }),
       },
     );

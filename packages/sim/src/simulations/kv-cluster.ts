@@ -125,6 +125,7 @@ class ClusterRun {
     const { env } = population.process();
     const client: Client<NodeTarget> = { env, target: this.#open(env), slot: 0 };
     for (const workload of workloads) await workload.setUp(client);
+    for (const feature of this.#features) await feature.setUp?.();
     const registry = hasRegistry ? await this.#startRegistry(installed) : null;
 
     this.#inject(lives.durationMs);
