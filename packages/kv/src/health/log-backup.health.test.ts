@@ -72,6 +72,8 @@ test("a continuous backup is reported as stopped, behind or broken until it catc
     await expect("warning behind");
     await report(first, "no space\nleft");
     match(await expect("error behind"), /15 minutes behind.*no space left.*in 4\d minutes/);
+    await report(await now(), "the full backup fails");
+    match(await expect("warning behind"), /is failing.*the full backup fails/);
     await report(await now());
     await expect();
 
@@ -107,6 +109,10 @@ test("BR's task is reported as behind, paused or broken until it catches up or i
     await put(`${br}/last-error/pitr/1`, error);
     match(await expect("error stopped"), /store 1: access denied/);
     await remove(`${br}/pause/pitr`);
+    await expect();
+    await passMinutes(2);
+    await expect("error behind");
+    await remove(`${br}/last-error/pitr/1`);
     await expect();
 
     await pd.UpdateGCSafePoint({ header, safePoint: await now() });

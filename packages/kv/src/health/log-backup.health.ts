@@ -5,6 +5,7 @@ import type { ClusterState, LogBackupState } from "./cluster-state.ts";
 import { type ClusterCheck, command, stateCheck } from "./state-check.ts";
 
 const lagMsMax = 10 * 60_000;
+const failingLagMsMax = 60_000;
 /** A running continuous backup reports every minute. */
 const silentMsMax = 5 * 60_000;
 
@@ -15,18 +16,22 @@ const behind = stateCheck(
     name: "kv-log-backup-behind",
     severity: "warning",
     description:
-      "A log backup is over 10 minutes behind. It is an error if the backup reports one.",
+      "A log backup is over 10 minutes behind, or fails. It is an error if it fails and is a minute behind.",
     remedy: "Repair the destination, start stores that are down, and end long transactions.",
   },
   findIn("behind", (backup, state) => {
+    const isLate = backup.lagMs > failingLagMsMax;
+    const status = isLate
+      ? `${roughDuration(backup.lagMs)} behind${detailsOf(backup)}`
+      : `failing${errorOf(backup)}.`;
     const needs = backup.kind === "br" ? "TiDB and all stores are" : "all stores are";
     const steps =
       backup.error === null
         ? `Check that the destination accepts writes, ${needs} up, and no transaction stays open.`
-        : "Correct the error; the backup then catches up.";
+        : "Correct the error; the backup retries by itself.";
     return {
-      severity: backup.error === null ? "warning" : "error",
-      message: `${titleOf(backup)} is ${roughDuration(backup.lagMs)} behind${detailsOf(backup)}`,
+      severity: backup.error !== null && isLate ? "error" : "warning",
+      message: `${titleOf(backup)} is ${status}`,
       remedy: `${steps} ${ending(backup, state)}`,
     };
   }),
@@ -87,9 +92,12 @@ function findIn(
       }));
 }
 
-function conditionOf({ isCollected, isPaused, lagMs, silentMs }: LogBackupState): Condition | null {
+function conditionOf(backup: LogBackupState): Condition | null {
+  const { error, isCollected, isPaused, kind, lagMs, silentMs } = backup;
   if (isCollected) return "broken";
   if (isPaused || (silentMs ?? 0) > silentMsMax) return "stopped";
+  // The log of a continuous backup stays current while its full backups fail.
+  if (error !== null && (kind === "continuous" || lagMs > failingLagMsMax)) return "behind";
   return lagMs > lagMsMax ? "behind" : null;
 }
 

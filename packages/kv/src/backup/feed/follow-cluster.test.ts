@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { createGrpcTransport } from "../../client/grpc-transport.ts";
+import { withGrpcCluster } from "../../client/testing/grpc-cluster.ts";
 import { createHandlerTransport } from "../../client/testing/index.ts";
 import {
   type ReplicatedCluster,
@@ -137,3 +139,22 @@ feedTest("it ends if GC has passed the checkpoint", async ({ access, env, follow
   await env.clock.sleep(30_000);
   assert.ok((await follow()()).includes("collected"));
 });
+
+test("a value above the size of a response arrives over gRPC", () =>
+  withGrpcCluster(async ({ client, env, pdAddress: endpoint }) => {
+    const transport = createGrpcTransport();
+    const access = await openClusterAccess(env, { transport }, { endpoints: [endpoint] });
+    const { signal } = new AbortController();
+    const value = Buffer.alloc(5 * 2 ** 20, "large");
+    const transaction = await client.begin();
+    transaction.put("a", value);
+    await transaction.commit();
+    await checkFeed(env, access, signal);
+    let received: Uint8Array | null = null;
+    for await (const event of followCluster(env, access, { checkpoint: 0n }, signal)) {
+      if (event.type === "changes") received = event.changes[0]?.value ?? null;
+      if (received !== null) break;
+    }
+    await access.close();
+    assert.ok(received !== null && value.equals(received));
+  }));
