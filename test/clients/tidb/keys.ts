@@ -103,10 +103,9 @@ async function startCluster({ apiVersion, keys }: Kind, nodes: number, site: Sit
     },
     async read(): Promise<Pair[]> {
       const found: Pair[] = [];
-      for await (const { key, value } of (keys === "raw"
-        ? client.raw
-        : await client.snapshot()
-      ).scan({})) {
+      for await (const { key, value } of (keys === "raw" ? client.raw : await client.begin()).scan(
+        {},
+      )) {
         found.push({ key: String(key), value: String(value) });
       }
       return found;
