@@ -5,7 +5,7 @@ import { countOf, type Problem, roughDuration, shellWord } from "@sampan/env/hea
 import { addressOf } from "../client/routing/placement.ts";
 import { collectorLifeTimeMs } from "../core/collector-service.ts";
 import { restoreMarksOf } from "../core/index.ts";
-import { isLogRestoreBarrier } from "../core/restore-calls.ts";
+import { isLogRestoreBarrier } from "../core/restore-barriers.ts";
 import type { ClusterState, RegionSample, StoreState } from "./cluster-state.ts";
 import { logBackupChecks } from "./log-backup.health.ts";
 import { type ClusterCheck, command, stateCheck, tlsNote } from "./state-check.ts";

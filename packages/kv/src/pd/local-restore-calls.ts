@@ -2,7 +2,7 @@
 
 import { IoError } from "@sampan/env";
 import { restoreMarksOf } from "../core/index.ts";
-import type { RestoreCalls } from "../core/restore-calls.ts";
+import type { RestoreCalls } from "../timestamps/restore-calls.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import type { GcApiDeps } from "./gc-api.ts";
 import { timestampAfter } from "./reset-timestamp.ts";

@@ -17,7 +17,6 @@ import {
   type Timestamp,
   type TimeVote,
 } from "../core/index.ts";
-import type { RestoreCalls } from "../core/restore-calls.ts";
 import type { SafeRange } from "../core/safe-ranges.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
@@ -26,6 +25,7 @@ import type { PD } from "../proto/pdpb.ts";
 import type { ResourceManager } from "../proto/resource-manager.ts";
 import { RecoveryCoordinator } from "../recovery/coordinator.ts";
 import type { Handlers } from "../rpc/handlers.ts";
+import type { RestoreCalls } from "../timestamps/restore-calls.ts";
 import { openClocks } from "./clocks.ts";
 import { openClusterFacts } from "./cluster-facts.ts";
 import { clusterHandlers } from "./cluster-handlers.ts";

@@ -38,7 +38,7 @@ export async function handleResetTimestamp(
   return okResponse("Reset ts successfully.");
 }
 
-/** See `RestoreCalls`. BR moves the timestamps past a full backup, but not past a log or an incremental one. */
+/** See `RestoreCalls`. BR itself moves the timestamps only past a full backup. */
 export async function timestampAfter(
   oracle: TimestampOracle,
   after: Timestamp,

@@ -13,10 +13,10 @@ import type {
   Timestamp,
   TimeVote,
 } from "../core/index.ts";
-import type { RestoreCalls } from "../core/restore-calls.ts";
 import type { SafeRange } from "../core/safe-ranges.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { TxnRequest, TxnResponse, WatchCreateRequest } from "../proto/etcdserverpb.ts";
+import type { RestoreCalls } from "../timestamps/restore-calls.ts";
 
 /** PD's etcd keys. Failures are `IoError`s. */
 export interface PlacementEtcd {

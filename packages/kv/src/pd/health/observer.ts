@@ -10,7 +10,7 @@ import {
   type Region,
   type Timestamp,
 } from "../../core/index.ts";
-import { isLogRestoreBarrier } from "../../core/restore-calls.ts";
+import { isLogRestoreBarrier } from "../../core/restore-barriers.ts";
 import type {
   ClusterState,
   GcState,

@@ -19,7 +19,7 @@ async function write({ cluster }: LogTarget, key: string, value: string | null):
 }
 
 for (const seed of [1, 2]) {
-  test(`replicas agree on a log that comes in any order, repeatedly, among restarts and GC (seed ${seed})`, () =>
+  test(`replicas agree on a shuffled and repeated log, among restarts and GC (seed ${seed})`, () =>
     withLogTarget(seed, async (target) => {
       const { cluster } = target;
       const pick = (count: number) => cluster.world.env.random.int(count);

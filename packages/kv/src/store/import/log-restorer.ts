@@ -3,7 +3,7 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { Semaphore, SingleFlight } from "@sampan/env/async";
-import { logRestoreBarriers } from "../../core/restore-calls.ts";
+import { logRestoreBarriers } from "../../core/restore-barriers.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { ApplyRequest, ApplyResponse, KVMeta } from "../../proto/import-sstpb.ts";

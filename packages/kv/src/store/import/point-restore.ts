@@ -1,7 +1,7 @@
 // The store's entry points for `br restore point`. The code behind them is loaded on first use.
 
 import type { Env } from "@sampan/env";
-import { logRestoreBarriers } from "../../core/restore-calls.ts";
+import { logRestoreBarriers } from "../../core/restore-barriers.ts";
 import type { ImportSST } from "../../proto/import-sstpb.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
 import type { Admission } from "../admission.ts";

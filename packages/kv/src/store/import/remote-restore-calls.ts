@@ -2,9 +2,9 @@
 
 import { IoError } from "@sampan/env";
 import { composeTimestamp } from "../../core/index.ts";
-import type { RestoreCalls } from "../../core/restore-calls.ts";
 import type { PD } from "../../proto/pdpb.ts";
 import type { Client } from "../../rpc/client.ts";
+import type { RestoreCalls } from "../../timestamps/restore-calls.ts";
 
 interface Leader {
   readonly pd: Client<typeof PD.methods>;

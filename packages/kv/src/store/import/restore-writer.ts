@@ -3,10 +3,10 @@
 import { type Clock, IoError } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import { encodeRegionKey, type Key, type KeyMode } from "../../core/index.ts";
-import type { RestoreCalls } from "../../core/restore-calls.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
+import type { RestoreCalls } from "../../timestamps/restore-calls.ts";
 import type { Refusal, ServeRegion } from "../backup/own-requests.ts";
 import { type Rejected, txnChecks } from "../commands.ts";
 import type { Dispatcher } from "../dispatch.ts";
