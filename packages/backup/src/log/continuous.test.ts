@@ -309,8 +309,11 @@ test("a time of day is refused where the timestamps were ahead of the clock", as
   start();
   await settle();
   const before = await write({ a: "1" });
-  source.isClockWrong = true;
-  const to = await write({ a: "2" });
+  const to = await source.now();
+  source.timeMs += hourMs;
+  await settle();
+  source.overtakenClock = to;
+  await write({ a: "2" });
   await assert.rejects(check({ to, isTimeOfDay: true }), /ahead of the clock/);
   await check({ to });
   await check({ to: before, isTimeOfDay: true });

@@ -122,7 +122,9 @@ function chooseSpan({ spans, problems, newer }: LogCatalog, options: PointOption
       spans,
     );
   }
-  const wrong = span.log.head.wrongClock.find((range) => contains(range, to));
+  const wrong = spans
+    .flatMap(({ log }) => log.head.wrongClock)
+    .find((range) => contains(range, to));
   if (options.isTimeOfDay === true && wrong !== undefined) {
     const cause = `the timestamps from ${wrong.from} to ${wrong.to} were ahead of the clock`;
     throw new NotRestorable(`${cause}; give a timestamp or "latest" instead of a time`, spans);

@@ -26,8 +26,8 @@ export interface Unbroken {
   readonly type: "unbroken";
   /** What a restore needs besides the records. Only the newest description is kept. */
   readonly description: Uint8Array;
-  /** True if the source's timestamps do not show the time of day. */
-  readonly isClockWrong: boolean;
+  /** If the source's timestamps are ahead of its clock, this is the timestamp of the clock's time. */
+  readonly overtakenClock: bigint | null;
 }
 
 export interface LogPosition {

@@ -17,6 +17,7 @@ import {
   unlockHead,
   witnessPath,
 } from "./head.ts";
+import { mergeRanges } from "./ranges.ts";
 import { seal } from "./sealed-file.ts";
 import { encodeVersion, findFirstSegment, type SegmentFields, segmentPath } from "./segments.ts";
 import type { Broken, LogChange, LogPosition, LogSource } from "./source.ts";
@@ -132,7 +133,7 @@ export class LogWriter {
     if (state.type === "broken") return state;
     if (this.#pending.bytes > 0) await this.#writeSegment(checkpoint);
     const bases = await retry(() => this.#basesOf(backups, checkpoint));
-    const marked = state.isClockWrong ? withWrongClock(this.#head, checkpoint) : this.#head;
+    const marked = withWrongClock(this.#head, state.overtakenClock, checkpoint);
     const head = withoutUnused({ ...marked, checkpoint, bases });
     if (head.bases.length + head.runs.length + head.wrongClock.length > headEntriesMax) {
       return { type: "broken", cause: `the log has over ${headEntriesMax} backups and restarts` };
@@ -180,13 +181,11 @@ export class LogWriter {
   }
 }
 
-function withWrongClock(head: Head, to: bigint): Head {
-  const { checkpoint, wrongClock } = head;
-  const from = wrongClock.find((range) => range.to === checkpoint)?.from ?? checkpoint;
-  return {
-    ...head,
-    wrongClock: [...wrongClock.filter((range) => range.to < checkpoint), { from, to }],
-  };
+/** A leap may be noticed only once the clock is corrected, when the checkpoint has leapt too. */
+function withWrongClock(head: Head, clock: bigint | null, to: bigint): Head {
+  if (clock === null) return head;
+  const from = clock < head.checkpoint ? clock : head.checkpoint;
+  return { ...head, wrongClock: mergeRanges([...head.wrongClock, { from, to }]) };
 }
 
 /** Leaves out what is older than every base. */

@@ -8,7 +8,7 @@ type Changes = Readonly<Record<string, string | null>>;
 
 export interface MemoryLogSource extends LogSource {
   timeMs: number;
-  isClockWrong: boolean;
+  overtakenClock: bigint | null;
   /** The numbers of batches of changes that were yielded, and of reports. */
   rounds: number;
   reports: number;
@@ -30,7 +30,7 @@ export function createMemoryLogSource(): MemoryLogSource {
   const source: MemoryLogSource = {
     owner: { kind: "kv", installation: "test" },
     timeMs: 0,
-    isClockWrong: false,
+    overtakenClock: null,
     rounds: 0,
     reports: 0,
     problem: null,
@@ -84,7 +84,7 @@ export function createMemoryLogSource(): MemoryLogSource {
     confirm: async () => ({
       type: "unbroken",
       description: Buffer.alloc(0),
-      isClockWrong: source.isClockWrong,
+      overtakenClock: source.overtakenClock,
     }),
     async report(_, problem) {
       source.reports += 1;

@@ -3,7 +3,7 @@
 import type { Broken, LogEvent, LogSource } from "@sampan/backup/log";
 import { type Env, IoError } from "@sampan/env";
 import { readKeyKinds } from "../client/key-kinds.ts";
-import { physicalMs, type Timestamp } from "../core/index.ts";
+import { composeTimestamp, physicalMs, type Timestamp } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { checkFeed, followCluster } from "./feed/follow-cluster.ts";
 import { endProgress, holdMsDefault, reportProgress } from "./feed/progress.ts";
@@ -60,10 +60,13 @@ export async function openLogSource(
       if (mark === null || mark.checkpoint < checkpoint) return broken("unknown");
       if (next >= mark.checkpoint) await marks.put(id, { destination, run, checkpoint: next });
       else await marks.put(id, { ...mark, run });
+      const timestampMs = physicalMs(await now());
+      const clockMs = Math.floor(await access.nowMs());
       return {
         type: "unbroken",
         description: encodeCluster({ apiVersion, keyspaces: await access.keyspaces() }).content,
-        isClockWrong: physicalMs(await now()) > (await access.nowMs()) + clockLeadMsMax,
+        overtakenClock:
+          timestampMs > clockMs + clockLeadMsMax ? composeTimestamp(clockMs, 0) : null,
       };
     },
     async report({ id, run, checkpoint }, error) {
