@@ -3,6 +3,7 @@
 
 /** `npm test -- --slow` and CI run these. The API tests do not belong here, whatever they cost. */
 export const slowTests = [
+  "packages/backup/src/log/continuous.test.ts",
   "packages/backup/src/passphrase-change.test.ts",
   "packages/cli/src/admin/advisories.test.ts",
   "packages/cli/src/admin/allowlist.test.ts",
