@@ -55,6 +55,7 @@ import { benchTrust } from "./registry/trust.ts";
 import { benchUndo } from "./registry/undo.ts";
 import { benchScan } from "./scan/scan.ts";
 import { benchHotRow } from "./tidb/hot-row.ts";
+import { benchLogBackup } from "./tidb/log-backup.ts";
 import { benchTidb } from "./tidb/tidb.ts";
 
 const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
@@ -95,6 +96,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   scan: benchScan,
   tidb: benchTidb,
   "tidb-hot-row": benchHotRow,
+  "tidb-log": benchLogBackup,
   trust: benchTrust,
   undo: benchUndo,
 };
@@ -160,6 +162,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   tidb           sysbench, its requests by type and an aggregate through TiDB (needs sysbench, TiDB), and
                  TPC-C if GO_TPC names a built go-tpc; peers: unistore and 0.3.0 (default), none
   tidb-hot-row   4 and 256 sessions of TiDB update one row; peers: 0.4.0 (default), none
+  tidb-log       sysbench on three stores, with and without BR's log backup (needs sysbench, TiDB, br)
   trust          manifest GETs with the signature gate on and off
   undo           manifest GETs and small pushes compared with 0.2.0; restoring 10,000 artifacts
                  (--only cost: CPU time of pushes and deletions, beside 0.1.0)
@@ -169,7 +172,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --warm-up SECONDS  unmeasured load on every server before its first workload (${warmUpSecondsDefault};
                production: 6); later workloads get a sixth of it; for kv, kv-cluster, kv-profile,
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
-               kv-overload, rocksdb, tidb, tidb-hot-row, trust and undo
+               kv-overload, rocksdb, tidb, tidb-hot-row, tidb-log, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, footprint, kv, kv-cluster,
                kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
                portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb accept
@@ -181,7 +184,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
   --artifacts N  for backup, retention, scale, deletion, harbor-import, production and undo: number of
                artifacts (100000; deletion: 5000; harbor-import: 2000; production: 400; undo: 10000)
-  --rows N     for tidb: rows of the large table (1000000); the other table has a tenth
+  --rows N     for tidb: rows of the large table (1000000); the other, and tidb-log's, has a tenth
   --json FILE  write the results as JSON
   --plot FILE  plot the ratios as SVG
 

@@ -156,6 +156,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "tidb-sick",
       "tidb-faults",
       "tidb-undo",
+      "tidb-pitr",
       "tidb-queries",
       "tidb-files",
       "tidb-locks",

@@ -204,6 +204,7 @@ const suites = [
     "sick recover",
     "faults upgrade backup",
     "undo bulk br keys lacks",
+    "pitr",
     "queries --count 100000",
     "files",
     "locks java",

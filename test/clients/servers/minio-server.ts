@@ -19,12 +19,14 @@ export const region = "eu-central-1";
 export const aws = { AWS_REGION: region, AWS_EC2_METADATA_DISABLED: "true" };
 export const kmsKeyId = "images-key";
 export const user = { accessKey: "sampan", secretKey: "secret-of-sampan" };
-const root = { accessKey: "minio-root", secretKey: "secret-of-the-root" };
+export const root = { accessKey: "minio-root", secretKey: "secret-of-the-root" };
 
 export interface Minio {
   readonly endpoint: string;
   /** Has the root's keys. */
   readonly s3: S3Client;
+  /** Kills the server, runs `work`, and starts the server again. */
+  whileDown(work: () => Promise<void>): Promise<void>;
 }
 
 /** The settings of a registry with its blobs on this server, except for the encryption. */
@@ -45,26 +47,39 @@ export async function startMinio({ folder, atEnd }: Workspace): Promise<Minio> {
   const address = await freeAddress();
   const endpoint = `http://${address}`;
   const isolated = { inheritEnvironment: false, directory: home };
-  const daemon = startDaemon(
-    join(programFolder(server), "bin", "minio"),
-    ["server", "--quiet", "--address", address, join(home, "data")],
-    {
-      ...isolated,
-      environment: {
-        HOME: home,
-        MINIO_UPDATE: "off",
-        MINIO_CALLHOME_ENABLE: "off",
-        MINIO_BROWSER: "off",
-        MINIO_ROOT_USER: root.accessKey,
-        MINIO_ROOT_PASSWORD: root.secretKey,
-        MINIO_SITE_REGION: region,
-        MINIO_KMS_SECRET_KEY: `${kmsKeyId}:${randomBytes(32).toString("base64")}`,
+  const kmsKey = randomBytes(32).toString("base64");
+  const launch = async () => {
+    const daemon = startDaemon(
+      join(programFolder(server), "bin", "minio"),
+      ["server", "--quiet", "--address", address, join(home, "data")],
+      {
+        ...isolated,
+        environment: {
+          HOME: home,
+          MINIO_UPDATE: "off",
+          MINIO_CALLHOME_ENABLE: "off",
+          MINIO_BROWSER: "off",
+          MINIO_ROOT_USER: root.accessKey,
+          MINIO_ROOT_PASSWORD: root.secretKey,
+          MINIO_SITE_REGION: region,
+          MINIO_KMS_SECRET_KEY: `${kmsKeyId}:${kmsKey}`,
+        },
+        logFile: join(home, "minio.log"),
       },
-      logFile: join(home, "minio.log"),
-    },
-  );
-  atEnd(() => daemon.kill());
-  await daemon.ready(() => returns200(`${endpoint}/minio/health/cluster`));
+    );
+    atEnd(() => daemon.kill());
+    await daemon.ready(() => returns200(`${endpoint}/minio/health/cluster`));
+    return daemon;
+  };
+  let running = await launch();
+  const whileDown: Minio["whileDown"] = async (work) => {
+    await running.kill();
+    try {
+      await work();
+    } finally {
+      running = await launch();
+    }
+  };
 
   // Without this file, mc adds aliases of public services. `--quiet` turns off its update check.
   const aliases = { local: { url: endpoint, ...root, api: "s3v4", path: "on" } };
@@ -90,7 +105,7 @@ export async function startMinio({ folder, atEnd }: Workspace): Promise<Minio> {
     defaultsMode: "standard",
   });
   atEnd(async () => s3.destroy());
-  return { endpoint, s3 };
+  return { endpoint, s3, whileDown };
 }
 
 const objects = ["arn:aws:s3:::images/eu/*", "arn:aws:s3:::backups/sampan/*"];

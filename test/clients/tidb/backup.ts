@@ -5,8 +5,6 @@ import assert from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createGrpcTransport } from "@sampan/kv/client";
-import { pdpb } from "@sampan/kv/proto";
 import { run, tryRun } from "../../harness/command.ts";
 import { eventually, waitFor } from "../../harness/wait.ts";
 import type { Check } from "../client.ts";
@@ -14,6 +12,7 @@ import { sampanProgram } from "../registry/registry-under-test.ts";
 import { ingestEntry } from "./ingest.ts";
 import { openSession, type Site, startNode, startTidb } from "./servers.ts";
 import type { Session } from "./sql.ts";
+import { advanceSafePoint, timestampOf } from "./timestamps.ts";
 
 const rowCount = 2_000;
 
@@ -116,21 +115,8 @@ async function overtake(
   const safePoint = await timestampOf(observer);
   // TiDB's own GC worker also spares running transactions.
   await sleep(15_000);
-  const connection = createGrpcTransport().connect(pd);
-  try {
-    const client = connection.client(pdpb.PD);
-    const { header } = await client.GetMembers({});
-    await client.UpdateGCSafePoint({ header: { clusterId: header?.clusterId }, safePoint });
-  } finally {
-    connection.close();
-  }
+  await advanceSafePoint(pd, safePoint);
   return safePoint;
-}
-
-async function timestampOf(session: Session): Promise<bigint> {
-  const timestamp = await session.value("begin; select @@tidb_current_ts");
-  await session.rows("rollback");
-  return BigInt(timestamp ?? "");
 }
 
 async function restoreAndUse(sourcePd: string, source: Session, outer: Site): Promise<void> {

@@ -17,6 +17,7 @@ import { flashbackChecks } from "./flashback.ts";
 import { pessimisticChecks } from "./go-tests.ts";
 import { javaChecks } from "./java-client.ts";
 import { keyStages } from "./keys.ts";
+import { pitrChecks } from "./pitr/pitr.ts";
 import { type QueryOptions, queryChecks } from "./queries/queries.ts";
 import { recordCheck } from "./queries/record.ts";
 import { recoveryChecks } from "./recovery.ts";
@@ -47,6 +48,7 @@ Parts (default: sql gc):
   backup   an index build that GC overtakes; a backup, and TiDB with TLS on the restored store
   br       BACKUP and RESTORE between two clusters: under load, incremental, and through S3
   keys     br backup and br restore of raw and transactional keys, without TiDB
+  pitr     br's log backup of a bank through faults, to MinIO and a directory; restores to four times
   undo     FLASHBACK CLUSTER beside a store of 0.3.0, after its upgrade, and with a kill
   bulk     pipelined transactions (tidb_dml_type = 'bulk')
   lacks    statements that need what the store lacks, such as TiFlash
@@ -58,7 +60,7 @@ Parts (default: sql gc):
 
   --install        build TiDB and, if a part needs it, br; TIDB_SERVER and BR can give their paths
   --nodes N        run sql, gc and bulk on N nodes; can be repeated; default: 1 and 3
-  --seed N         the seed of bank, sick, recover, queries and record; default: 1
+  --seed N         the seed of bank, sick, recover, pitr, queries and record; default: 1
   --kills N        default: 20
   --count N        the number of queries to compare; default: 2000
   --first N        the number of the first query; default: 0
@@ -123,6 +125,7 @@ function stagesOf(options: Options): Stage[] {
     upgrade: upgradeChecks,
     backup: backupChecks,
     br: brChecks,
+    pitr: (site) => pitrChecks(options.seed, site),
     undo: flashbackChecks,
     lacks: async (site) => [
       unsupportedCheck(await startTidb(await startNodes(1, site), site), site),
