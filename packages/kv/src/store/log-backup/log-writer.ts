@@ -30,7 +30,7 @@ export interface LogWriter {
 const sharing =
   "BR and all stores must see the same directory, such as an NFS mount, or the same bucket";
 
-/** After the signal, a write that had hung changes nothing in PD, where another writer may have taken over. */
+/** After the signal, a write that had hung changes nothing in PD: another writer may have taken over. */
 export async function openLogWriter(
   env: Env,
   deps: LogWriterDeps,
