@@ -24,7 +24,7 @@ import { type RawFamily, rawFamilies } from "../records.ts";
 import { type RestoreOptions, restoreCluster } from "../restore.ts";
 import { createClusterSource, type SourceOptions } from "../source.ts";
 
-export const { signal } = new AbortController();
+export const signal: AbortSignal = new AbortController().signal;
 type Destination = ReturnType<typeof createMemoryDestination>;
 type MemoryEngine = ReturnType<typeof createMemoryEngine>;
 export type TestCluster = Awaited<ReturnType<typeof startCluster>>;
