@@ -33,6 +33,8 @@ export interface Section {
 const metaPrefix = 0x6d;
 /** The prefix of databases, tables and DDL jobs, which are the meta keys that BR restores. */
 const schemaPrefix = Buffer.from("mD");
+/** BR fails on a short value of 254 bytes or more, and may lengthen one when it rewrites an ID. */
+const shortMetaValueBytesMax = 230;
 const tableIdEnd = 9;
 /** A section's keys retain pooled buffers. Counting them also limits the size of the metadata. */
 const sectionOverheadBytes = 8 * 1024;
@@ -56,7 +58,8 @@ export class LogBatch {
     // BR keeps only the latest long value of a meta key, even if its transaction commits too late.
     const change = given.key[0] === metaPrefix ? { ...given, startTs: given.commitTs } : given;
     const { key, startTs, value } = change;
-    const isLong = value !== null && value.length > shortValueBytesMax;
+    const bytesMax = key[0] === metaPrefix ? shortMetaValueBytesMax : shortValueBytesMax;
+    const isLong = value !== null && value.length > bytesMax;
     if (isLong) this.#append("default", change, value);
     const write = newWrite(value === null ? "delete" : "put", startTs, isLong ? null : value);
     this.#append("write", change, encodeWrite(write));
