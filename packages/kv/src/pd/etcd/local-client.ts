@@ -16,7 +16,7 @@ export type LocalEtcdClient = ReturnType<typeof createLocalClient>;
 export function createLocalClient({ keys, watches }: Pick<EtcdParts, "keys" | "watches">) {
   return {
     txn: (request: Draft<TxnRequest>): Promise<TxnResponse> =>
-      keys.txn(withDefaults(TxnRequest, request)).catch(rethrowRefusal),
+      keys.txn(withDefaults<TxnRequest>(TxnRequest, request)).catch(rethrowRefusal),
     async watch(
       range: Draft<WatchCreateRequest>,
       onChange: () => Promise<void>,
