@@ -53,5 +53,6 @@ test("a record that a restore replaces during the scan is not collected", async 
   await world.drive(
     collectVersions({ env, engine, past, pauseMs: 0 }, dataRange(Buffer.alloc(0), null), options),
   );
+  await replaced;
   assert.deepEqual(await engine.get("write", key, null), put);
 });
