@@ -63,6 +63,9 @@ export async function logThroughFaults(source: Source): Promise<void> {
   const { bank, br, cluster, moments, sql, storage } = source;
   await br("log", "start", ...task, "-s", storage.log);
   const addresses = (await storesOf(cluster)).map(({ address }) => address);
+  // PD's members have consecutive ports.
+  for (const at of [0, 1, 2])
+    addresses.push(cluster.pd.replace(/\d+$/, (port) => `${Number(port) + at}`));
   await bank.during(async (moreTransfers) => {
     // These long values are written at a timestamp before the full backup, and commit after it.
     await sql.rows(`begin; ${addNotes(10)}`);
@@ -81,13 +84,14 @@ export async function logThroughFaults(source: Source): Promise<void> {
       "alter table ledger add index (payer)",
       "split table accounts by (50), (250); alter table created add w int default 7",
     ];
-    const stores = storeProcesses(cluster);
+    const roles = [storeProcesses(cluster, "kv"), storeProcesses(cluster, "pd")];
     for (const [at, change] of changes.entries()) {
       await sql.rows(`${change}; ${addNotes(10)}`);
-      process.kill(stores[at] ?? assert.fail("a store is not running"), "SIGKILL");
+      for (const pids of roles)
+        process.kill(pids[at] ?? assert.fail("a node is not running"), "SIGKILL");
       await moreTransfers(`after kill ${at + 1}`);
       for (const address of addresses) {
-        await waitFor("the store to restart", () => isListening(address), { pollMs: 500 });
+        await waitFor("the node to restart", () => isListening(address), { pollMs: 500 });
       }
     }
     await moreTransfers("after the kills");
