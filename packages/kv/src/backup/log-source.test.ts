@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import type { Destination } from "@sampan/backup";
 import { listLogIds, listLogs, openPoint, runContinuousBackup } from "@sampan/backup/log";
 import { createMemoryDestination } from "@sampan/backup/testing";
+import { IoError } from "@sampan/env";
+import { Backoffer } from "../client/routing/backoffer.ts";
 import { Tikv } from "../proto/tikvpb.ts";
 import { LogMarks } from "./log-marks.ts";
 import { endLog, openLogSource } from "./log-source.ts";
@@ -135,4 +137,26 @@ scenario("a cluster of raw keys cannot have a continuous backup", async ({ env, 
   const raw = await start();
   await (await raw.connect()).raw.put("a", "1");
   await assert.rejects(openLogSource(env, raw.access, sourceOptions, signal), /holds raw keys/);
+});
+
+scenario("a lock that outlasts a full backup fails it like an outage", async ({ env, start }) => {
+  const { access } = await start();
+  const key = Buffer.from("a");
+  const value = {
+    mutations: [{ key, value: key }],
+    primaryLock: key,
+    startVersion: await access.txn.timestamps.next(),
+    lockTtl: 3_600_000n,
+  };
+  const backoffer = new Backoffer(env, { forMs: access.retryTimeoutMs });
+  await access.txn.commands.send(key, { type: "prewrite", value }, backoffer);
+  const impatient = { ...access };
+  const source = await openLogSource(env, impatient, sourceOptions, signal);
+  const session = await source.open(signal);
+  impatient.retryTimeoutMs = 0;
+  // Any other kind of error ends a continuous backup.
+  await assert.rejects(
+    session.items()[Symbol.asyncIterator]().next().finally(session.close),
+    (error) => error instanceof IoError && /the key is locked/.test(error.message),
+  );
 });

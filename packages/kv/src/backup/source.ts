@@ -5,6 +5,7 @@ import type { BackupSession, BackupSource, Item } from "@sampan/backup/source";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { type KeyKinds, readKeyKinds } from "../client/key-kinds.ts";
 import { readRestoreMarks } from "../client/restore-marks.ts";
+import { TransactionError } from "../client/txn/transaction-error.ts";
 import { readSafePoint } from "../client/txn-store/safe-point.ts";
 import { keepServiceSafePoint } from "../client/txn-store/service-safe-point.ts";
 import { type KeyMode, physicalMs } from "../core/index.ts";
@@ -70,6 +71,8 @@ async function openSession(
           yield rows.map(encodeRow);
         }
       } catch (error) {
+        if (error instanceof TransactionError)
+          throw refuse(`${error.message}; run the backup again`);
         if (mainMode !== "raw" || !isBlockedByRawKey(error)) throw error;
         warn(`the backup lacks transactional keys that cannot be read: ${errorMessage(error)}`);
       }
