@@ -163,7 +163,8 @@ test("a missing, altered or misplaced file is refused with the times that remain
   await backup.stop();
   const last = (await segments()).at(-1);
   const paths = [...destination.files.keys()].filter((path) => /^log.*\d$|records-/.test(path));
-  assert.equal(paths.length, 4);
+  // A change that arrives again after a commit is in two segments.
+  assert.ok(paths.length >= 4);
   for (const [index, path] of paths.entries()) {
     const intact = destination.files.get(path) ?? assert.fail();
     const altered = Buffer.from(intact).fill("7", 20, 21);
@@ -251,9 +252,10 @@ test("the log builds on the backups of other commands, and goes with its last ba
   const backup = start();
   await settle();
   await write({ a: "1" });
+  const old = await segments();
   const { id } = (await backUp(source, destination, { keep: 1 })).backup;
   await write({ b: "2" });
-  await until(async () => (await segments()).length === 1);
+  await until(() => old.every((path) => !destination.files.has(path)));
   await backup.stop();
   await check({ to: "latest", id });
   await deleteBackup(env, destination, id, signal);
@@ -317,4 +319,24 @@ test("a time of day is refused where the timestamps were ahead of the clock", as
   await assert.rejects(check({ to, isTimeOfDay: true }), /ahead of the clock/);
   await check({ to });
   await check({ to: before, isTimeOfDay: true });
+});
+
+test("a backup of a state that was undone while the log was stopped is not built on", async (t) => {
+  const { source, destination, start, settle, write, check } = createWorld(t);
+  const backup = start();
+  await settle();
+  const to = await write({ a: "1" });
+  await backup.stop();
+  const undone = createMemoryLogSource();
+  undone.timeMs = source.timeMs + 1_000;
+  undone.commit({ a: "undone" });
+  await backUp(undone, destination);
+  source.timeMs += 2_000;
+  for (const b of ["first restart", "second restart"]) {
+    const resumed = start();
+    await write({ b });
+    await resumed.stop();
+    await check({ to: "latest" });
+    await check({ to });
+  }
 });

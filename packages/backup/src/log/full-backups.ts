@@ -21,6 +21,7 @@ export interface FullBackupOptions {
 }
 
 type Deps = Pick<WriterDeps, "source" | "destination">;
+type Log = Pick<Head, "bases" | "start">;
 
 interface Found extends FullBackup {
   readonly seenMs: number;
@@ -47,8 +48,9 @@ export class FullBackups {
   }
 
   /** Includes the backups of other commands, whose `keep` may delete those of this one. */
-  basesOf({ start }: Head): Found[] {
-    return this.#usable().filter(({ timestamp }) => timestamp > start);
+  basesOf({ bases, start }: Log): Found[] {
+    const known = new Set(bases.map(({ id }) => id));
+    return this.#usable().filter(({ id, timestamp }) => timestamp > start || known.has(id));
   }
 
   refresh(): Promise<void> {
@@ -66,12 +68,14 @@ export class FullBackups {
   }
 
   /** Returns how long it is until a backup is due, and until the pause after the last attempt ends. */
-  async schedule(head: Head): Promise<{ readonly leftMs: number; readonly pauseMs: number }> {
-    const newest = this.basesOf(head).at(-1);
+  async schedule(log: Log): Promise<{ readonly leftMs: number; readonly pauseMs: number }> {
+    const { fullEveryMs } = this.#options;
+    const newest = this.basesOf(log).at(-1);
     const now = await this.#deps.source.now();
-    const leftMs = newest === undefined ? 0 : this.#options.fullEveryMs - this.#ageMs(newest, now);
+    const leftMs = newest === undefined ? 0 : fullEveryMs - this.#ageMs(newest, now);
     const pauseMs = this.#notBeforeMs - this.#env.clock.monotonic();
-    if (pauseMs < -pauses.maxMs) this.#attempts = 0;
+    // A quiet time ends the series. The time between two scheduled backups must count as one.
+    if (-pauseMs > Math.min(pauses.maxMs, fullEveryMs / 4)) this.#attempts = 0;
     return { leftMs, pauseMs };
   }
 

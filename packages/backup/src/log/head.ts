@@ -28,8 +28,9 @@ export interface Base {
 
 export interface Head {
   readonly id: bigint;
-  /** The segments had every change above `start`, up to `checkpoint`. */
+  /** When the last writer started. Only a later backup can become a new base. */
   readonly start: bigint;
+  /** The segments have every change from each base up to this timestamp. */
   readonly checkpoint: bigint;
   /** The number of the last segment. The first is 1. */
   readonly segments: number;

@@ -51,7 +51,9 @@ export async function resumeLog(
   if (stored.head === null) return { type: "broken", cause: stored.problem };
   try {
     const { keys } = await unlockHead(stored, passphrase);
-    return new LogWriter(env, deps, { head: stored.head, keys, run: await deps.source.now() });
+    const run = await deps.source.now();
+    // While nothing followed it, the source may have been backed up and then put back in time.
+    return new LogWriter(env, deps, { head: { ...stored.head, start: run }, keys, run });
   } catch (error) {
     if (errorCode(error) !== "passphrase" && errorCode(error) !== "corrupt") throw error;
     return { type: "broken", cause: errorMessage(error) };
