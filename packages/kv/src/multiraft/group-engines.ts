@@ -8,6 +8,7 @@ import { createWriteBatch } from "../engine/write-batch.ts";
 import { DiskMeter } from "./disk-meter.ts";
 import { appliedKey } from "./group-records.ts";
 import { withPlainDeletes } from "./plain-deletes.ts";
+import type { AmendBatch } from "./state-machine.ts";
 
 export interface GroupEnginesDeps {
   readonly clock: Clock;
@@ -63,8 +64,9 @@ export class GroupEngines {
     return this.#write("logs", batch, sync);
   }
 
-  writeData(batch: WriteBatch, sync: boolean): Promise<void> {
-    return this.#dataWrites.run(() => this.#write("data", batch, sync));
+  writeData(batch: WriteBatch, sync: boolean, amend?: AmendBatch): Promise<void> {
+    const write = () => this.#write("data", batch, sync);
+    return this.#dataWrites.run(amend === undefined ? write : () => amend(batch).then(write));
   }
 
   /** A synced data write that may delete key ranges. */

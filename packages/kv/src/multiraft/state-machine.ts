@@ -13,6 +13,8 @@ export interface GroupRange {
 /** The column families that hold data, as opposed to Raft records. */
 export const dataFamilies: readonly Family[] = ["default", "lock", "write"];
 
+export type AmendBatch = (batch: WriteBatch) => Promise<void>;
+
 export interface StateMachine {
   /**
    * Adds a proposal's changes to the batch, or returns why it is rejected. Must be deterministic.
@@ -29,6 +31,11 @@ export interface StateMachine {
    * creation.
    */
   readonly beginsGroups?: boolean;
+  /**
+   * Set if the last applied entries need changes that depend on this node's own rows. It is called once
+   * for the batch of all groups, when the earlier batches are written.
+   */
+  readonly amend?: AmendBatch | undefined;
   /** Called when everything added to a batch is visible in the engine. */
   applied(): void;
   /** Called before a leader transfer. The next leader gets the entries that this proposes. */

@@ -171,7 +171,8 @@ export class StorageWork {
     const batch = createWriteBatch();
     const applied = works.map((work) => this.#put(batch, work));
     const sync = works.some(({ group }) => group.machine.beginsGroups === true);
-    if (batch.count > 0) await this.#engines.writeData(batch, sync);
+    const amend = works.find(({ group }) => group.machine.amend)?.group.machine.amend;
+    if (batch.count > 0) await this.#engines.writeData(batch, sync, amend);
     for (const [at, work] of works.entries()) {
       const done = applied[at] ?? [];
       work.group.visibleIndex = Math.max(work.group.visibleIndex, done.at(-1)?.entry.index ?? 0);

@@ -190,6 +190,15 @@ export function deleteBypass(batch: WriteBatch, timestamp: Timestamp): void {
   batch.delete("raft", bypassKey(timestamp));
 }
 
+/** In an encoded batch, the length of the empty value follows the key. */
+const bypassTail = Buffer.concat([bypassKey(undated), Buffer.of(0)]);
+
+/** True for the encoded batch of an import or a restore, and rarely for another. */
+export function endsWithBypass(encoded: Uint8Array): boolean {
+  const start = encoded.length - bypassTail.length;
+  return encoded[start] === bypassTail[0] && bypassTail.compare(encoded, start) === 0;
+}
+
 export function isBypassKey(key: Buffer): boolean {
   return key[0] === bypassesStart[0] && key[1] === bypassesStart[1];
 }

@@ -13,10 +13,16 @@ import {
 import type { Engine, EngineSnapshot, WriteBatch } from "../../engine/engine.ts";
 import { firstChange } from "../../engine/write-batch.ts";
 import { putNewGroup } from "../../multiraft/group-records.ts";
-import { deleteRows, type GroupRange, type StateMachine } from "../../multiraft/state-machine.ts";
+import {
+  type AmendBatch,
+  deleteRows,
+  type GroupRange,
+  type StateMachine,
+} from "../../multiraft/state-machine.ts";
 import { regionFromWire } from "../regions/region-message.ts";
 import {
   decodeRegion,
+  endsWithBypass,
   putBypass,
   putRegion,
   putSafePoint,
@@ -26,6 +32,7 @@ import {
 } from "../store-records.ts";
 import { membersOf } from "./raft-members.ts";
 import { decodeEntry, type MergeStep, mergeStepOf } from "./region-entry.ts";
+import { uncoverRestored } from "./uncover-restored.ts";
 
 export interface ReplicaDeps {
   readonly data: Engine;
@@ -52,6 +59,7 @@ export class RegionReplica implements StateMachine {
   #isFreezing = false;
   /** True once another region has taken the range. The remaining entries must change nothing. */
   isMergedAway = false;
+  amend: AmendBatch | undefined;
 
   /** A null `region` creates an uninitialized peer, which waits for a snapshot. */
   constructor(parts: ReplicaDeps, id: RegionId, region: Region | null) {
@@ -78,6 +86,7 @@ export class RegionReplica implements StateMachine {
     if (region.mergingInto !== undefined) return staleRegion(region);
     if (parts.length > 0) return this.#split(batch, region, parts.map(regionFromWire));
     batch.append(changes);
+    if (endsWithBypass(changes)) this.amend = uncoverRestored.bind(null, this.#parts.data);
     return null;
   }
 
@@ -101,6 +110,7 @@ export class RegionReplica implements StateMachine {
   }
 
   applied(): void {
+    this.amend = undefined;
     if (this.#splitRegions.length > 0)
       this.#parts.splitRegions(this.id, this.#splitRegions.splice(0));
     if (!this.#isFreezing) return;
