@@ -93,12 +93,16 @@ test("a file that an interrupted writer left behind does not hide a missing one"
     assert.match(await refusalOf(log, startTs), /number 1 of store \d+\) is missing/);
   }));
 
-test("a schema change survives the loss of either of its files", () =>
+test("a schema change survives the loss of the whole chain, so that BR still finds its table", () =>
   withLog(async (log) => {
     const startTs = await log.start();
     const commitTs = await log.commit(0, Buffer.from("mDB:1"), "table");
     await log.advance();
     assert.equal(new Set(log.select(startTs, commitTs).map(({ name }) => name)).size, 2);
+    for (const name of log.chainNames) log.files.delete(name);
+    assert.equal(log.select(startTs, commitTs).length, 1);
+    log.truncate(commitTs + 1n);
+    assert.deepEqual(log.select(startTs, commitTs), []);
   }));
 
 test("a damaged log file or checkpoint is refused, with ranges that restore", () =>

@@ -6,7 +6,13 @@ import type { StreamBackupTaskInfo } from "../../proto/brpb.ts";
 import type { LogStorage } from "../backup/storage.ts";
 import type { LogBatch } from "./log-batch.ts";
 import { readBackupMeta, readCheckpoint, readLogStart } from "./log-bounds.ts";
-import { type ChainFile, checkpointFolder, encodeCheckpoint, metadataName } from "./log-chain.ts";
+import {
+  type ChainFile,
+  checkpointFolder,
+  encodeCheckpoint,
+  metadataFolder,
+  metadataName,
+} from "./log-chain.ts";
 import { type SealedFile, sealFile } from "./seal-file.ts";
 import { openTableList } from "./table-list.ts";
 import type { Progress, TaskRecords } from "./task-records.ts";
@@ -25,6 +31,11 @@ export interface LogWriter {
   append(batch: LogBatch, progress: Progress): Promise<void>;
   /** Extends the range that can be restored, if the cluster's checkpoint has advanced. */
   publish(progress: Progress): Promise<void>;
+}
+
+interface SealedBatch {
+  readonly file: SealedFile;
+  readonly schemaCopy: SealedFile | null;
 }
 
 const sharing =
@@ -46,18 +57,24 @@ export async function openLogWriter(
     new Map([...(stored?.heads ?? []), ...heads].map((file) => [file.storeId, file]));
   const tables = await openTableList(storage, storeId);
   /** A retry writes the same files, so it leaves none behind. */
-  const sealed = new WeakMap<LogBatch, SealedFile[]>();
+  const sealed = new WeakMap<LogBatch, SealedBatch>();
   let head = headsOf(await records.progress()).get(storeId) ?? null;
   let publishedTs = latest(task.startTs, (stored?.checkpointTs ?? 0n) - 1n);
 
-  async function seal(batch: LogBatch, floorTs: Timestamp): Promise<SealedFile[]> {
+  async function seal(batch: LogBatch, floorTs: Timestamp): Promise<SealedBatch> {
     const cipher = task.securityConfig?.plaintextDataKey ?? null;
     const options = { storeId, zstd: storage.zstd, cipher, floorTs };
     const file = await sealFile(env, batch.sections, { ...options, previous: head });
-    if (!batch.changesSchema) return [file];
-    // BR restores schemas without a store, which could notice that one is lost, so they are saved twice.
+    if (!batch.changesSchema) return { file, schemaCopy: null };
+    // BR calls a store, which checks the chains, only for the tables that it knows. So their schemas are
+    // also saved outside the chain.
     const schemas = batch.sections.filter(({ tableId }) => tableId === null);
-    return [file, await sealFile(env, schemas, { ...options, previous: file.link })];
+    return { file, schemaCopy: await sealFile(env, schemas, { ...options, previous: null }) };
+  }
+
+  async function write({ metadata, path, pieces }: SealedFile, name: string): Promise<void> {
+    await writeWhole(storage, path, pieces);
+    await writeWhole(storage, name, [metadata]);
   }
 
   return {
@@ -68,14 +85,14 @@ export async function openLogWriter(
       const files =
         sealed.get(batch) ?? (await seal(batch, latest(task.startTs, progress.publishedTs)));
       sealed.set(batch, files);
-      for (const { link, metadata, path, pieces } of [...files]) {
-        await writeWhole(storage, path, pieces);
-        await writeWhole(storage, metadataName(link), [metadata]);
-        signal.throwIfAborted();
-        await records.putHead(link);
-        head = link;
-        files.shift();
+      const { file, schemaCopy } = files;
+      await write(file, metadataName(file.link));
+      if (schemaCopy !== null) {
+        await write(schemaCopy, `${metadataFolder}schemas/${schemaCopy.link.digest}.meta`);
       }
+      signal.throwIfAborted();
+      await records.putHead(file.link);
+      head = file.link;
     },
     async publish(progress) {
       const checkpointTs = earliest(progress.flushedTs, task.endTs);
