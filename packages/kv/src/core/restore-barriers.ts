@@ -1,5 +1,7 @@
-// The GC barriers of BR's log restore. They never expire, because BR may resume at any time, and then
-// does not repeat the deletions that it has already sent.
+// The GC barriers of BR's log restore.
+
+/** BR leaves its barriers behind when it fails, so that it can resume. They expire after this long. */
+export const logRestoreHoldMs = 7 * 86_400_000;
 
 export const logRestoreBarriers = {
   /** It stands from the first `Apply` to `ClearFiles`. */

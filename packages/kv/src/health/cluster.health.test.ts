@@ -190,7 +190,7 @@ test("a safe point is stuck only if a client collects, and the finding names its
 
 test("a log restore that has held the safe point for a day is a finding, also in a new cluster", () =>
   withCluster(async ({ call, expect, pass, pd }) => {
-    await pd.restores?.holdSafePoint("br-restore-point");
+    await pd.restores?.holdSafePoint("br-restore-point", 7 * dayMs);
     await expect();
     await pass(2 * dayMs);
     const [held] = await expect("warning kv-safe-point-stuck br-restore-point");

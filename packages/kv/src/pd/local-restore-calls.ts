@@ -2,7 +2,7 @@
 
 import { IoError } from "@sampan/env";
 import { restoreMarksOf } from "../core/index.ts";
-import type { RestoreCalls } from "../timestamps/restore-calls.ts";
+import { holdRenewalMs, type RestoreCalls } from "../timestamps/restore-calls.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import type { GcApiDeps } from "./gc-api.ts";
 import { timestampAfter } from "./reset-timestamp.ts";
@@ -16,10 +16,11 @@ export function localRestoreCalls(
     unfinishedRestore: async () =>
       restoreMarksOf(standing().map(({ id }) => id))[0]?.backupId ?? null,
     restores: {
-      async holdSafePoint(id) {
+      async holdSafePoint(id, forMs, at) {
         const held = standing().find((barrier) => barrier.id === id);
-        if (held !== undefined) return held.timestamp;
-        const barrier = { id, timestamp: safePoints.txn, expiresAtMs: null };
+        const barrier = { id, timestamp: at ?? safePoints.txn, expiresAtMs: time.expiryMs(forMs) };
+        if (held?.expiresAtMs != null && held.expiresAtMs > barrier.expiresAtMs - holdRenewalMs)
+          return held.timestamp;
         const outcome = await safePoints.setBarrier(barrier, time.passedMs());
         if (outcome !== "set")
           throw new IoError("busy", `cannot hold the GC safe point: ${outcome}`);

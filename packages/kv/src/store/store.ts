@@ -254,7 +254,7 @@ export async function createStore(
   const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
   const files = options.backups ?? noBackups;
   const backups = { ...files, apiVersion, raw, regions, scheduler, serveRegion };
-  const backup = new BackupService(env, { ...backups, keyMode, clusterId: placement.clusterId });
+  const backup = new BackupService(env, { ...backups, keyMode, placement });
   const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);
   const restores = { ...backups, dispatcher, placement, isDiskFull };
   const restorer = new Restorer(env, restores);

@@ -28,12 +28,14 @@ import type { Draft } from "../../proto/codec.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
 import type { Rejected } from "../commands.ts";
+import type { PlacementDriver } from "../placement.ts";
 import { checkLeaderAfter, clipRange, type KeyRange } from "../regions/region-guard.ts";
 import type { StoreRegions } from "../store-regions.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
 import type { KeyLock } from "../transactional/read-times.ts";
 import { walkStoredLocks } from "../transactional/stored-locks.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
+import { holdForBackup } from "./backup-hold.ts";
 import { type BackupRows, type FileRows, readBackupRows } from "./backup-rows.ts";
 import { createFileCipher, ivBytes } from "./cipher.ts";
 import { Refusal, type ServeRegion, wireApiVersions } from "./own-requests.ts";
@@ -44,7 +46,7 @@ export interface BackupServiceDeps extends BackupDeps, RawBackupDeps {
   readonly regions: StoreRegions;
   readonly scheduler: TxnScheduler;
   readonly serveRegion: ServeRegion;
-  readonly clusterId: bigint;
+  readonly placement: Pick<PlacementDriver, "clusterId" | "restores">;
 }
 
 type Response = Draft<BackupResponse>;
@@ -123,7 +125,8 @@ export class BackupService {
   }
 
   async *#backUp(request: BackupRequest, signal: AbortSignal): AsyncIterable<Response> {
-    const { clusterId: current, regions, scheduler } = this.#deps;
+    const { placement, regions, scheduler } = this.#deps;
+    const current = placement.clusterId;
     const { clusterId, endVersion, rateLimit, startVersion, subRanges } = request;
     if (clusterId !== 0n && clusterId !== current) {
       const msg = `cannot back up: this store is in cluster ${current}, not ${clusterId}`;
@@ -140,6 +143,8 @@ export class BackupService {
     const limiter = new RateLimiter(this.#env.clock, rateLimit === 0n ? null : Number(rateLimit));
     const storage = await this.#deps.openStorage(request.storageBackend);
     const job: Job = { request, mode, timestamp: now, storage, limiter, signal };
+    const ended = new AbortController();
+    void holdForBackup(this.#env, placement, request, AbortSignal.any([signal, ended.signal]));
     try {
       for (const { startKey, endKey } of subRanges.length > 0 ? subRanges : [request]) {
         const boundary = (key: Key) => encodeRegionKey(regions.coding(mode), key);
@@ -151,6 +156,7 @@ export class BackupService {
         }
       }
     } finally {
+      ended.abort();
       storage.close();
     }
   }

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { composeTimestamp, encodeWrite, newRollback } from "../../core/index.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import { PD } from "../../proto/pdpb.ts";
 import type { LogEntry } from "../log-backup/log-file.ts";
 import { call } from "../testing/store-world.ts";
+import { remoteRestoreCalls } from "./remote-restore-calls.ts";
 import { commit, entry, type LogTarget, long, withLogTarget } from "./testing/log-target.ts";
 
 async function write({ cluster }: LogTarget, key: string, value: string | null): Promise<string> {
@@ -73,6 +75,57 @@ test("a restored row survives on a replica that still had a later deletion", () 
     await back;
     await target.collect();
     await target.assertStored(["b1@20=restored"]);
+  }));
+
+test("a replica that applies a collected deletion late shows the restored row without another GC", () =>
+  withLogTarget(1, async (target) => {
+    const { cluster } = target;
+    await write(target, "b1", "of a client");
+    const leader = await cluster.leader();
+    const late = cluster.stores.find((store) => store !== leader) ?? assert.fail();
+    cluster.deaf = late.id;
+    await write(target, "b1", null);
+    await target.collect();
+    await target.apply(target.section("write", [commit("a1", 20n, "restored")]));
+    await target.apply(target.section("write", [commit("a1", 30n, null)]));
+    Object.assign(cluster.pd ?? assert.fail(), { safePoint: async () => 0n });
+    cluster.deaf = 0;
+    await cluster.world.env.clock.sleep(5_000);
+    await target.assertStored(["b1@30 delete", "b1@20=restored"]);
+  }));
+
+test("a restore cannot resume once GC has removed its deletions, but another can start", () =>
+  withLogTarget(1, async (target) => {
+    await target.apply(target.section("write", [commit("a1", 30n, null)]));
+    await target.cluster.stores[0]?.running?.store.setGcEnabled?.(true);
+    await target.collect();
+    const older = target.section("write", [commit("a1", 20n, "deleted")]);
+    for (let attempt = 0; attempt < 2; attempt++) {
+      await assert.rejects(target.apply(older), {
+        status: "failed-precondition",
+        message: /cannot resume/,
+      });
+    }
+    await target.assertStored([]);
+    await target.apply({ ...older, restoreTs: 25n });
+  }));
+
+test("an abandoned restore holds the safe point for a week", () =>
+  withLogTarget(1, async (target) => {
+    await target.cluster.stores[0]?.running?.store.setGcEnabled?.(false);
+    await target.apply(target.section("write", [commit("a1", 20n, "v")]));
+    const pd = target.cluster.transport().connect("pd.test:2379").client(PD);
+    const header = { clusterId: target.cluster.pd?.clusterId ?? 0n };
+    const { gcState } = await pd.GetGCState({ header });
+    const days = gcState?.gcBarriers.map(({ ttlSeconds }) =>
+      Math.round(Number(ttlSeconds) / 86_400),
+    );
+    assert.deepEqual(days, [7, 7]);
+
+    const remote = remoteRestoreCalls((send) => send({ pd, header }, new AbortController().signal));
+    for (const forMs of [60_000, 600_000]) await remote.holdSafePoint("renewed", forMs);
+    const barriers = (await pd.GetGCState({ header })).gcState?.gcBarriers;
+    assert.equal(barriers?.find(({ barrierId }) => barrierId === "renewed")?.ttlSeconds, 600n);
   }));
 
 test("the value of a superseded version is not kept, whether it comes before or after its record", () =>

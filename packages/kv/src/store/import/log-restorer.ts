@@ -3,7 +3,6 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { Semaphore, SingleFlight } from "@sampan/env/async";
-import { logRestoreBarriers } from "../../core/restore-barriers.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { ApplyRequest, ApplyResponse, KVMeta } from "../../proto/import-sstpb.ts";
@@ -14,7 +13,8 @@ import type { KeyRange } from "../regions/region-guard.ts";
 import { type Section, selectEntries } from "./log-entries.ts";
 import { writeLogEntries } from "./log-writer.ts";
 import { statusOf } from "./restore-errors.ts";
-import { ledRange, restoreCallsOf } from "./restore-writer.ts";
+import { holdForReplay } from "./restore-hold.ts";
+import { ledRange } from "./restore-writer.ts";
 import type { RestorerDeps } from "./restorer.ts";
 
 /** A section is verified as a whole before it is used. Further ones wait, and a larger one runs alone. */
@@ -69,9 +69,10 @@ export class LogRestorer {
     // The span of a section of values starts before that of the restore.
     const writes = sections.find(({ meta }) => meta.cf === "write");
     if (writes !== undefined) await this.#checkOnce(replay, writes.meta);
-    const heldAt = await restoreCallsOf(this.#deps.placement).holdSafePoint(
-      logRestoreBarriers.files,
-    );
+    const filled = sections.filter(({ meta }) => !emptySha256.equals(meta.sha256));
+    if (filled[0] === undefined) return null;
+    // The sections of a request are of one table.
+    const heldAt = await holdForReplay(this.#deps.placement, filled[0]);
     const replaySection = async (section: Section): Promise<Draft<RegionError> | null> => {
       const content = await read(replay, section.meta);
       for await (const entries of selectEntries(clock, content, section, range)) {
@@ -81,9 +82,8 @@ export class LogRestorer {
       }
       return null;
     };
-    for (const section of sections) {
-      const { length, rangeLength, sha256 } = section.meta;
-      if (emptySha256.equals(sha256)) continue;
+    for (const section of filled) {
+      const { length, rangeLength } = section.meta;
       const bytes = length === 0n ? sectionsBytesMax : Number(length + rangeLength);
       const weight = Math.min(Math.max(bytes, sectionBytesMin), sectionsBytesMax);
       const error = await this.#memory.run(weight, () => replaySection(section), { signal });

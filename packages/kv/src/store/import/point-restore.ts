@@ -1,7 +1,7 @@
 // The store's entry points for `br restore point`. The code behind them is loaded on first use.
 
 import type { Env } from "@sampan/env";
-import { logRestoreBarriers } from "../../core/restore-barriers.ts";
+import { logRestoreBarriers, logRestoreHoldMs } from "../../core/restore-barriers.ts";
 import type { ImportSST } from "../../proto/import-sstpb.ts";
 import type { Handlers } from "../../rpc/handlers.ts";
 import type { Admission } from "../admission.ts";
@@ -10,6 +10,7 @@ import type { StoreMode } from "../key-mode/store-mode.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { LogRestorer } from "./log-restorer.ts";
+import { finishReplay } from "./restore-hold.ts";
 import { restoreCallsOf } from "./restore-writer.ts";
 import type { RestorerDeps } from "./restorer.ts";
 
@@ -31,7 +32,7 @@ export function logRestoreHandlers(
     },
     // BR sends this once every file is applied.
     async ClearFiles() {
-      await restoreCallsOf(deps.placement).releaseSafePoint(logRestoreBarriers.files);
+      await finishReplay(deps.placement);
       return {};
     },
   };
@@ -40,7 +41,7 @@ export function logRestoreHandlers(
 /** Enabling GC also gives up a log restore that has failed. */
 export async function setGcEnabled(placement: PlacementDriver, isEnabled: boolean): Promise<void> {
   const calls = restoreCallsOf(placement);
-  if (!isEnabled) await calls.holdSafePoint(logRestoreBarriers.setting);
+  if (!isEnabled) await calls.holdSafePoint(logRestoreBarriers.setting, logRestoreHoldMs);
   else for (const id of Object.values(logRestoreBarriers)) await calls.releaseSafePoint(id);
 }
 

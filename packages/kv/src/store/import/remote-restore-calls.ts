@@ -4,29 +4,28 @@ import { IoError } from "@sampan/env";
 import { composeTimestamp } from "../../core/index.ts";
 import type { PD } from "../../proto/pdpb.ts";
 import type { Client } from "../../rpc/client.ts";
-import type { RestoreCalls } from "../../timestamps/restore-calls.ts";
+import { holdRenewalMs, type RestoreCalls } from "../../timestamps/restore-calls.ts";
 
 interface Leader {
   readonly pd: Client<typeof PD.methods>;
   readonly header: { readonly clusterId: bigint };
 }
 
-const foreverSeconds = 2n ** 63n - 1n;
-
 export function remoteRestoreCalls(
   reach: <Reply>(call: (leader: Leader, signal: AbortSignal) => Promise<Reply>) => Promise<Reply>,
 ): RestoreCalls {
   return {
-    async holdSafePoint(barrierId) {
+    async holdSafePoint(barrierId, forMs, at) {
       const { gcState } = await reach(({ header, pd }, signal) =>
         pd.GetGCState({ header }, { signal }),
       );
       const held = gcState?.gcBarriers.find((barrier) => barrier.barrierId === barrierId);
-      if (held !== undefined) return held.barrierTs;
+      if (held !== undefined && Number(held.ttlSeconds) * 1000 > forMs - holdRenewalMs)
+        return held.barrierTs;
       const barrier = {
         barrierId,
-        barrierTs: gcState?.txnSafePoint ?? 0n,
-        ttlSeconds: foreverSeconds,
+        barrierTs: at ?? gcState?.txnSafePoint ?? 0n,
+        ttlSeconds: BigInt(Math.ceil(forMs / 1000)),
       };
       const reply = await reach(({ header, pd }, signal) =>
         pd.SetGCBarrier({ header, ...barrier }, { signal }),

@@ -19,7 +19,7 @@ export interface RestoreWriterDeps {
   readonly regions: StoreRegions;
   readonly scheduler: TxnScheduler;
   readonly serveRegion: ServeRegion;
-  readonly placement: Pick<PlacementDriver, "restores" | "timestamp">;
+  readonly placement: Pick<PlacementDriver, "etcd" | "restores" | "timestamp">;
 }
 
 /** Long enough for a region that has just split off to elect its leader. */
