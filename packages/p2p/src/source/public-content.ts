@@ -44,6 +44,8 @@ export function imageKey(image: ImageName): string {
   return `${canonicalName(image)} ${image.isBlob ? "blob" : "manifest"} ${image.digest}`;
 }
 
+type Check = () => Promise<void>;
+
 export interface PublicContentOptions {
   /** How long content is served after its registry last served it. Null turns recording off. */
   readonly maxAgeMs: number | null;
@@ -68,7 +70,8 @@ export class PublicContent {
   readonly #options: PublicContentOptions;
   /** Least recently confirmed first. */
   readonly #records = new Map<string, PublicRecord>();
-  readonly #hidden = new Set<string>();
+  /** The repositories that are being checked, each with the check that runs next. */
+  readonly #hidden = new Map<string, Check | null>();
   #contentBytes = 0;
 
   /** Without a store, the records last as long as the process. */
@@ -169,12 +172,20 @@ export class PublicContent {
     return images.sort((a, b) => Number(a.isBlob) - Number(b.isBlob));
   }
 
-  /** Serves nothing of the repository until `check` ends. Skips it if another check is running. */
-  async whileHidden(of: Repository, check: () => Promise<void>): Promise<void> {
+  /** Serves nothing of the repository until `check` ends. If another check runs, it waits or is skipped. */
+  async whileHidden(of: Repository, check: Check, ifBusy: "wait" | "skip"): Promise<void> {
     const name = canonicalName(of);
-    if (this.#hidden.has(name)) return;
-    this.#hidden.add(name);
-    await check().finally(() => this.#hidden.delete(name));
+    const isBusy = this.#hidden.has(name);
+    if (!isBusy || ifBusy === "wait") this.#hidden.set(name, check);
+    if (isBusy) return;
+    try {
+      for (let next = this.#hidden.get(name); next; next = this.#hidden.get(name)) {
+        this.#hidden.set(name, null);
+        await next();
+      }
+    } finally {
+      this.#hidden.delete(name);
+    }
   }
 
   /** Deletes the records of the refused tag or digest. See public-recheck.ts for the other images. */

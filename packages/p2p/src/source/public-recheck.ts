@@ -32,7 +32,7 @@ export function recheck(
   of: Repository,
   wasPublic: boolean,
 ): Promise<void> {
-  return content.whileHidden(of, async () => {
+  const check = async (): Promise<void> => {
     const images = content.images(of);
     const served = new Set<PublicImage>();
     for (const [at, image] of images.entries()) {
@@ -44,5 +44,6 @@ export function recheck(
     }
     if (served.size === 0) content.removeRepository(of);
     else for (const image of images) if (!served.has(image)) content.removeImage(image);
-  });
+  };
+  return content.whileHidden(of, check, wasPublic ? "wait" : "skip");
 }

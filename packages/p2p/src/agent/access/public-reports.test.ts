@@ -189,6 +189,21 @@ for (const isAlone of [false, true]) {
   });
 }
 
+scenario("a denial during the check of a miss causes another check", async (scene) => {
+  await scene.addDenied(["one", "two"]);
+  await scene.stopSupernodes();
+  await scene.publish("team/a");
+  const { manifest } = scene.source;
+  scene.source.manifest = async (wanted, signal) => {
+    if (wanted.isProbe) await scene.clock.sleep(5_000);
+    return manifest(wanted, signal);
+  };
+  for (const tag of ["missing", "one"]) equal(await hasImage(scene.a, tag), false);
+  await scene.clock.sleep(minuteMs);
+  deepEqual(await scene.servedInOutage(), names);
+  equal(await hasImage(scene.a, "two"), false);
+});
+
 scenario("a blob without its manifest is probed as a blob", async (scene) => {
   const path = `blobs/${scene.source.putBlob("team/a", contentOf("blob"))}`;
   const { find } = scene.source;
