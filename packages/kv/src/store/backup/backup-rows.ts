@@ -29,6 +29,8 @@ export interface RowSource {
 export interface RowSelection extends KeyRange {
   readonly startVersion: Timestamp;
   readonly endVersion: Timestamp;
+  /** True if rows may have been restored after `startVersion`, which their timestamps do not show. */
+  readonly includesRestored: boolean;
   /** The files end with the row at which they hold this many bytes. */
   readonly bytesMax: number;
 }
@@ -60,7 +62,7 @@ export async function readBackupRows(
   selection: RowSelection,
 ): Promise<BackupRows> {
   const { clock, engine, snapshot, sstFiles } = source;
-  const { bytesMax, end, endVersion, start, startVersion } = selection;
+  const { bytesMax, end, endVersion, includesRestored, start, startVersion } = selection;
   const values = emptyFile(sstFiles, "default");
   const writes = emptyFile(sstFiles, "write");
   const result = (next: Key | null): BackupRows => {
@@ -89,14 +91,14 @@ export async function readBackupRows(
       const write = decodeWrite(record);
       if (!version.ok || !write.ok) throw malformed(name);
       const { key, timestamp: commitTs } = version.value;
-      const { gcFence, shortValue, startTs, type } = write.value;
+      const { gcFence, restoredAbove, shortValue, startTs, type } = write.value;
       if (commitTs > endVersion || (type !== "put" && type !== "delete")) continue;
       if (bytes >= bytesMax) return result(Buffer.from(key));
       decided = Buffer.from(encodedKey);
       // The commit that the fence names should be visible but was collected, so it was a delete.
       const isFenced = gcFence !== null && gcFence !== 0n && gcFence <= endVersion;
-      if (isFenced || commitTs <= startVersion || (type === "delete" && startVersion === 0n))
-        continue;
+      const isNew = commitTs > startVersion || (includesRestored && restoredAbove !== undefined);
+      if (isFenced || !isNew || (type === "delete" && startVersion === 0n)) continue;
 
       writes.builder.add(name, encodeWrite(newWrite(type, startTs, shortValue)));
       bytes += name.length + record.length;

@@ -186,6 +186,15 @@ test("an incremental backup replaces and deletes rows of a full one, even below 
     }
   }));
 
+test("an incremental backup has the rows that were restored since its start, at older timestamps", () =>
+  withBackups(async (world) => {
+    await put(world, 10n, { a1: "one", a2: "two", new3: "unchanged" });
+    await restore(world, await filesOf(world, { endVersion: 15n }));
+    const subRanges = [{ startKey: bytes("new"), endKey: bytes("new~") }];
+    const [file] = await filesOf(world, { subRanges, startVersion: 500n, endVersion: 1_001n });
+    assert.equal(file?.totalKvs, 2n);
+  }));
+
 test("restored rows keep their timestamps, unless BR names one or the key has a newer version", () =>
   withBackups(async (world) => {
     await put(world, 10n, { a1: "one", a2: "two" });

@@ -15,6 +15,7 @@ import {
   type KeyMode,
   type Region,
   type Timestamp,
+  timestampMax,
 } from "../../core/index.ts";
 import type { SstCompression } from "../../engine/sst-files.ts";
 import {
@@ -258,7 +259,7 @@ export class BackupService {
     context: Context,
     range: KeyRange,
   ): Promise<Scan | Refusal> {
-    const { engine, regions, safePoint, times } = this.#deps.scheduler;
+    const { applier, engine, regions, safePoint, times } = this.#deps.scheduler;
     const { endVersion, startVersion } = request;
     const contains = (key: Key) =>
       Buffer.compare(key, range.start) >= 0 &&
@@ -285,7 +286,15 @@ export class BackupService {
         },
       );
       if (locks.length > 0) return { locks };
-      const selection = { ...range, startVersion, endVersion, bytesMax: pairBytesMax };
+      const includesRestored =
+        startVersion > 0n && (await applier.bypasses.last(async () => timestampMax)) > startVersion;
+      const selection = {
+        ...range,
+        startVersion,
+        endVersion,
+        includesRestored,
+        bytesMax: pairBytesMax,
+      };
       return { ...(await readBackupRows(source, selection)), range };
     } finally {
       snapshot.release();
