@@ -21,6 +21,8 @@ export interface ClusterState {
   /** The kind of keys that an API V1 cluster has besides its own. */
   readonly strayKeys?: KeyMode | null;
   readonly logBackups?: readonly LogBackupState[];
+  /** The ID of the backup whose restore has begun and not finished. */
+  readonly unfinishedRestore?: string | null;
   readonly mutes: readonly Mute[];
   /** Set if PD lacks the endpoint. Replicas, slow disks, safe points and mutes are then unknown. */
   readonly isPartial?: true;

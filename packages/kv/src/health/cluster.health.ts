@@ -294,6 +294,24 @@ const gcBlocked = stateCheck(
   },
 );
 
+const restoreUnfinished = stateCheck(
+  {
+    name: "kv-restore-unfinished",
+    severity: "error",
+    description: "A restore is running or was interrupted, so the cluster rejects clients.",
+    remedy: "Wait for the restore, run it again, or abandon it.",
+  },
+  (state) => {
+    const id = state.unfinishedRestore;
+    if (id == null) return [];
+    const message = `The cluster rejects clients until the restore of backup ${id} has finished.`;
+    const remedy =
+      `If it was interrupted, run ${command(state, `kv restore SOURCE --backup ${id}`)}. ` +
+      `To serve only the keys written so far, run ${command(state, "kv restore --abandon")}.`;
+    return [{ object: id, message, remedy }];
+  },
+);
+
 const certificateExpiry: ClusterCheck = {
   name: "kv-certificate-expiry",
   severity: "error",
@@ -331,6 +349,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   safePointStuck,
   gcBlocked,
   ...logBackupChecks,
+  restoreUnfinished,
   mixedKeys,
   certificateExpiry,
 ];

@@ -1,11 +1,12 @@
-// The findings of both kinds of log backup appear and clear, and the hold stops every collector.
+// The findings of log backups and restores appear and clear, and the hold stops every collector.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Env } from "@sampan/env";
 import { bindChecks, runChecks } from "@sampan/env/health";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { endProgress, openClusterAccess, reportProgress } from "../backup/index.ts";
+import { abandonRestore, endProgress, openClusterAccess, reportProgress } from "../backup/index.ts";
+import { claimCluster } from "../backup/restore-target.ts";
 import { createHandlerTransport, openNode } from "../client/testing/index.ts";
 import { savedSafePointKey } from "../client/txn-store/safe-point.ts";
 import { createSafePointApi } from "../client/txn-store/safe-point-api.ts";
@@ -15,7 +16,7 @@ import { createMemoryEngine } from "../engine/memory.ts";
 import { StreamBackupError, StreamBackupTaskInfo } from "../proto/brpb.ts";
 import { KV } from "../proto/etcdserverpb.ts";
 import { PD } from "../proto/pdpb.ts";
-import { logBackupChecks } from "./log-backup.health.ts";
+import { clusterChecks } from "./cluster.health.ts";
 import { stateRequest } from "./state-reader.ts";
 
 const destination = "/backups/kv";
@@ -27,7 +28,8 @@ async function openCluster(env: Env) {
   const transport = createHandlerTransport((to) => (to === "pd:2379" ? node.pd : node.store));
   const access = await openClusterAccess(env, { transport }, { endpoints: ["pd:2379"] });
   const state = async () => JSON.parse((await node.page(stateRequest)).body);
-  const checks = bindChecks({ clock, state, certificateOf: async () => null }, logBackupChecks);
+  const relevant = clusterChecks.filter(({ name }) => /log-backup|restore/.test(name));
+  const checks = bindChecks({ clock, state, certificateOf: async () => null }, relevant);
   const etcd = transport.connect("pd:2379").client(KV);
   return {
     env,
@@ -166,3 +168,11 @@ for (const [name, collect] of Object.entries(collectors)) {
       equal(await hasPassedAfter(10), true);
     }));
 }
+
+test("an unfinished restore is reported until it is abandoned", () =>
+  withCluster(async ({ access, env, expect }) => {
+    await claimCluster(env, access, "monday");
+    match(await expect("error unfinished"), /kv restore SOURCE --backup monday.*--abandon/);
+    await abandonRestore(env, access, async () => {});
+    await expect();
+  }));

@@ -126,5 +126,5 @@ function commandsOf({ kind, name }: LogBackupState, state: ClusterState) {
   const own = (flag: string) => command(state, `kv backup ${shellWord(name)} ${flag}`);
   return kind === "br"
     ? { resume: br("resume"), end: br("stop") }
-    : { resume: `${own("--continuous")} as before`, end: own("--end-continuous") };
+    : { resume: `${own("--continuous")} with its other flags`, end: own("--end-continuous") };
 }

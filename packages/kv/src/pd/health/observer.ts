@@ -8,6 +8,7 @@ import {
   peerCount,
   physicalMs,
   type Region,
+  restoreMarksOf,
   type Timestamp,
 } from "../../core/index.ts";
 import { isLogRestoreBarrier } from "../../core/restore-barriers.ts";
@@ -76,6 +77,7 @@ export function createObserver(
     const present = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
     const stores = present.map((store) => storeState(deps, store));
     const members = memberStates(deps.members(), Math.round(clock.now() - nowMs()));
+    const [mark] = restoreMarksOf(safePoints.barriers(deps.time.passedMs()).map(({ id }) => id));
     return {
       nowMs: nowMs(),
       members,
@@ -83,6 +85,7 @@ export function createObserver(
       regions: regionStates(deps, stores),
       gc: gcState(),
       logBackups: logBackupStates(deps),
+      unfinishedRestore: mark?.backupId ?? null,
       strayKeys: deps.facts.strayMode,
     };
   };
