@@ -67,7 +67,9 @@ export async function list(terminal: Terminal, text: string, options: StoredOpti
     ];
   });
   printTable(terminal, ["ID", "STATE", "TIME", "VERSION", "ENCRYPTED", "BLOBS", "SIZE"], rows);
-  if (logs !== null) terminal.out(`\n${describeRanges(mergeRanges(logs.spans)).join("\n")}\n`);
+  if (logs === null) return;
+  terminal.out(`\n${describeRanges(mergeRanges(logs.spans)).join("\n")}\n`);
+  terminal.err("to check that no file is missing or damaged, run `sampan backup verify`\n");
 }
 
 export async function verify(terminal: Terminal, text: string, options: StoredOptions) {

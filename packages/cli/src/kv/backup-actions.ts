@@ -142,7 +142,7 @@ export async function restore(
       try {
         if (options.backup === undefined && (await listLogIds(destination)).length > 0) {
           line.warn(
-            "restoring the newest full backup without the log after it; for that, add --to latest",
+            "restoring only the newest full backup; --to latest would add the commits after it",
           );
         }
         return await withCluster(env, terminal, options, (cluster) => write(reader, cluster));

@@ -1,6 +1,6 @@
 // The actions of `sampan kv backup --continuous` and `--end-continuous`.
 
-import { openDestination } from "@sampan/backup";
+import { type Destination, listBackups, openDestination } from "@sampan/backup";
 import { isLogRunning, type Notice, runContinuousBackup } from "@sampan/backup/log";
 import { type Env, IoError, unreachable } from "@sampan/env";
 import { endLog, openLogSource } from "@sampan/kv/backup";
@@ -47,6 +47,7 @@ export async function backUpContinuously(
     { access, interrupted: "interrupted" },
     ({ env, destination, signal }) =>
       withCluster(env, terminal, options, async (cluster) => {
+        if (access.passphrase === null) await refuseIfEncrypted(destination, access.name);
         const source = await openLogSource(
           env,
           cluster,
@@ -75,6 +76,22 @@ export async function backUpContinuously(
     );
   terminal.out(
     `stopped: ${end}; run the command again to resume, or with --end-continuous to end it\n`,
+  );
+}
+
+/** A restart with a forgotten flag must not copy the whole cluster unencrypted. */
+async function refuseIfEncrypted(destination: Destination, name: string): Promise<void> {
+  const entries = await listBackups(destination).catch((error: unknown) => {
+    // The backup itself reports a destination that is down, and waits for it.
+    if (!(error instanceof IoError)) throw error;
+    return [];
+  });
+  const complete = entries.filter((entry) => entry.status === "complete");
+  if (complete.at(-1)?.encrypted !== true) return;
+  throw new CommandFailure(
+    `the newest backup in ${name} is encrypted; set --backup-passphrase-file, or choose another ` +
+      "destination for unencrypted backups",
+    2,
   );
 }
 
@@ -121,10 +138,19 @@ export async function endContinuous(
   if (
     !(await withCluster(env, terminal, options, (cluster) => endLog(env, cluster, access.name)))
   ) {
-    throw new CommandFailure(`the cluster has no ${what}; check the destination`);
+    const others = await listDestinations(terminal, options);
+    const hint = others.length === 0 ? "" : `, only to ${others.join(" and ")}`;
+    throw new CommandFailure(`the cluster has no ${what}${hint}`);
   }
   if (options.json === true) return printJson(terminal, { ended: access.name });
   terminal.out(`ended the ${what}; its backups and log can still be restored\n`);
+}
+
+async function listDestinations(terminal: Terminal, options: ContinuousOptions): Promise<string[]> {
+  const { status, text } = await callPd(terminal, options, { method: "GET", path: "health/state" });
+  if (status !== 200) return [];
+  const { logBackups = [] } = JSON.parse(text) as { logBackups?: { kind: string; name: string }[] };
+  return logBackups.filter(({ kind }) => kind === "continuous").map(({ name }) => name);
 }
 
 /** A backup must be able to end after its destination is gone. */

@@ -1,5 +1,6 @@
 // `sampan kv backup` and `sampan kv restore`. The actions load on first use.
 
+import { existsSync } from "node:fs";
 import { parseDuration } from "@sampan/env/parse";
 import type { Command } from "commander";
 import { addAccess, addKeep } from "../backup/backup.ts";
@@ -40,9 +41,11 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
     .option("-q, --quiet", "print the ID only");
   addAccess(addClusterOptions(backup, { withKeyspace: false }), { withPassphrase: true })
     .addHelpText("after", backupExamples)
-    .action((location: string, options: ContinuousOptions) =>
-      runBackup(terminal, location, options),
-    );
+    .allowExcessArguments()
+    .action((location: string, options: ContinuousOptions) => {
+      checkArguments(backup.args);
+      return runBackup(terminal, location, options);
+    });
 
   const restore = kv
     .command("restore")
@@ -58,7 +61,7 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
       "restore a continuous backup to a time (UTC unless it has a zone), a TSO or `latest`",
       parseWantedTime,
     )
-    .option("--backup <ID>", "the backup to restore [default: the newest]")
+    .option("--backup <ID>", "the full backup to restore [default: the newest]")
     .option("--txn", "restore the transactional keys of an API V1 backup that has both kinds")
     .option("--raw", "restore the raw keys of an API V1 backup that has both kinds")
     .option("--abandon", "give up an unfinished restore, and serve the keys written so far")
@@ -77,6 +80,29 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
       if (location === undefined) await abandon(terminal, options);
       else await restore(terminal, location, options);
     });
+}
+
+/** Words that look like subcommands, with the command that was probably meant. */
+const mistakenVerbs = new Map([
+  ["list", "sampan backup list DESTINATION"],
+  ["verify", "sampan backup verify DESTINATION"],
+  ["delete", "sampan backup delete"],
+  ["create", "sampan kv backup DESTINATION"],
+  ["status", "sampan doctor --pd ADDRESS"],
+  ["stop", "sampan kv backup DESTINATION --end-continuous"],
+]);
+
+/** Keeps `kv backup list` from copying the cluster to a new directory of that name. */
+function checkArguments([first = "", ...others]: readonly string[]): void {
+  const meant = mistakenVerbs.get(first);
+  if (meant !== undefined && (others.length > 0 || !existsSync(first))) {
+    throw new CommandFailure(
+      `"${first}" is not a subcommand; use \`${meant}\`, or write ./${first} for a directory`,
+      2,
+    );
+  }
+  if (others.length > 0)
+    throw new CommandFailure("too many arguments; expected one destination", 2);
 }
 
 async function runBackup(

@@ -105,6 +105,8 @@ export async function withClient<Value>(
     if (code === null) throw error;
     const why = errorMessage(error);
     if (code === "unavailable") {
+      const { unfinishedRestoreMessage } = await import("@sampan/kv/core");
+      if (why.includes(unfinishedRestoreMessage)) throw new CommandFailure(why, 3);
       const way = "check the stores with `sampan kv cluster status`";
       throw new CommandFailure(`${why}; ${way}, and ${afterLoss}`, 3);
     }

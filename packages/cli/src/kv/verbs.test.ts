@@ -168,6 +168,27 @@ test("kv keyspace: keyspaces are created and listed, and a taken or bad name fai
   assert.match(await page.text(), /"next_page_token":"1"/);
 });
 
+test("kv backup: a word that looks like a subcommand is not taken for a destination", async () => {
+  assert.match((await kv("backup", "list")).err, /use `sampan backup list/);
+  assert.match((await kv("backup", "verify", root)).err, /use `sampan backup verify/);
+  assert.match((await kv("backup", root, root)).err, /too many arguments/);
+});
+
+test("kv backup: a continuous backup stays encrypted, and ends only by its own name", async () => {
+  const directory = join(root, "continuous");
+  const environment = { SAMPAN_BACKUP_PASSPHRASE: "a passphrase for this test" };
+  const terminal = createTestTerminal({ environment });
+  const ended = main(["kv", "backup", directory, "--continuous", "--pd", pd], terminal);
+  await Promise.race([terminal.printed("created backup"), ended]);
+  terminal.stop();
+  assert.equal(await ended, 0, terminal.errors());
+
+  assert.match((await kv("backup", directory, "--continuous")).err, /is encrypted; set --backup/);
+  const { err } = await kv("backup", join(root, "other"), "--end-continuous");
+  assert.ok(err.includes(`only to ${directory}`), err);
+  assert.equal((await kv("backup", directory, "--end-continuous")).code, 0);
+});
+
 test("kv: with a stray raw key, commands use the cluster's own kind, and a backup has both", async () => {
   await kv("put", "own", "1", "--txn");
   node.terminal.stop();
