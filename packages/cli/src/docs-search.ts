@@ -55,6 +55,8 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/\b(enospc|no space left on device)\b/g, "disk full"],
   [/\b(eaddrinuse|address already in use|in use by another program)\b/g, "port in use"],
   [/\b(air.?gap(ped)?|closed network|(without|no) internet( access)?)\b/g, "offline"],
+  [/\b(pitr|point.in.time recovery)\b/g, "restore point in time"],
+  [/\b(accident(al(ly)?)?|mistakenly)\b/g, "mistake"],
   [/\bssl\b/g, "tls"],
   [/\bcerts?\b/g, "certificate"],
   [/\bk8s\b/g, "kubernetes"],

@@ -54,6 +54,8 @@ test("a search shows the answer, and the command that prints its section", async
       'Get "https://10.1.2.3/v2/": http: server gave HTTP response to HTTPS client',
       "--tls-verify=false",
     ],
+    ["PITR without TiDB", "--continuous"],
+    ["undo accidental DELETE in tidb", "FLASHBACK CLUSTER"],
     ["require 2FA", "second_factor_required"],
     ["database dump leaked", "sampan keys rotate sealing --revoke"],
     ["--reserve-space", "--reserve-space"],
