@@ -151,4 +151,4 @@ Examples:
 const restoreExamples = `
 Examples:
   sampan kv restore /mnt/kv-backups --pd 10.0.1.5:2379
-  sampan kv restore /mnt/kv-backups --to "2026-01-31 08:00:00+01:00" --pd 10.0.1.5:2379`;
+  sampan kv restore /mnt/kv-backups --to "2026-01-31 08:00:00+01:00"`;
