@@ -290,7 +290,7 @@ test("a second process takes over from one that hangs, whose late write does no 
 });
 
 test("an encrypted log needs its passphrase, and is never continued without it", async (t) => {
-  const { source, start, settle, write, check, verify } = createWorld(t);
+  const { env, source, destination, start, settle, write, check, verify } = createWorld(t);
   const passphrase = "secret";
   const encrypted = start({ passphrase });
   await settle();
@@ -299,9 +299,19 @@ test("an encrypted log needs its passphrase, and is never continued without it",
   await check({ to, passphrase });
   await assert.rejects(check({ to }), { code: "passphrase" });
   source.commit({ a: "2" });
-  start();
+  const plain = {
+    passphrase: null,
+    keep: null,
+    fullEveryMs: hourMs,
+    onNotice: () => assert.fail(),
+  };
+  await assert.rejects(
+    runContinuousBackup(env, { source, destination }, plain, signal),
+    /is encrypted; set/,
+  );
+  start({ passphrase: "another" });
   await settle();
-  await check({ to: "latest" });
+  await check({ to: "latest", passphrase: "another" });
   const { problems, ranges } = await verify();
   assert.deepEqual([problems, ranges.length], [[], 2]);
 });
@@ -339,4 +349,56 @@ test("a backup of a state that was undone while the log was stopped is not built
     await check({ to: "latest" });
     await check({ to });
   }
+});
+
+test("undone commits in the segments of an earlier process are not restored", async (t) => {
+  const { source, destination, start, settle, write, check, ranges } = createWorld(t);
+  const backup = start();
+  await settle();
+  await write({ a: "1" });
+  source.lockedAt = await source.now();
+  source.commit({ b: "kept" });
+  const to = source.commit({ a: null, c: "undone" });
+  await until(async () => {
+    source.timeMs += 1_000;
+    return (await listLogs(destination))?.spans[0]?.log.head.highest === to;
+  });
+  const files = [...destination.files].filter(([name]) => !name.startsWith("locks/"));
+  const crashed = createMemoryDestination(new Map(files));
+  source.lockedAt = null;
+  await backup.stop();
+  source.revert(to);
+  for (let round = 0; round < 3; round++) {
+    const resumed = start({}, crashed);
+    await settle(crashed);
+    await resumed.stop();
+    await check({ to }, crashed);
+    await check({ to: "latest" }, crashed);
+  }
+  assert.equal((await ranges(crashed)).length, 1);
+});
+
+test("a running process drops undone commits, and restarts leave no gap or unused run", async (t) => {
+  const { source, destination, start, settle, write, check, verify } = createWorld(t);
+  const backup = start();
+  await settle();
+  await write({ a: "1" });
+  // The large value fills a segment.
+  for (const a of ["undone", null, "x".repeat(2 << 20)]) {
+    source.lockedAt = await source.now();
+    const to = source.commit({ a });
+    const { rounds } = source;
+    await until(() => source.rounds > rounds + 1);
+    source.revert(to);
+    source.lockedAt = null;
+    await settle();
+    await check({ to });
+  }
+  source.revert(await source.now());
+  source.commit({ b: "before the stop" });
+  assert.equal((await backup.stop()).isFlushed, true);
+  await check({ to: "latest" });
+  assert.deepEqual([(await verify()).problems, backup.count("backup")], [[], 1]);
+  const runs = (await listLogs(destination))?.spans[0]?.log.head.runs ?? assert.fail();
+  assert.equal(new Set(runs.map(({ firstSegment }) => firstSegment)).size, runs.length);
 });

@@ -4,12 +4,12 @@
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { Mutex, sleepUnlessAborted, unlessAborted, waitAtMost } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
-import { listFolders } from "../catalog.ts";
+import { listBackups, listFolders } from "../catalog.ts";
 import { type CreateResult, claim } from "../create.ts";
 import { acquireLock, type Lock, listLocks } from "../locks.ts";
 import { type FullBackupOptions, FullBackups } from "./full-backups.ts";
 import { pruneLogs } from "./prune.ts";
-import type { Broken } from "./source.ts";
+import type { Broken, Restarted } from "./source.ts";
 import { beginLog, LogWriter, resumeLog, type WriterDeps } from "./writer.ts";
 
 const commitEveryMs = 5_000;
@@ -79,6 +79,17 @@ export async function isLogRunning(env: Env, destination: Deps["destination"]): 
   }
 }
 
+/** A restart with a forgotten flag must not copy the whole source unencrypted. */
+async function refuseIfEncrypted(destination: Deps["destination"]): Promise<void> {
+  const complete = (await listBackups(destination)).filter((entry) => entry.status === "complete");
+  if (complete.at(-1)?.encrypted !== true) return;
+  throw new IoError(
+    "refused",
+    `the newest backup in ${destination.name} is encrypted; set --backup-passphrase-file, or ` +
+      "choose another destination for unencrypted backups",
+  );
+}
+
 class ContinuousBackup {
   readonly #env: Env;
   readonly #deps: Deps;
@@ -118,6 +129,9 @@ class ContinuousBackup {
       try {
         const hasBackups = (await listFolders(destination)).some(({ hasManifest }) => hasManifest);
         await claim(destination, source.owner, hasBackups);
+        // A standby should learn of the mistake before it is needed.
+        if (attempt === 0 && this.#options.passphrase === null)
+          await refuseIfEncrypted(destination);
         const lock = await acquireLock(this.#env, destination, { mode: "log" }, this.#stop);
         await this.#runLocked(lock).finally(() => lock.release());
       } catch (error) {
@@ -135,6 +149,7 @@ class ContinuousBackup {
     this.#writer = null;
     this.#term = new AbortController();
     const { signal } = this.#term;
+    if (this.#options.passphrase === null) await refuseIfEncrypted(this.#deps.destination);
     await this.#deps.destination.removePartialWrites("log");
     await this.#backups.refresh();
     const deps: WriterDeps = {
@@ -177,14 +192,24 @@ class ContinuousBackup {
     type: "started" | "resumed",
     signal: AbortSignal,
   ): Promise<Broken | null> {
+    for (let notice = type; ; ) {
+      const { checkpoint } = writer.head;
+      let end = await this.#commit(writer, checkpoint);
+      if (end === null) {
+        this.#options.onNotice({ type: notice, checkpoint });
+        notice = "resumed";
+        this.#wake.abort();
+        end = await this.#follow(writer, signal);
+      }
+      if (end?.type !== "restarted") return end;
+    }
+  }
+
+  /** Appends the changes of one run. */
+  async #follow(writer: LogWriter, signal: AbortSignal): Promise<Broken | Restarted | null> {
     const { source } = this.#deps;
     const { clock } = this.#env;
     let resolved = writer.head.checkpoint;
-    const refusal = await this.#commit(writer, resolved);
-    if (refusal !== null) return refusal;
-    this.#options.onNotice({ type, checkpoint: resolved });
-    this.#wake.abort();
-
     let committedMs = Number.NEGATIVE_INFINITY;
     let stopAt: bigint | null = null;
     for await (const event of source.follow(resolved, signal)) {
@@ -205,18 +230,18 @@ class ContinuousBackup {
         newest && newest.seenAt <= resolved && newest.id !== writer.head.bases.at(-1)?.id;
       const everyMs = writer.hasChanges ? commitEveryMs : idleCommitEveryMs;
       if (!hasNewBase && clock.monotonic() - committedMs < everyMs) continue;
-      const broken = await this.#commit(writer, resolved);
-      if (broken !== null) return broken;
+      const refusal = await this.#commit(writer, resolved);
+      if (refusal !== null) return refusal;
       committedMs = clock.monotonic();
     }
-    const broken = await this.#commit(writer, resolved);
-    this.#isFlushed = broken === null && stopAt !== null && resolved >= stopAt;
-    return broken;
+    const refusal = await this.#commit(writer, resolved);
+    this.#isFlushed = refusal === null && stopAt !== null && resolved >= stopAt;
+    return refusal;
   }
 
-  async #commit(writer: LogWriter, checkpoint: bigint): Promise<Broken | null> {
-    const broken = await writer.commit(checkpoint, this.#backups.basesOf(writer.head));
-    if (broken !== null) return broken;
+  async #commit(writer: LogWriter, checkpoint: bigint): Promise<Broken | Restarted | null> {
+    const refusal = await writer.commit(checkpoint, this.#backups.basesOf(writer.head));
+    if (refusal !== null) return refusal;
     this.#writer = writer;
     this.#succeed("log");
     await this.#report();

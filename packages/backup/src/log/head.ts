@@ -26,9 +26,17 @@ export interface Base {
   readonly firstSegment: number;
 }
 
+/** The work of one writer, until it or the source restarts. */
+export interface Run {
+  readonly id: bigint;
+  readonly firstSegment: number;
+  /** Its final checkpoint, or null for the last run. Its changes above that may have been undone. */
+  readonly end: bigint | null;
+}
+
 export interface Head {
   readonly id: bigint;
-  /** When the last writer started. Only a later backup can become a new base. */
+  /** When the last run started. Only a later backup can become a new base. */
   readonly start: bigint;
   /** The segments have every change from each base up to this timestamp. */
   readonly checkpoint: bigint;
@@ -37,7 +45,7 @@ export interface Head {
   /** The greatest timestamp of any change in the segments. It may be above the checkpoint. */
   readonly highest: bigint;
   /** Each writer puts its run into the names of its segments, so it never replaces another's. */
-  readonly runs: readonly { readonly id: bigint; readonly firstSegment: number }[];
+  readonly runs: readonly Run[];
   readonly bases: readonly Base[];
   /** The timestamps that did not show the time of day. */
   readonly wrongClock: readonly TimeRange[];
@@ -83,6 +91,7 @@ export async function readHead(
       runs: list(runs).map((run) => ({
         id: timestamp(run["id"]),
         firstSegment: count(run["firstSegment"]),
+        end: run["end"] === null ? null : timestamp(run["end"]),
       })),
       bases: list(bases).map((base) => ({
         id: text(base["id"]),

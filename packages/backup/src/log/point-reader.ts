@@ -8,7 +8,7 @@ import { type BackupReader, type OpenOptions, openBackup } from "../reader.ts";
 import type { Item, RecordItem } from "../source.ts";
 import { type TimeRange, unlockHead } from "./head.ts";
 import { cutAt, type LogCatalog, listLogs, mergeRanges, type Span } from "./ranges.ts";
-import { readSegments, recordOf, timestampOf, versionsIn } from "./segments.ts";
+import { readSegments, recordOf, runOf, timestampOf, versionsIn } from "./segments.ts";
 import { mergeSorted, Sorter } from "./sorter.ts";
 
 export interface PointOptions extends OpenOptions {
@@ -61,13 +61,14 @@ export async function openPoint(
   async function sortLog(): Promise<void> {
     if (to === base.timestamp) return;
     const open = { destination, head: log.head, keys };
-    const isWanted = (timestamp: bigint): boolean => base.timestamp < timestamp && timestamp <= to;
     let through = 0n;
     for await (const segment of readSegments(open, base.firstSegment)) {
       signal.throwIfAborted();
       const { number } = segment;
       if ("problem" in segment)
         throw new NotRestorable(segment.problem, cutAt(spans, { log, number, through }));
+      const end = runOf(log.head, number)?.end ?? to;
+      const isWanted = (at: bigint): boolean => base.timestamp < at && at <= to && at <= end;
       for await (const versions of versionsIn(open, segment)) {
         await sorter.add(versions.filter((version) => isWanted(timestampOf(version))));
       }

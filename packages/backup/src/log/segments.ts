@@ -5,7 +5,7 @@ import type { Destination } from "../destinations/destination.ts";
 import type { Keys } from "../encryption.ts";
 import { decodeItems } from "../items.ts";
 import type { RecordItem } from "../source.ts";
-import type { Head } from "./head.ts";
+import type { Head, Run } from "./head.ts";
 import { damaged, fieldReaders, readSealed } from "./sealed-file.ts";
 import type { LogChange } from "./source.ts";
 
@@ -15,9 +15,13 @@ const versionHeaderBytes = 9;
 
 export const segmentsFolder = (id: bigint): string => `log/segments/${id}/`;
 
-export function segmentPath({ id, runs }: Head, number: number): string {
-  const run = runs.findLast(({ firstSegment }) => firstSegment <= number)?.id ?? 0n;
-  return `${segmentsFolder(id)}${Math.floor(number / segmentsPerFolder)}/${number}-${run}`;
+export function runOf({ runs }: Head, segment: number): Run | undefined {
+  return runs.findLast(({ firstSegment }) => firstSegment <= segment);
+}
+
+export function segmentPath(head: Head, number: number): string {
+  const run = runOf(head, number)?.id ?? 0n;
+  return `${segmentsFolder(head.id)}${Math.floor(number / segmentsPerFolder)}/${number}-${run}`;
 }
 
 /** Returns null for a file that Sampan did not write. */

@@ -22,6 +22,11 @@ export interface Broken {
   readonly cause: string;
 }
 
+/** The source may have lost changes above the checkpoint that it has already yielded. */
+export interface Restarted {
+  readonly type: "restarted";
+}
+
 export interface Unbroken {
   readonly type: "unbroken";
   /** What a restore needs besides the records. Only the newest description is kept. */
@@ -47,8 +52,11 @@ export interface LogSource extends BackupSource {
   begin(log: LogPosition, replaced: bigint | null): Promise<void>;
   /** Yields the changes above the checkpoint until the signal is aborted. */
   follow(checkpoint: bigint, signal: AbortSignal): AsyncIterable<LogEvent>;
-  /** Checks that the source has not lost what the log has, before its checkpoint moves to `next`. */
-  confirm(log: LogPosition, next: bigint): Promise<Broken | Unbroken>;
+  /**
+   * Checks that the source has not lost what the log has, before its checkpoint moves to `next`.
+   * It reports each restart once.
+   */
+  confirm(log: LogPosition, next: bigint): Promise<Broken | Restarted | Unbroken>;
   /** Makes the source retain the changes above the checkpoint. Calls must not overlap. */
   report(log: LogPosition, problem: string | null): Promise<void>;
 }

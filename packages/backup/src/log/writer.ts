@@ -20,7 +20,7 @@ import {
 import { mergeRanges } from "./ranges.ts";
 import { seal } from "./sealed-file.ts";
 import { encodeVersion, findFirstSegment, type SegmentFields, segmentPath } from "./segments.ts";
-import type { Broken, LogChange, LogPosition, LogSource } from "./source.ts";
+import type { Broken, LogChange, LogPosition, LogSource, Restarted } from "./source.ts";
 
 /** The limit of a head's lists together. A log that reaches it ends, and another starts. */
 const headEntriesMax = 10_000;
@@ -51,9 +51,7 @@ export async function resumeLog(
   if (stored.head === null) return { type: "broken", cause: stored.problem };
   try {
     const { keys } = await unlockHead(stored, passphrase);
-    const run = await deps.source.now();
-    // While nothing followed it, the source may have been backed up and then put back in time.
-    return new LogWriter(env, deps, { head: { ...stored.head, start: run }, keys, run });
+    return new LogWriter(env, deps, withNewRun(stored.head, await deps.source.now()), keys);
   } catch (error) {
     if (errorCode(error) !== "passphrase" && errorCode(error) !== "corrupt") throw error;
     return { type: "broken", cause: errorMessage(error) };
@@ -76,7 +74,7 @@ export async function beginLog(
   const encryption = keys && { salt: salt.toString("hex"), check: keys.check };
   const empty = { segments: 0, highest: 0n, runs: [], bases: [], wrongClock: [] };
   const head = { id, start, checkpoint: start, ...empty, encryption };
-  return new LogWriter(env, deps, { head, keys, run: start });
+  return new LogWriter(env, deps, withNewRun(head, start), keys);
 }
 
 /** Calls must not overlap. After one has thrown, the log must be opened again. */
@@ -84,23 +82,19 @@ export class LogWriter {
   readonly #env: Env;
   readonly #deps: WriterDeps;
   readonly #keys: Keys | null;
-  readonly #run: bigint;
+  /** The head as of the last commit. */
+  #committed: Head;
   /** Its checkpoint and bases are stored. It also counts the segments since the last commit. */
   #head: Head;
   #pending = { frames: [] as Buffer[], bytes: 0, highest: 0n };
   #hasWitness = false;
 
-  constructor(
-    env: Env,
-    deps: WriterDeps,
-    { head, keys, run }: { readonly head: Head; readonly keys: Keys | null; readonly run: bigint },
-  ) {
+  constructor(env: Env, deps: WriterDeps, head: Head, keys: Keys | null) {
     this.#env = env;
     this.#deps = deps;
     this.#keys = keys;
-    this.#run = run;
-    const used = head.runs.filter(({ firstSegment }) => firstSegment <= head.segments);
-    this.#head = { ...head, runs: [...used, { id: run, firstSegment: head.segments + 1 }] };
+    this.#committed = head;
+    this.#head = head;
   }
 
   get head(): Head {
@@ -108,7 +102,8 @@ export class LogWriter {
   }
 
   get position(): LogPosition {
-    return { id: this.#head.id, run: this.#run, checkpoint: this.#head.checkpoint };
+    const { id, runs, checkpoint } = this.#head;
+    return { id, run: runs.at(-1)?.id ?? 0n, checkpoint };
   }
 
   /** True if a change has arrived that is above the checkpoint. */
@@ -128,11 +123,22 @@ export class LogWriter {
     }
   }
 
-  /** Moves the checkpoint, unless the log is broken. */
-  async commit(checkpoint: bigint, backups: readonly FullBackup[]): Promise<Broken | null> {
+  /**
+   * Moves the checkpoint, unless the log is broken. If the source has restarted, it begins a new run
+   * instead, which needs all changes above the old checkpoint again.
+   */
+  async commit(
+    checkpoint: bigint,
+    backups: readonly FullBackup[],
+  ): Promise<Broken | Restarted | null> {
     const { source, destination, lock, retry } = this.#deps;
     const state = await retry(() => source.confirm(this.position, checkpoint));
     if (state.type === "broken") return state;
+    if (state.type === "restarted") {
+      this.#head = withNewRun(this.#committed, await retry(() => source.now()));
+      this.#pending = { frames: [], bytes: 0, highest: 0n };
+      return state;
+    }
     if (this.#pending.bytes > 0) await this.#writeSegment(checkpoint);
     const bases = await retry(() => this.#basesOf(backups, checkpoint));
     const marked = withWrongClock(this.#head, state.overtakenClock, checkpoint);
@@ -142,6 +148,7 @@ export class LogWriter {
     }
     await retry(() => lock.confirm());
     await this.#write(headPath(head.id), head, state.description);
+    this.#committed = head;
     this.#head = head;
     if (!this.#hasWitness)
       await retry(() => destination.write(witnessPath(head.id), new Uint8Array()));
@@ -181,6 +188,19 @@ export class LogWriter {
       await destination.sync(path);
     });
   }
+}
+
+/** The source may have gone back in time, so no change or backup above the checkpoint is trusted. */
+function withNewRun(head: Head, now: bigint): Head {
+  const id = later(now, (head.runs.at(-1)?.id ?? 0n) + 1n);
+  const ended = head.runs
+    .filter(({ firstSegment }) => firstSegment <= head.segments)
+    .map((run) => ({ ...run, end: run.end ?? head.checkpoint }));
+  return {
+    ...head,
+    start: now,
+    runs: [...ended, { id, firstSegment: head.segments + 1, end: null }],
+  };
 }
 
 /** A leap may be noticed only once the clock is corrected, when the checkpoint has leapt too. */

@@ -14,7 +14,11 @@ export interface MemoryLogSource extends LogSource {
   reports: number;
   /** The problem in the last report. */
   problem: string | null;
+  /** Nothing above this timestamp is resolved. */
+  lockedAt: bigint | null;
   commit(changes: Changes): bigint;
+  /** Restarts without the changes from this timestamp on. */
+  revert(from: bigint): void;
   /** Like `commit`, but it breaks the log. */
   bypass(changes: Changes): bigint;
   entriesAt(timestamp: bigint): [key: string, value: string][];
@@ -23,8 +27,9 @@ export interface MemoryLogSource extends LogSource {
 const ticksPerMs = 1_000_000_000n;
 
 export function createMemoryLogSource(): MemoryLogSource {
-  const history: LogChange[] = [];
+  let history: LogChange[] = [];
   let ticks = 0n;
+  let hasRestarted = false;
   let bypassedAt = 0n;
   const tick = (): bigint => BigInt(source.timeMs) * ticksPerMs + ++ticks;
   const source: MemoryLogSource = {
@@ -34,6 +39,11 @@ export function createMemoryLogSource(): MemoryLogSource {
     rounds: 0,
     reports: 0,
     problem: null,
+    lockedAt: null,
+    revert(from) {
+      history = history.filter(({ timestamp }) => timestamp < from);
+      hasRestarted = true;
+    },
     commit(changes) {
       const timestamp = tick();
       for (const [key, value] of Object.entries(changes)) {
@@ -71,7 +81,7 @@ export function createMemoryLogSource(): MemoryLogSource {
     /** It yields the newest change first, and each twice. What is resolved lags by one round. */
     async *follow(checkpoint, signal) {
       for (let resolved = checkpoint; !signal.aborted; ) {
-        const next = tick();
+        const next = source.lockedAt ?? tick();
         await setTimeout(1);
         if (bypassedAt > checkpoint) return yield { type: "broken", cause: "bypassed" };
         const changes = history.filter(({ timestamp }) => timestamp > resolved).reverse();
@@ -81,11 +91,12 @@ export function createMemoryLogSource(): MemoryLogSource {
         yield { type: "resolved", timestamp: resolved };
       }
     },
-    confirm: async () => ({
-      type: "unbroken",
-      description: Buffer.alloc(0),
-      overtakenClock: source.overtakenClock,
-    }),
+    async confirm() {
+      const { overtakenClock } = source;
+      if (!hasRestarted) return { type: "unbroken", description: Buffer.alloc(0), overtakenClock };
+      hasRestarted = false;
+      return { type: "restarted" };
+    },
     async report(_, problem) {
       source.reports += 1;
       source.problem = problem;

@@ -1,6 +1,6 @@
 // The actions of `sampan kv backup --continuous` and `--end-continuous`.
 
-import { type Destination, listBackups, openDestination } from "@sampan/backup";
+import { openDestination } from "@sampan/backup";
 import { isLogRunning, type Notice, runContinuousBackup } from "@sampan/backup/log";
 import { type Env, IoError, unreachable } from "@sampan/env";
 import { endLog, openLogSource } from "@sampan/kv/backup";
@@ -47,7 +47,6 @@ export async function backUpContinuously(
     { access, interrupted: "interrupted" },
     ({ env, destination, signal }) =>
       withCluster(env, terminal, options, async (cluster) => {
-        if (access.passphrase === null) await refuseIfEncrypted(destination, access.name);
         const source = await openLogSource(
           env,
           cluster,
@@ -76,22 +75,6 @@ export async function backUpContinuously(
     );
   terminal.out(
     `stopped: ${end}; run the command again to resume, or with --end-continuous to end it\n`,
-  );
-}
-
-/** A restart with a forgotten flag must not copy the whole cluster unencrypted. */
-async function refuseIfEncrypted(destination: Destination, name: string): Promise<void> {
-  const entries = await listBackups(destination).catch((error: unknown) => {
-    // The backup itself reports a destination that is down, and waits for it.
-    if (!(error instanceof IoError)) throw error;
-    return [];
-  });
-  const complete = entries.filter((entry) => entry.status === "complete");
-  if (complete.at(-1)?.encrypted !== true) return;
-  throw new CommandFailure(
-    `the newest backup in ${name} is encrypted; set --backup-passphrase-file, or choose another ` +
-      "destination for unencrypted backups",
-    2,
   );
 }
 

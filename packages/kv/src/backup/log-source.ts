@@ -7,6 +7,7 @@ import { composeTimestamp, physicalMs, type Timestamp } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { checkFeed, followCluster } from "./feed/follow-cluster.ts";
 import { endProgress, holdMsDefault, reportProgress } from "./feed/progress.ts";
+import { RestartDetector } from "./feed/restarts.ts";
 import { LogMarks } from "./log-marks.ts";
 import { encodeCluster, recordKey } from "./records.ts";
 import { checkNotRestoring, createClusterSource, type SourceOptions } from "./source.ts";
@@ -43,6 +44,7 @@ export async function openLogSource(
   await checkNotRestoring(env, access);
   await checkNotRaw(env, access);
   const marks = new LogMarks(env, access);
+  const restarts = new RestartDetector(env, access);
   return {
     ...createClusterSource(env, access, options),
     owner: { kind: "kv", installation: `${access.clusterId}` },
@@ -62,9 +64,12 @@ export async function openLogSource(
       else await marks.put(id, { ...mark, run });
       const timestampMs = physicalMs(await now());
       const clockMs = Math.floor(await access.nowMs());
+      const keyspaces = await access.keyspaces();
+      // This comes last: it shows that the mark is in the same history as the changes so far.
+      if (await restarts.mayHaveRestarted()) return { type: "restarted" };
       return {
         type: "unbroken",
-        description: encodeCluster({ apiVersion, keyspaces: await access.keyspaces() }).content,
+        description: encodeCluster({ apiVersion, keyspaces }).content,
         overtakenClock:
           timestampMs > clockMs + clockLeadMsMax ? composeTimestamp(clockMs, 0) : null,
       };

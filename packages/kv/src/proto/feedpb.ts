@@ -2,7 +2,7 @@
 
 import { bool, bytes, many, uint64, type Values } from "./field.ts";
 import { message } from "./message.ts";
-import { service, stream } from "./service.ts";
+import { service, stream, unary } from "./service.ts";
 
 const followRequest = {
   clusterId: uint64(1),
@@ -39,7 +39,19 @@ const followResponse = {
 export interface FollowResponse extends Values<typeof followResponse> {}
 export const FollowResponse = message<FollowResponse>("sampan.FollowResponse", followResponse);
 
+const identifyRequest = {};
+export interface IdentifyRequest extends Values<typeof identifyRequest> {}
+export const IdentifyRequest = message<IdentifyRequest>("sampan.IdentifyRequest", identifyRequest);
+
+const identity = {
+  /** Random bytes that change when the store restarts. */
+  bootId: bytes(1),
+};
+export interface Identity extends Values<typeof identity> {}
+export const Identity = message<Identity>("sampan.Identity", identity);
+
 export const Feed = service("sampan.Feed", {
   /** Each request gets one response, so the client decides how much is in flight. */
   Follow: stream(FollowRequest, FollowResponse),
+  Identify: unary(IdentifyRequest, Identity),
 });

@@ -16,6 +16,7 @@ import { type Route, routes } from "../../rpc/routes.ts";
 import { openClusterAccess } from "../cluster-access.ts";
 import { claimCluster, deleteMarks, notifyStores } from "../restore-target.ts";
 import { checkFeed, type FeedAccess, followCluster } from "./follow-cluster.ts";
+import { RestartDetector } from "./restarts.ts";
 
 const pdAddress = "pd.test:2379";
 
@@ -138,6 +139,23 @@ feedTest("it ends if GC has passed the checkpoint", async ({ access, env, follow
   await pd.UpdateGCSafePoint({ header: { clusterId: access.clusterId }, safePoint });
   await env.clock.sleep(30_000);
   assert.ok((await follow()()).includes("collected"));
+});
+
+feedTest("a restart of all stores is detected, unlike one of each in turn", async (world) => {
+  const { access, cluster, env } = world;
+  const restarts = new RestartDetector(env, access);
+  assert.equal(await restarts.mayHaveRestarted(), true);
+  for (const store of cluster.stores) {
+    const away = cluster.losePower(store, 5_000);
+    assert.equal(await restarts.mayHaveRestarted(), false);
+    await away;
+    assert.equal(await restarts.mayHaveRestarted(), false);
+  }
+  const outage = Promise.all(cluster.stores.map((store) => cluster.losePower(store, 60_000)));
+  await assert.rejects(restarts.mayHaveRestarted(), { code: "unavailable" });
+  await outage;
+  assert.equal(await restarts.mayHaveRestarted(), true);
+  assert.equal(await restarts.mayHaveRestarted(), false);
 });
 
 test("a value above the size of a response arrives over gRPC", () =>

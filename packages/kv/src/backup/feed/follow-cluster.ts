@@ -160,7 +160,11 @@ async function followStore(
   } while (await sleepUnlessAborted(env.clock, retryMs, signal));
 }
 
-async function listStores(env: Env, access: FeedAccess, outer: AbortSignal): Promise<string[]> {
+export async function listStores(
+  env: Env,
+  access: FeedAccess,
+  outer: AbortSignal,
+): Promise<string[]> {
   const { stores } = await access.placement.ask(
     new Backoffer(env, { forMs: access.retryTimeoutMs, signal: outer }),
     ({ header, pd }, signal) =>

@@ -30,7 +30,14 @@ const heartbeat: Response = {};
 const noBytes = new Uint8Array();
 
 export function createFeedHandlers(env: Env, deps: FeedServiceDeps): FeedHandlers {
-  return { Follow: (requests, { signal }) => serve(env, deps, requests, signal) };
+  let bootId: Uint8Array | undefined;
+  return {
+    Follow: (requests, { signal }) => serve(env, deps, requests, signal),
+    async Identify() {
+      bootId ??= env.random.bytes(16);
+      return { bootId };
+    },
+  };
 }
 
 async function* serve(
