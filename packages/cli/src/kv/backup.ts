@@ -43,7 +43,7 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
     .addHelpText("after", backupExamples)
     .allowExcessArguments()
     .action((location: string, options: ContinuousOptions) => {
-      checkArguments(backup.args);
+      checkArguments(terminal, backup.args);
       return runBackup(terminal, location, options);
     });
 
@@ -92,17 +92,13 @@ const mistakenVerbs = new Map([
   ["stop", "sampan kv backup DESTINATION --end-continuous"],
 ]);
 
-/** Keeps `kv backup list` from copying the cluster to a new directory of that name. */
-function checkArguments([first = "", ...others]: readonly string[]): void {
+/** Such a word alone gets only a warning, because it is also a valid destination. */
+function checkArguments(terminal: Terminal, [first = "", ...others]: readonly string[]): void {
   const meant = mistakenVerbs.get(first);
-  if (meant !== undefined && (others.length > 0 || !existsSync(first))) {
-    throw new CommandFailure(
-      `"${first}" is not a subcommand; use \`${meant}\`, or write ./${first} for a directory`,
-      2,
-    );
-  }
+  const hint = meant && `"${first}" is a destination, not a subcommand; did you mean \`${meant}\`?`;
   if (others.length > 0)
-    throw new CommandFailure("too many arguments; expected one destination", 2);
+    throw new CommandFailure(hint ?? "too many arguments; expected one destination", 2);
+  if (hint !== undefined && !existsSync(first)) terminal.err(`sampan: ${hint}\n`);
 }
 
 async function runBackup(

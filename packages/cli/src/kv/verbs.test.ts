@@ -168,9 +168,10 @@ test("kv keyspace: keyspaces are created and listed, and a taken or bad name fai
   assert.match(await page.text(), /"next_page_token":"1"/);
 });
 
-test("kv backup: a word that looks like a subcommand is not taken for a destination", async () => {
-  assert.match((await kv("backup", "list")).err, /use `sampan backup list/);
-  assert.match((await kv("backup", "verify", root)).err, /use `sampan backup verify/);
+test("kv backup: a word that looks like a subcommand gets a hint", async () => {
+  const { err } = await kv("backup", "list", "--end-continuous");
+  assert.match(err, /did you mean `sampan backup list.*\n.*continuous backup/);
+  assert.match((await kv("backup", "verify", root)).err, /did you mean `sampan backup verify/);
   assert.match((await kv("backup", root, root)).err, /too many arguments/);
 });
 

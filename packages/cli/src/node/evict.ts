@@ -46,8 +46,8 @@ export function addEvict(swarm: Command, terminal: Terminal): void {
 }
 
 const notes = `
-The other supernodes follow within seconds; on those of 0.4.0 or earlier,
-run this too. The token with which the node joined stops working.
+The other supernodes follow within seconds. The token with which the node
+joined stops working.
 
 Examples:
   sampan swarm evict 3f9a
