@@ -12,6 +12,15 @@ export const supportedFeatures = [
   "flashback",
 ] as const;
 
+/**
+ * The store's GC knows restored records (ADR 0038). PD notes this for each store, but never enables it for
+ * the cluster, so a store can still be rolled back.
+ */
+export const keepsRestoredFeature = "keeps-restored";
+
+/** What a store advertises. */
+export const storeFeatures: readonly string[] = [...supportedFeatures, keepsRestoredFeature];
+
 export type Feature = (typeof supportedFeatures)[number];
 
 /** Returns the features of `needed` that a node with `supported` lacks. */

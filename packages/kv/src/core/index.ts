@@ -92,7 +92,14 @@ export {
   versionKey,
   versionRange,
 } from "./data-key.ts";
-export { type Feature, missingFeatures, supportedFeatures, tooOldMessage } from "./features.ts";
+export {
+  type Feature,
+  keepsRestoredFeature,
+  missingFeatures,
+  storeFeatures,
+  supportedFeatures,
+  tooOldMessage,
+} from "./features.ts";
 export { type LastChange, lastChangeUnknown } from "./last-change.ts";
 export {
   decodeLock,

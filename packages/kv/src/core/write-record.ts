@@ -45,6 +45,8 @@ export interface Write {
   readonly source: bigint;
   /** Set if the record was restored at its original timestamp: the safe point at that time. */
   readonly restoredAbove?: Timestamp;
+  /** Set on a restored deletion: an incremental backup that starts at or before this time needs it. */
+  readonly keptUntil?: Timestamp;
 }
 
 export type WriteRecordError = "empty" | "unknown-type" | "cut-short" | "bad-last-change";
@@ -57,9 +59,10 @@ export const writeTags = {
   lastChange: 0x6c,
   source: 0x53,
   restoredAbove: 0x42,
+  keptUntil: 0x4b,
 } as const;
 
-const fixedBytesMax = 1 + varintBytesMax + 2 + 1 + 3 * (1 + u64Bytes) + 2 * varintBytesMax + 1;
+const fixedBytesMax = 1 + varintBytesMax + 2 + 1 + 4 * (1 + u64Bytes) + 2 * varintBytesMax + 1;
 const protectedValue = Buffer.from("p");
 
 /** Creates a record whose only optional field is the value. */
@@ -118,6 +121,10 @@ export function encodeWrite(write: Write): Buffer {
     writer.u8(writeTags.restoredAbove);
     writer.u64(write.restoredAbove);
   }
+  if (write.keptUntil !== undefined) {
+    writer.u8(writeTags.keptUntil);
+    writer.u64(write.keptUntil);
+  }
   return writer.finish();
 }
 
@@ -146,6 +153,7 @@ function readFields(reader: ByteReader, type: WriteType, startTs: Timestamp): Wr
   let lastChange: LastChange | null = lastChangeUnknown;
   let source = 0n;
   let restoredAbove: Timestamp | null = null;
+  let keptUntil: Timestamp | null = null;
   let known = true;
   while (known && !reader.atEnd) {
     const tag = reader.u8();
@@ -155,9 +163,11 @@ function readFields(reader: ByteReader, type: WriteType, startTs: Timestamp): Wr
     else if (tag === writeTags.lastChange) lastChange = readLastChange(reader);
     else if (tag === writeTags.source) source = reader.varint();
     else if (tag === writeTags.restoredAbove) restoredAbove = reader.u64();
+    else if (tag === writeTags.keptUntil) keptUntil = reader.u64();
     else known = false;
     if (lastChange === null) return null;
   }
   const write = { type, startTs, shortValue, overlappedRollback, gcFence, lastChange, source };
-  return restoredAbove === null ? write : { ...write, restoredAbove };
+  if (restoredAbove === null) return write;
+  return keptUntil === null ? { ...write, restoredAbove } : { ...write, restoredAbove, keptUntil };
 }

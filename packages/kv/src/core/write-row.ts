@@ -74,6 +74,13 @@ export class WriteRow {
     return this.#restoredAt < 0 ? null : bytes.readBigUInt64BE(this.#restoredAt);
   }
 
+  /** See `Write.keptUntil`, which follows `restoredAbove`. */
+  keptUntil(bytes: Buffer): Timestamp | null {
+    const at = this.#restoredAt + u64Bytes;
+    if (this.#restoredAt < 0 || bytes.length <= at + u64Bytes) return null;
+    return bytes[at] === writeTags.keptUntil ? bytes.readBigUInt64BE(at + 1) : null;
+  }
+
   /** Returns true if the hint shows that the key had no value before this record. */
   #isFirst(bytes: Buffer): boolean {
     const at = this.#lastChangeAt;

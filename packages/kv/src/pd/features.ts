@@ -8,7 +8,13 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
-import { type Feature, missingFeatures, supportedFeatures, tooOldMessage } from "../core/index.ts";
+import {
+  type Feature,
+  keepsRestoredFeature,
+  missingFeatures,
+  supportedFeatures,
+  tooOldMessage,
+} from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { PdMembers } from "./pd-members.ts";
@@ -25,7 +31,7 @@ export type FeatureStatus = {
 
 export interface FeatureDeps {
   readonly engine: Engine;
-  readonly stores: Pick<Stores, "all" | "byId" | "hasLeft">;
+  readonly stores: Pick<Stores, "all" | "byId" | "hasLeft" | "setKeepsRestored">;
   readonly members: () => PdMembers;
   /** See `PlacementDriverOptions.persistFeatures`. */
   readonly persist: boolean;
@@ -83,7 +89,11 @@ export class Features {
       const missing = missingFeatures(this.#enabled, supported);
       if (missing.length > 0) return tooOldMessage(`store ${id}`, missing);
       await register?.();
-      if (this.#deps.stores.byId(id) === null) return null;
+      const store = this.#deps.stores.byId(id);
+      if (store === null) return null;
+      const keepsRestored = supported.includes(keepsRestoredFeature);
+      if (keepsRestored !== (store.keepsRestored ?? false))
+        await this.#deps.stores.setKeepsRestored(id, keepsRestored);
       const known = supportedFeatures.filter((name) => supported.includes(name));
       this.#advertised.set(id, known);
       await this.#enable();

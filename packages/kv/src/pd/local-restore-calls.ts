@@ -6,10 +6,11 @@ import { holdRenewalMs, type RestoreCalls } from "../timestamps/restore-calls.ts
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import type { GcApiDeps } from "./gc-api.ts";
 import { timestampAfter } from "./reset-timestamp.ts";
+import type { Stores } from "./stores.ts";
 
 export function localRestoreCalls(
   oracle: TimestampOracle,
-  { safePoints, time }: GcApiDeps,
+  { safePoints, stores, time }: GcApiDeps & { readonly stores: Stores },
 ): { readonly restores: RestoreCalls; unfinishedRestore(): Promise<string | null> } {
   const standing = () => safePoints.barriers(time.passedMs());
   return {
@@ -27,6 +28,10 @@ export function localRestoreCalls(
         return barrier.timestamp;
       },
       releaseSafePoint: async (id) => void (await safePoints.deleteBarrier(id)),
+      olderStores: async () =>
+        stores
+          .all()
+          .flatMap(({ id, keepsRestored }) => (keepsRestored || stores.hasLeft(id) ? [] : id)),
       timestampAfter: (timestamp) => timestampAfter(oracle, timestamp),
     },
   };

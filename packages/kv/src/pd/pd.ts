@@ -12,7 +12,7 @@ import {
   type Region,
   type RegionId,
   type StoreId,
-  supportedFeatures,
+  storeFeatures,
   type TimeReport,
   type Timestamp,
   type TimeVote,
@@ -223,7 +223,7 @@ export async function createPlacementDriver(
     exchangeFacts: (report) => facts.exchange(report),
     allocateIds: (count) => ids.allocate(count),
     safePoint: async () => safePoints.gc,
-    ...localRestoreCalls(oracle, { safePoints, time }),
+    ...localRestoreCalls(oracle, { safePoints, stores, time }),
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
     exchangeSafeRanges: async (storeId, ranges) => gcLimit.exchange(storeId, ranges),
@@ -236,7 +236,7 @@ export async function createPlacementDriver(
       scheduler.heard(storeId);
       stores.reportHealth(BigInt(storeId), slowScore, cutFromPd.map(BigInt));
       if (disk !== undefined) stores.reportDisk(BigInt(storeId), disk);
-      await features.admit(BigInt(storeId), supportedFeatures);
+      await features.admit(BigInt(storeId), storeFeatures);
     },
     isEnabled: (feature) => features.isEnabled(feature),
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
@@ -244,7 +244,7 @@ export async function createPlacementDriver(
       await Promise.all([scheduling.run(signal), etcd.run(signal), time.run(signal)]);
     },
     register: async (store) => {
-      await features.admit(BigInt(store.id), supportedFeatures, () =>
+      await features.admit(BigInt(store.id), storeFeatures, () =>
         stores.register(store, env.clock.now()),
       );
     },

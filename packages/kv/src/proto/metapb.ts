@@ -55,6 +55,8 @@ const store = {
   lastHeartbeat: int64(11),
   physicallyDestroyed: bool(12),
   nodeState: enumeration(13),
+  /** A Sampan extension: the store has advertised `keepsRestoredFeature`. */
+  keepsRestored: bool(1000),
 };
 export interface Store extends Values<typeof store> {}
 export const Store = message<Store>("metapb.Store", store);

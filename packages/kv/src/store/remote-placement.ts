@@ -13,7 +13,7 @@ import {
   restoreMarksOf,
   type StoreId,
   standaloneLeading,
-  supportedFeatures,
+  storeFeatures,
   type Timestamp,
 } from "../core/index.ts";
 import type { Draft } from "../proto/codec.ts";
@@ -342,12 +342,17 @@ function pdCalls<Leader extends PdLeaderConnection>(
         cutFromPd: cutFromPd.map(BigInt),
       };
       await exchange(({ header, pd }, signal) =>
-        pd.StoreHeartbeat({ header, stats, supportedFeatures }, { signal }),
+        pd.StoreHeartbeat({ header, stats, supportedFeatures: storeFeatures }, { signal }),
       );
     },
     async raiseGeneration(id, generation) {
       const answer = await exchange(({ header, pd }, signal) => {
-        const request = { header, storeId: BigInt(id), generation, supportedFeatures };
+        const request = {
+          header,
+          storeId: BigInt(id),
+          generation,
+          supportedFeatures: storeFeatures,
+        };
         return pd.RaiseGeneration(request, { signal });
       });
       return answer.generation;
@@ -361,7 +366,7 @@ function pdCalls<Leader extends PdLeaderConnection>(
     async register({ id, address, labels, statusAddress }) {
       const store = { id: BigInt(id), address, peerAddress: address, statusAddress, labels };
       const answer = await exchange(({ header, pd }, signal) =>
-        pd.PutStore({ header, store, supportedFeatures }, { signal }),
+        pd.PutStore({ header, store, supportedFeatures: storeFeatures }, { signal }),
       );
       const refusal = answer.header?.error ?? null;
       if (refusal !== null && refusal.type !== ErrorType.ok) {

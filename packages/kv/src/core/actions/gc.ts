@@ -92,7 +92,7 @@ export class GcScan {
       return "malformed";
     }
     const restoredAbove = this.#record.restoredAbove(record);
-    if (restoredAbove !== null && this.#keepsRestored(restoredAbove)) return "kept";
+    if (restoredAbove !== null && this.#keepsRestored(record, restoredAbove)) return "kept";
     if (this.#isCovered) return this.#remove(version);
     const commitTs = readInvertedTimestamp(version, version.length - timestampBytes);
     this.#coveredAt = restoredAbove === null ? commitTs : latest(commitTs, restoredAbove + 1n);
@@ -136,13 +136,14 @@ export class GcScan {
     return taken;
   }
 
-  #keepsRestored(restoredAbove: Timestamp): boolean {
+  #keepsRestored(record: Buffer, restoredAbove: Timestamp): boolean {
     // A leader restores no version beneath another. It must have collected the records above this one
     // before this replica did, so they hide nothing.
     const isVersion = this.#record.type !== writeTypeBytes.rollback;
     if (isVersion && this.#isCovered && this.#coveredAt <= restoredAbove) this.#endKey();
-    if (this.#isCovered || restoredAbove < this.#safePoint) return false;
-    this.#retainedUntil = earliest(this.#retainedUntil, restoredAbove + 1n);
+    const keptUntil = latest(restoredAbove, this.#record.keptUntil(record) ?? 0n);
+    if (this.#isCovered || keptUntil < this.#safePoint) return false;
+    this.#retainedUntil = earliest(this.#retainedUntil, keptUntil + 1n);
     return true;
   }
 

@@ -9,8 +9,17 @@ import { lastChangeUnknown } from "../last-change.ts";
 import { deleteValue, type Modify, putValue, putWrite } from "../modify.ts";
 import type { Key } from "../mutation.ts";
 import type { CommittedWrite, MvccReader } from "../mvcc-reader.ts";
-import { latest, type Timestamp, timestampMax } from "../timestamp.ts";
+import { composeTimestamp, latest, type Timestamp, timestampMax } from "../timestamp.ts";
 import { newRollback, newWrite, shortValueBytesMax } from "../write-record.ts";
+
+/** A backup can run between the time that a write takes from PD and its commit. This covers that gap. */
+export const restoreWriteSpan: Timestamp = composeTimestamp(10 * 60_000, 0);
+
+export interface RestoreTimes {
+  /** The leader has collected nothing above this. */
+  readonly safePoint: Timestamp;
+  readonly now: Timestamp;
+}
 
 export interface RestoredVersion {
   readonly key: Key;
@@ -41,11 +50,11 @@ export function isSuperseded({ commitTs }: RestoredVersion, { found }: NewestVer
   return found !== null && found.commitTs > commitTs;
 }
 
-/** Writes a version that is not superseded. The leader has collected nothing above `safePoint`. */
+/** Writes a version that is not superseded. */
 export function restoreVersion(
   { commitTs, key, startTs, value }: RestoredVersion,
   { found, hints }: NewestVersion,
-  safePoint: Timestamp,
+  { now, safePoint }: RestoreTimes,
 ): Modify[] {
   const modifies = hints.map((hint) =>
     putWrite(key, hint.commitTs, { ...hint.write, lastChange: lastChangeUnknown }),
@@ -58,7 +67,8 @@ export function restoreVersion(
   // GC orders a key's records by this field, and an earlier leader may have known a later safe point.
   const restoredAbove = latest(safePoint, found?.write.restoredAbove ?? 0n);
   const write = newWrite(value === null ? "delete" : "put", startTs, shortValue);
-  modifies.push(putWrite(key, commitTs, { ...write, restoredAbove }));
+  const kept = value === null ? { keptUntil: now + restoreWriteSpan } : {};
+  modifies.push(putWrite(key, commitTs, { ...write, restoredAbove, ...kept }));
   return modifies;
 }
 

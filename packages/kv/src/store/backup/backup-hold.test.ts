@@ -12,7 +12,7 @@ test("a backup of transactional keys holds the safe point until soon after its e
     async function* requests(): AsyncIterable<BackupRequest> {
       yield copied<BackupRequest>(BackupRequest, { endVersion: await cluster.pd?.timestamp() });
     }
-    const { store } = (await cluster.leader()).running ?? assert.fail();
+    const { store } = (await cluster.leader())?.running ?? assert.fail();
     const collected: boolean[] = [];
     const collectLater = async (): Promise<void> => {
       await cluster.world.env.clock.sleep(310_000);

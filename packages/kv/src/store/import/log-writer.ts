@@ -7,6 +7,7 @@ import {
   type NewestVersion,
   newestVersion,
   type RestoredVersion,
+  type RestoreTimes,
   restoreValue,
   restoreVersion,
 } from "../../core/actions/restore.ts";
@@ -50,7 +51,10 @@ export async function writeLogEntries(
   return writeByRegion(clock, deps, entries, async (context, inside) => {
     const keys = inside.map(({ key }) => key);
     const written = await scheduler.write({ context, keys, hasValues: true }, (reader) =>
-      decide(reader, inside, latest(earliest(heldAt, now), scheduler.safePoint.value)),
+      decide(reader, inside, {
+        now,
+        safePoint: latest(earliest(heldAt, now), scheduler.safePoint.value),
+      }),
     );
     if (!written.ok) return { regionError: written.error };
     return written.value.isHidden ? new Refusal(hiddenReason) : {};
@@ -60,7 +64,7 @@ export async function writeLogEntries(
 function decide(
   reader: MvccReader,
   entries: readonly RestoredEntry[],
-  safePoint: Timestamp,
+  times: RestoreTimes,
 ): Decision & { readonly isHidden: boolean } {
   const modifies: Modify[] = [];
   let previous: RestoredVersion | null = null;
@@ -71,12 +75,12 @@ function decide(
     }
     if (previous !== null && Buffer.compare(previous.key, entry.key) === 0) {
       if (previous.commitTs !== entry.commitTs)
-        modifies.push(...discardVersion(reader, entry, safePoint));
+        modifies.push(...discardVersion(reader, entry, times.safePoint));
     } else {
       const newest = newestVersion(reader, entry.key);
-      if (!isSuperseded(entry, newest)) modifies.push(...restoreVersion(entry, newest, safePoint));
+      if (!isSuperseded(entry, newest)) modifies.push(...restoreVersion(entry, newest, times));
       else if (hasNewTimestamp(entry.key, newest)) return { modifies: [], isHidden: true };
-      else modifies.push(...discardVersion(reader, entry, safePoint));
+      else modifies.push(...discardVersion(reader, entry, times.safePoint));
     }
     previous = entry;
   }

@@ -3,14 +3,13 @@
 //
 // All write records have one new commit timestamp, so a key's later record replaces its earlier one.
 
-import { isSuperseded, newestVersion, restoreVersion } from "../../core/actions/restore.ts";
 import {
-  type Modify,
-  type MvccReader,
-  putValue,
-  type Timestamp,
-  versionKey,
-} from "../../core/index.ts";
+  isSuperseded,
+  newestVersion,
+  type RestoreTimes,
+  restoreVersion,
+} from "../../core/actions/restore.ts";
+import { type Modify, type MvccReader, putValue, versionKey } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
 import { keySizeError } from "../key-size.ts";
@@ -42,7 +41,7 @@ export async function putSchemaRecords(
   const keys = entries.map(({ key }) => key);
   const written = await scheduler.write({ context, keys, hasValues: true }, (reader) => ({
     modifies: entries.flatMap((entry, at) =>
-      decide(reader, entry, values[at] ?? null, scheduler.safePoint.value),
+      decide(reader, entry, values[at] ?? null, { now, safePoint: scheduler.safePoint.value }),
     ),
     isImported: true,
   }));
@@ -53,7 +52,7 @@ function decide(
   reader: MvccReader,
   entry: RestoredEntry,
   separateValue: Uint8Array | null,
-  safePoint: Timestamp,
+  times: RestoreTimes,
 ): Modify[] {
   const { key, startTs } = entry;
   if (entry.family === "default")
@@ -63,10 +62,6 @@ function decide(
   // If an earlier restore had the same change, GC would delete the value together with that one's record.
   const wasRestored =
     newestVersion(reader, key, entry.commitTs - 1n).found?.write.restoredAbove !== undefined;
-  if (!wasRestored || separateValue === null) return restoreVersion(entry, newest, safePoint);
-  return restoreVersion(
-    { ...entry, startTs: entry.commitTs, value: separateValue },
-    newest,
-    safePoint,
-  );
+  if (!wasRestored || separateValue === null) return restoreVersion(entry, newest, times);
+  return restoreVersion({ ...entry, startTs: entry.commitTs, value: separateValue }, newest, times);
 }

@@ -3,9 +3,15 @@
 // A table's rows keep their timestamps, so that a log can be replayed on top of them, unless BR names a
 // new one. A row gets the current time instead if its key already has a newer version, or PD cannot move
 // that far ahead. So do keys without a rewrite rule: clients may have used them, and no log follows.
+// So do all rows while a store runs a release whose GC could drop them.
 
 import type { Clock } from "@sampan/env";
-import { isSuperseded, newestVersion, restoreVersion } from "../../core/actions/restore.ts";
+import {
+  isSuperseded,
+  newestVersion,
+  type RestoreTimes,
+  restoreVersion,
+} from "../../core/actions/restore.ts";
 import {
   earliest,
   type Key,
@@ -13,6 +19,7 @@ import {
   type Modify,
   type MvccReader,
   putCommitted,
+  type Timestamp,
   timestampMax,
 } from "../../core/index.ts";
 import { PageReader } from "../../engine/row-page.ts";
@@ -24,7 +31,7 @@ import { keyAfter, SnapshotReader } from "../transactional/snapshot-reader.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { type RestoreWriterDeps, writeByRegion } from "./restore-writer.ts";
 import type { RestoredRow } from "./restored-rows.ts";
-import { type IngestTimes, rowTimestamp } from "./row-timestamp.ts";
+import { rowTimestamp } from "./row-timestamp.ts";
 
 /** Returns null once the rows are durable on a quorum. */
 export async function writeSnapshotRows(
@@ -34,7 +41,11 @@ export async function writeSnapshotRows(
   rule: RewriteRule,
 ): Promise<Draft<RegionError> | null> {
   const { placement, scheduler } = deps;
-  const kept = keepsTimestamps(rule) ? all.map(({ commitTs }) => commitTs) : [];
+  const plan = {
+    keepsTimestamps: await keepsTimestamps(deps, rule),
+    newTimestamp: rule.newTimestamp,
+  };
+  const kept = plan.keepsTimestamps ? all.map(({ commitTs }) => commitTs) : [];
   const newestTs = latest(rule.newTimestamp, ...kept);
   const now = await (placement.restores?.timestampAfter(newestTs) ?? placement.timestamp());
   return writeByRegion(clock, deps, all, async (context, inside) => {
@@ -46,7 +57,7 @@ export async function writeSnapshotRows(
     const written = await scheduler.write({ context, keys, hasValues: true }, (reader) => {
       const times = { safePoint: scheduler.safePoint.value, now };
       if (now <= times.safePoint) return { modifies: [], isOvertaken: true };
-      const modifies = rows.flatMap((row) => writeRow(reader, row, rule, times));
+      const modifies = rows.flatMap((row) => writeRow(reader, row, plan, times));
       return { modifies, isImported: true, isOvertaken: false };
     });
     if (!written.ok) return { regionError: written.error };
@@ -56,22 +67,27 @@ export async function writeSnapshotRows(
   });
 }
 
-function keepsTimestamps({ newKeyPrefix, newTimestamp }: RewriteRule): boolean {
-  return newTimestamp === 0n && newKeyPrefix.length > 0;
+async function keepsTimestamps(
+  { placement }: RestoreWriterDeps,
+  { newKeyPrefix, newTimestamp }: RewriteRule,
+): Promise<boolean> {
+  if (newTimestamp !== 0n || newKeyPrefix.length === 0) return false;
+  const older = (await placement.restores?.olderStores()) ?? [];
+  return older.length === 0;
 }
 
 function writeRow(
   reader: MvccReader,
   row: RestoredRow,
-  rule: RewriteRule,
-  times: Omit<IngestTimes, "commitTs">,
+  plan: { readonly keepsTimestamps: boolean; readonly newTimestamp: Timestamp },
+  times: RestoreTimes,
 ): Modify[] {
   const newest = newestVersion(reader, row.key);
-  if (keepsTimestamps(rule) && row.commitTs < times.now && !isSuperseded(row, newest))
-    return restoreVersion(row, newest, times.safePoint);
+  if (plan.keepsTimestamps && row.commitTs < times.now && !isSuperseded(row, newest))
+    return restoreVersion(row, newest, times);
   const commitTs =
-    rule.newTimestamp > (newest.found?.commitTs ?? 0n)
-      ? earliest(rule.newTimestamp, times.now)
+    plan.newTimestamp > (newest.found?.commitTs ?? 0n)
+      ? earliest(plan.newTimestamp, times.now)
       : times.now;
   const at = rowTimestamp(reader, row.key, { ...times, commitTs });
   return at === null ? [] : putCommitted(row.key, at, row.value);

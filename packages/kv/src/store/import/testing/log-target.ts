@@ -7,6 +7,7 @@ import {
   type ReplicatedStore,
   withReplicatedCluster,
 } from "../../../client/testing/replicated-cluster.ts";
+import { restoreWriteSpan } from "../../../core/actions/restore.ts";
 import {
   dataRange,
   decodeVersionKey,
@@ -110,11 +111,13 @@ export class LogTarget {
     );
   }
 
-  /** Asks PD to move the safe point to the present, and lets the stores collect. Returns whether it moved. */
-  async collect(): Promise<boolean> {
+  /** Tries to move the safe point, by default to the present, and waits for GC. Returns whether it moved. */
+  async collect(upTo?: Timestamp): Promise<boolean> {
     const { cluster } = this;
-    const { clusterId, timestamp } = cluster.pd ?? assert.fail();
-    const safePoint = await timestamp();
+    const { clusterId, restores, timestamp } = cluster.pd ?? assert.fail();
+    // Skips the time for which restored deletions are kept.
+    await restores?.timestampAfter((await timestamp()) + restoreWriteSpan);
+    const safePoint = upTo ?? (await timestamp());
     const pd = cluster.transport().connect("pd.test:2379").client(PD);
     const { newSafePoint } = await pd.UpdateGCSafePoint({ header: { clusterId }, safePoint });
     await cluster.world.env.clock.sleep(25_000);
