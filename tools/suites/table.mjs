@@ -40,6 +40,7 @@ const storeDependentTests = [
 /** These use RocksDB, or Node's HTTP/2, worker threads or test runner. */
 const runtimeDependentTests = [
   "packages/rocksdb/",
+  "env/src/node/exit",
   "kv/src/engine/",
   "kv/src/rpc/",
   "kv/src/multiraft/store-links",

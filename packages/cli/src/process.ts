@@ -5,6 +5,7 @@ import { setMaxListeners } from "node:events";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import { collectAtExit } from "@sampan/env/garbage";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import { decodeText } from "@sampan/env/parse";
 import { cloneDirectory } from "./clone.ts";
@@ -39,6 +40,7 @@ const isDfget = basename(process.argv[1] ?? "") === "dfget.cjs";
 if (isDfget || words[0] === "get") process.title = isDfget ? "dfget" : "sampan get";
 
 keepNextTickFast();
+collectAtExit();
 void runAndExit();
 
 async function runAndExit(): Promise<void> {

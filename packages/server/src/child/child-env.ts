@@ -1,5 +1,6 @@
 // The Env of a server's child process, which logs to the standard error of its parent.
 
+import { collectAtExit } from "@sampan/env/garbage";
 import { createNodeEnv, type NodeEnv } from "@sampan/env/node";
 import type { Config } from "../config/settings.ts";
 
@@ -17,6 +18,7 @@ export function createChildEnv(
     log: { level, format, color },
   });
   const log = plain.log.with(fields);
+  collectAtExit();
   process.on("uncaughtException", (error) => {
     log.error("exiting because of an uncaught error", { error });
     plain.flush();
