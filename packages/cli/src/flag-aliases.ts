@@ -22,7 +22,7 @@ export const renamedFlags: readonly (readonly [
   ["--cert", "--client-certificate"],
   ["--key", "--client-key", /^sampan kv /],
   ["--from", "--start", /^sampan kv /],
-  ["--to", "--end", /^sampan kv /],
+  ["--to", "--end", /^sampan kv (?!restore)/],
   ["--speed", "--rate-limit"],
   ["--proxy-speed", "--proxy-rate-limit"],
   ["--events", "--event"],
