@@ -174,12 +174,13 @@ export function kindOfManifest(content: ManifestContent): ArtifactKind {
 }
 
 /** Reports no tag version that is in the future at `nowMs`. */
-export function withPastVersions(source: RemoteRepository, nowMs: number): RemoteRepository {
+export function withPastVersions(source: RemoteRepository, now: () => number): RemoteRepository {
   return {
     ...source,
     async getManifest(reference, signal) {
       const found = await source.getManifest(reference, signal);
-      return found.ok ? ok(withPastVersion(found.value, nowMs)) : found;
+      // The clock is read after the age, or a slow read would make the write seem older.
+      return found.ok ? ok(withPastVersion(found.value, now())) : found;
     },
   };
 }

@@ -452,7 +452,10 @@ export class Transfers {
     const { clock } = this.#env;
     let copied = await copy(true);
     if (!copied.ok && isVersionRefused(copied.error)) {
-      copied = await copy(true, withPastVersions(source, clock.now()));
+      copied = await copy(
+        true,
+        withPastVersions(source, () => clock.now()),
+      );
     }
     const { choice } = transfer;
     if (!copied.ok || copied.value.outcome !== "kept" || !choice || choice.type === "skipped")

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { trustedTime } from "@sampan/env";
 import { tagAgeMinHeader } from "@sampan/oci/model";
 import { caughtUp, openSite, runPolicy, type Site, until } from "../testing/sites.ts";
 
@@ -12,10 +13,15 @@ async function pushApart(t: TestContext, errors: { a: number; b: number }) {
   let passedMs = 0;
   const a = await openSite(t, () => errors.a * minuteMs + passedMs);
   const b = await openSite(t, () => errors.b * minuteMs + passedMs);
+  const pass = (ms: number) => {
+    passedMs += ms;
+    // Without a reading, a site would take this time for a part of its clock's next step.
+    for (const site of [a, b]) trustedTime(site.env.clock).history();
+  };
   const older = (await a.push("library/app:latest", "older")).digest;
-  passedMs = 30_000;
+  pass(30_000);
   const newer = (await b.push("library/app:latest", "newer")).digest;
-  return { a, b, older, newer };
+  return { a, b, older, newer, pass };
 }
 
 test("an older push from a clock that is ahead does not replace a newer one", async (t) => {
@@ -49,6 +55,19 @@ for (const [name, errors] of [
     assert.deepEqual([await latestAt(a), await latestAt(b)], [newer, newer]);
   });
 }
+
+test("the sites agree after a correction if a reply takes longer than the pushes are apart", async (t) => {
+  const errors = { a: 480, b: 0 };
+  const { a, b, newer, pass } = await pushApart(t, errors);
+  errors.a = 0;
+  await follow(a, b);
+  a.faults.intercept = ({ method, url }, response) => {
+    if (method === "HEAD" && url?.endsWith("/latest")) response.on("finish", () => pass(40_000));
+    return false;
+  };
+  await follow(b, a);
+  assert.deepEqual([await latestAt(a), await latestAt(b)], [newer, newer]);
+});
 
 test("a pull policy overrides the tag whatever the clocks", async (t) => {
   const { a, b, newer } = await pushApart(t, { a: 10, b: -10 });

@@ -6,7 +6,7 @@ import { winsByAge } from "../../../content/tags/tag-ages.core.ts";
 import type { CopyItem } from "./item.core.ts";
 import { type Answer, lookUp } from "./lookups.ts";
 import type { Choice, Choosing } from "./platform-choice.ts";
-import { isLaterWrite } from "./wrong-clocks.core.ts";
+import { isLaterWrite, isStalemate, winsStalemate } from "./wrong-clocks.core.ts";
 
 /** Returns a target that sends each tag with its age, which is read after the blobs have been sent. */
 export function carryingAges(target: RemoteRepository, source: RemoteRepository): RemoteRepository {
@@ -42,5 +42,8 @@ export async function hasLostToClock(
   } as const;
   if (winsByAge(ours, theirs.value)) return ok(true);
   const past = { ...trustedTime(clock).history(), policyCreatedMs };
-  return ok(item.isForEvent === true && isLaterWrite(ours, theirs.value, clock.now(), past));
+  if (item.isForEvent && isLaterWrite(ours, theirs.value, clock.now(), past)) return ok(true);
+  if (!isStalemate(ours, theirs.value, clock.now())) return ok(false);
+  const again = await lookUp(target, item.reference, signal);
+  return again.ok ? ok(again.value !== null && winsStalemate(ours, again.value)) : again;
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isLaterWrite } from "./wrong-clocks.core.ts";
+import { isLaterWrite, winsStalemate } from "./wrong-clocks.core.ts";
 
 const nowMs = Date.UTC(2027, 0, 1);
 /** The times are in minutes from now. */
@@ -36,3 +36,14 @@ for (const lateMinutes of [480, 525_600, nowMs / 60_000 - 60]) {
     assert.equal(wins(write(pushed, pushed), -20), false, "the push may really be that old");
   });
 }
+
+test("a stalemate spares a younger push, one of unknown age and the later of two copies", () => {
+  const own = (ageMsMax?: number) => ({ tagOrigin: "local", pushedMs: 1, ageMsMax }) as const;
+  const copy = (pushedMs: number) => ({ tagOrigin: "replicated", pushedMs }) as const;
+  assert.equal(winsStalemate(own(5), own(5)), true);
+  assert.equal(winsStalemate(own(5), own(4)), false);
+  assert.equal(winsStalemate(own(5), own()), false);
+  assert.equal(winsStalemate(copy(2), own(5)), false);
+  assert.equal(winsStalemate(copy(2), copy(1)), true);
+  assert.equal(winsStalemate(copy(1), copy(2)), false);
+});

@@ -5,7 +5,7 @@
 
 import type { ClockHistory } from "@sampan/env";
 import { isFuture } from "@sampan/env/deadlines";
-import { distributionErrors } from "@sampan/oci/model";
+import { distributionErrors, tagVersionAheadMsMax } from "@sampan/oci/model";
 import type { Found } from "../deletion/ownership.core.ts";
 
 type Write = Omit<Found, "digest">;
@@ -24,6 +24,22 @@ export function withPastVersion<Of extends Write>(write: Of, nowMs: number): Of 
   if (!isFuture(write.tagVersion ?? 0, nowMs)) return write;
   const pushedMs = Math.min(write.pushedMs ?? nowMs, nowMs - (write.ageMsMin ?? 0));
   return { ...write, tagVersion: pushedMs, pushedMs };
+}
+
+/** True if this site refuses their version and not ours, so that each can keep its own write. */
+export function isStalemate(ours: Write, theirs: Write, nowMs: number): boolean {
+  const limitMs = nowMs + tagVersionAheadMsMax;
+  return (theirs.tagVersion ?? 0) > limitMs && (ours.tagVersion ?? 0) <= limitMs;
+}
+
+/** True if our write ends a stalemate. Read theirs last, so that ages too close to order favour ours. */
+export function winsStalemate(ours: Write, theirs: Write): boolean {
+  // Two copies that have crossed. Theirs is sent here with its push time as the version.
+  if (ours.tagOrigin === "replicated" && theirs.tagOrigin === "replicated") {
+    return theirs.pushedMs !== undefined && (ours.pushedMs ?? 0) > theirs.pushedMs;
+  }
+  const theirAgeMs = theirs.ageMsMax ?? theirs.ageMsMin;
+  return ours.ageMsMax !== undefined && theirAgeMs !== undefined && ours.ageMsMax <= theirAgeMs;
 }
 
 interface Past extends Pick<ClockHistory, "corrections"> {
