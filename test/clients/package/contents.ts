@@ -24,7 +24,8 @@ export async function checkTarball(folder: string, tarball: string): Promise<voi
   );
 
   const registry = new URL(await run("npm", ["config", "get", "registry"])).host;
-  const forbidden = [folder, `${root}/packages`, registry, '"resolved":'];
+  const lockFileUrls = ['"resolved": "', '"resolved":"'];
+  const forbidden = [folder, `${root}/packages`, registry, ...lockFileUrls];
   const shipped = new Set(files);
   const problems: string[] = [];
   for (const file of files) {

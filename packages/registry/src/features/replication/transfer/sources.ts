@@ -173,7 +173,7 @@ export function kindOfManifest(content: ManifestContent): ArtifactKind {
   return { image, model: modelFormatOf(manifest) !== null };
 }
 
-/** Reports no tag version that is in the future at `nowMs`. */
+/** Reports no tag version that is in the future. */
 export function withPastVersions(source: RemoteRepository, now: () => number): RemoteRepository {
   return {
     ...source,
