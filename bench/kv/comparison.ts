@@ -24,7 +24,7 @@ import {
 import { type KvLoad, type KvLoadProgram, kvLoadProgram } from "./load.ts";
 
 const secondsPerRound = 2;
-const release = "0.3.0";
+const releases = ["0.3.0", "0.4.0"] as const;
 const kinds = ["transactional", "raw"] as const;
 type Kind = (typeof kinds)[number];
 
@@ -135,9 +135,10 @@ async function entrantsOf(
   cells: readonly Cell[],
   { peers, memoryLimit }: BenchOptions,
 ): Promise<Entrant[]> {
-  const unknown = peers.find((name) => name !== etcd.name && name !== release);
+  const known = [etcd.name, ...releases];
+  const unknown = peers.find((name) => !known.includes(name));
   if (unknown !== undefined) {
-    throw new BenchRefusal(`unknown peer ${unknown}; available: ${etcd.name}, ${release}`);
+    throw new BenchRefusal(`unknown peer ${unknown}; available: ${known.join(", ")}`);
   }
   const stores = (peerName: string | null, setup: StoreSetup): Entrant[] =>
     kinds
@@ -149,7 +150,7 @@ async function entrantsOf(
     if (complaint !== null) throw new BenchRefusal(complaint);
     entrants.push({ contender: etcd, peerName: etcd.name, kinds });
   }
-  if (peers.includes(release)) {
+  for (const release of releases.filter((each) => peers.includes(each))) {
     entrants.push(...stores(release, { build: await prepareReleasedBuild(release) }));
   }
   return entrants;
