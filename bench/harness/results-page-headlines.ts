@@ -16,8 +16,8 @@ const headlines: readonly Headline[] = [
     source: ["bench-registry-harbor", "manifest GET by tag, 64 connections", "req/s", "harbor"],
   },
   {
-    title: "Registry: peak memory during 64 pulls",
-    source: ["bench-registry", "blob GET 10 MiB, 64 clients at once", "MB, peak memory", "zot"],
+    title: "Registry: memory when idle",
+    source: ["bench-registry-memory", "idle memory after startup", "MB", "distribution"],
   },
   {
     title: "P2P: 100 MB to 16 nodes at 50 Mbit/s",
@@ -37,8 +37,13 @@ const headlines: readonly Headline[] = [
     ],
   },
   {
-    title: "Store: transactional put, 3 replicas, 16 in flight",
-    source: ["bench-kv-cluster", "transactional put, 16 in flight", "ms, p50", "etcd"],
+    title: "Store: read-modify-write, 3 replicas, 16 in flight",
+    source: [
+      "bench-kv-cluster-transactions",
+      "transactional read-modify-write, 16 in flight",
+      "CPU µs",
+      "etcd",
+    ],
   },
 ];
 
