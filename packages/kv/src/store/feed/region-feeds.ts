@@ -1,6 +1,6 @@
 // What one consumer has and lacks of each region. It does no IO.
 //
-// Every row of a followed range that is above `resolvedTs` has been queued for the consumer, or lies in
+// Every row of a followed range that is above `resolvedTs` has been queued for the consumer, or is in
 // `missed` or in the rest of `scan`. That is a fact about keys, so it survives splits and merges.
 
 import {
