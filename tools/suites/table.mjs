@@ -320,6 +320,7 @@ const suites = [
   { name: "sim-quota", command: `${sim} quota`, ...seeds(1, 10) },
   { name: "sim-clocks", command: `${sim} clocks --seed 1`, ...seeds(1, 56) },
   { name: "sim-swarm-clocks", command: `${sim} swarm-clocks --seed 1`, ...seeds(1, 100) },
+  { name: "sim-swarm-access", command: `${sim} swarm-access --seed 1`, ...seeds(2, 100) },
   { name: "sim-recovery", command: `${sim} recovery --seed 1`, ...seeds(2, 90) },
   { name: "check", command: "npm run --silent check", runtime: "local", after: [] },
 ];

@@ -13,6 +13,7 @@ import { quota } from "./quota.ts";
 import { recovery } from "./recovery.ts";
 import { registry } from "./registry.ts";
 import { replication } from "./replication.ts";
+import { swarmAccess } from "./swarm-access.ts";
 import { swarmClocks } from "./swarm-clocks.ts";
 
 export const simulations: readonly Simulation[] = [
@@ -29,6 +30,7 @@ export const simulations: readonly Simulation[] = [
   recovery,
   clocks,
   swarmClocks,
+  swarmAccess,
 ];
 
 export function findSimulation(name: string): Simulation | null {

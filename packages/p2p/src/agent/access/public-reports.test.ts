@@ -174,6 +174,19 @@ scenario("images that turn private are withdrawn beside a newer public one", asy
   deepEqual([await hasImage(scene.a, "one"), await hasImage(scene.a, "two")], [false, false]);
 });
 
+scenario("one private image among hundreds is withdrawn in ten minutes", async (scene) => {
+  const tags = Array.from({ length: 200 }, (_, at) => `t${at}`);
+  for (const tag of tags) {
+    scene.source.putManifest("team/a", tag, contentOf(tag));
+    ok(await hasImage(scene.a, tag));
+  }
+  await scene.addDenied(["one"]);
+  await scene.clock.sleep(10 * minuteMs + 10_000);
+  deepEqual(await scene.servedInOutage(), names);
+  equal(await hasImage(scene.a, "one"), false);
+  for (const tag of tags) ok(await hasImage(scene.a, tag), tag);
+});
+
 for (const isAlone of [false, true]) {
   const where = isAlone ? "without supernodes" : "with supernodes";
   scenario(`denied pulls withdraw only the denied images, ${where}`, async (scene) => {
@@ -238,13 +251,14 @@ scenario("probes are few, slow down after a 429, and then withdraw nothing", asy
   for (let project = 0; project < 40; project++) await scene.publish(`p${project}/app`);
   await clock.sleep(minuteMs);
   source.asked.length = 0;
-  await clock.sleep(5 * minuteMs);
-  equal(source.asked.length, 2 * 6 * 5);
+  await clock.sleep(10 * minuteMs);
+  const { length } = source.asked;
+  ok(length >= 2 * 44 && length <= 2 * (44 + 6 * 10), String(length));
   ok(source.asked.every((each) => each.startsWith("head ")));
   let limited = 0;
   source.manifest = async () => err(sourceFailure("outage", 429, `request ${++limited}`));
   await clock.sleep(5 * minuteMs);
-  ok(limited > 0 && limited <= 2 * 5, String(limited));
+  ok(limited > 0 && limited <= 2 * 2 * 5, String(limited));
   deepEqual(await scene.servedInOutage(), names);
 });
 

@@ -16,7 +16,7 @@ type Recipients = Pick<Supernodes, "connections" | "readsOtherHost">;
 
 const intervalMs = 30_000;
 /** Further images are reported after the next interval. */
-const reportsMax = 128;
+const reportsMax = 1_024;
 
 export class PublicReports {
   readonly #clock: Clock;

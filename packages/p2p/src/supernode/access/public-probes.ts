@@ -1,10 +1,14 @@
 // Asks the registries whether the images that nodes have recorded as public still are. The number of
-// requests depends neither on the number of nodes nor on the number of images.
+// requests does not depend on the number of nodes.
+//
+// Projects take turns, which soon finds one that has closed as a whole. A slower sweep probes every image,
+// because a repository can close by itself, as can one member of a virtual project.
 //
 // A denial closes only its image, which may just be missing or blocked. The others of its project become
 // suspects, and each is probed in turn.
 
 import { type Env, errorMessage } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import {
   type ImageName,
@@ -21,6 +25,8 @@ import { publicReportMs } from "../../wire/login-messages.ts";
 /** In each round, a registry gets one routine probe, and a limited number for suspects. */
 export const probeRoundMs = 10_000;
 const probesPerRoundMax = 20;
+/** A sweep takes ten minutes, whatever the number of images. */
+const roundsPerSweep = 60;
 /** A denied probe is not repeated. It counts as this part of one, so that a large project closes soon. */
 const denialWeight = 1 / 32;
 /** The denials that many nodes see within this time cause one search for suspects. */
@@ -36,6 +42,8 @@ interface Watched extends ImageName {
   readonly host: string;
   /** The host and the first part of the path. Its repositories usually close together. */
   readonly project: string;
+  /** The round of each sweep in which the image is probed. */
+  readonly sweepRound: number;
   /** Monotonic time of the last probe, or of the last anonymous request that succeeded. */
   askedAt: number;
   probedAt: number;
@@ -59,8 +67,11 @@ export class PublicProbes {
   /** The monotonic time of each repository's last denial, unless a later probe has succeeded. */
   readonly #deniedAt = new BoundedCache<string, number>({ max: recordsMax });
   readonly #searched: BoundedCache<string, true>;
-  /** These three are keyed by host. */
+  #addedCount = 0;
+  /** The rest are keyed by host. */
   readonly #failed: BoundedCache<string, true>;
+  readonly #rateLimited: BoundedCache<string, true>;
+  readonly #sweepRounds = new BoundedCache<string, number>({ max: recordsMax });
   readonly #queues = new Map<string, Watched[]>();
   readonly #probesInRound = new Map<string, number>();
 
@@ -71,6 +82,7 @@ export class PublicProbes {
     this.#stopped = stopped;
     this.#watched = new BoundedCache({ max: recordsMax, clock, ttlMs: 2 * publicReportMs });
     this.#failed = new BoundedCache({ max: recordsMax, clock, ttlMs: restMs });
+    this.#rateLimited = new BoundedCache({ max: recordsMax, clock, ttlMs: restMs });
     this.#searched = new BoundedCache({ max: recordsMax, clock, ttlMs: searchMs });
   }
 
@@ -84,6 +96,7 @@ export class PublicProbes {
       name,
       host: upstreamHost(registry, []),
       project: name.split("/", 2).join("/"),
+      sweepRound: this.#addedCount++ % roundsPerSweep,
       askedAt,
       probedAt: Number.NEGATIVE_INFINITY,
       isSuspect: false,
@@ -117,6 +130,7 @@ export class PublicProbes {
       hosts.get(watched.host)?.push(watched);
     }
     for (const [host, all] of hosts) {
+      void this.#sweep(host, all);
       if (this.#queues.has(host)) continue;
       const suspects = all.filter(({ isSuspect }) => isSuspect);
       suspects.sort((a, b) => a.askedAt - b.askedAt);
@@ -157,6 +171,22 @@ export class PublicProbes {
     return [due.reduce((a, b) => (compare(a, b) <= 0 ? a : b))];
   }
 
+  /**
+   * Spreads this round's probes over its length. Only a rate limit pauses the sweep, so that images which
+   * are slow or always fail delay no other.
+   */
+  async #sweep(host: string, all: readonly Watched[]): Promise<void> {
+    if (this.#rateLimited.has(host)) return;
+    const round = this.#sweepRounds.get(host) ?? 0;
+    this.#sweepRounds.set(host, (round + 1) % roundsPerSweep);
+    const due = all.filter(({ sweepRound }) => sweepRound === round);
+    const gapMs = probeRoundMs / (due.length + 1);
+    for (const watched of due) {
+      if (!(await sleepUnlessAborted(this.#env.clock, gapMs, this.#stopped))) return;
+      if (this.#watched.has(imageKey(watched))) void this.#check(watched);
+    }
+  }
+
   /** Sends one probe at a time. Suspects that it does not reach are left for the next round. */
   async #probeAll(host: string, queue: Watched[]): Promise<void> {
     if (this.#queues.size >= busyRegistriesMax) return;
@@ -164,18 +194,31 @@ export class PublicProbes {
     const count = (): number => this.#probesInRound.get(host) ?? 0;
     for (let watched = queue.shift(); watched !== undefined; watched = queue.shift()) {
       if (!this.#watched.has(imageKey(watched))) continue;
-      const isDoubtful = this.#isDoubtful(watched);
-      if (!this.#failed.has(host)) {
-        if (count() >= probesPerRoundMax) break;
-        const denial = await this.#probe(watched);
-        this.#probesInRound.set(host, count() + (denial === null ? 1 : denialWeight));
-        watched.isSuspect = false;
-        if (denial !== null) this.#takeDenial(watched, denial);
+      if (this.#failed.has(host)) {
+        if (this.#isDoubtful(watched)) this.#closeUnchecked(watched);
+        continue;
       }
-      // The whole repository may have closed, and the outage must not keep it public.
-      if (isDoubtful && this.#failed.has(host) && !this.#stopped.aborted) this.#close(watched);
+      if (count() >= probesPerRoundMax) break;
+      const isDenied = await this.#check(watched);
+      this.#probesInRound.set(host, count() + (isDenied ? denialWeight : 1));
     }
     this.#queues.delete(host);
+  }
+
+  /** Returns true if the registry has denied access. */
+  async #check(watched: Watched): Promise<boolean> {
+    const isDoubtful = this.#isDoubtful(watched);
+    const result = await this.#probe(watched);
+    watched.isSuspect = false;
+    if (result === "failed" && isDoubtful) this.#closeUnchecked(watched);
+    if (result === null || result === "failed") return false;
+    this.#takeDenial(watched, result);
+    return true;
+  }
+
+  /** The whole repository may have closed, and the outage must not keep it public. */
+  #closeUnchecked(watched: Watched): void {
+    if (!this.#stopped.aborted) this.#close(watched);
   }
 
   #takeDenial(watched: Watched, denial: Refusal): void {
@@ -198,8 +241,8 @@ export class PublicProbes {
     this.#deps.onClosed(watched);
   }
 
-  /** Returns null unless the registry has denied access. */
-  async #probe(watched: Watched): Promise<Refusal | null> {
+  /** Returns null if the registry has responded without denying access. */
+  async #probe(watched: Watched): Promise<Refusal | "failed" | null> {
     const { host, name, project, registry } = watched;
     watched.askedAt = this.#env.clock.monotonic();
     watched.probedAt = watched.askedAt;
@@ -208,11 +251,13 @@ export class PublicProbes {
       const answer = await this.#deps.source.manifest(probeOf(watched), this.#stopped);
       if (answer.ok) {
         this.#deniedAt.delete(name);
+        this.#failed.delete(host);
         this.#deps.onServed(watched);
         return null;
       }
       if (isDenial(answer.error)) return answer.error;
       if (!isOutage(answer.error) || isUnconfirmed(answer.error)) return null;
+      if (answer.error.status === 429) this.#rateLimited.set(host, true);
     } catch (error) {
       this.#env.log.debug("cannot check for anonymous access", {
         registry,
@@ -220,6 +265,6 @@ export class PublicProbes {
       });
     }
     this.#failed.set(host, true);
-    return null;
+    return "failed";
   }
 }
