@@ -4,7 +4,7 @@
 
 export { type ListedBackup, listBackups } from "./catalog.ts";
 export { type CreateOptions, type CreateResult, createBackup } from "./create.ts";
-export type { Destination } from "./destinations/destination.ts";
+export type { Destination, RangedDestination } from "./destinations/destination.ts";
 export {
   type DestinationOptions,
   openDestination,

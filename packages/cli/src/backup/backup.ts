@@ -87,7 +87,8 @@ function addVerify(group: Command, terminal: Terminal): void {
     .summary("check that a backup is complete and undamaged")
     .description(
       "Check that a backup is complete and undamaged. This reads all of its metadata and blobs, " +
-        "and needs no registry. The exit code is 0 if nothing is wrong, and 1 otherwise.",
+        "and needs no registry. It also checks a log backup of BR. " +
+        "The exit code is 0 if nothing is wrong, and 1 otherwise.",
     )
     .option("--backup <ID>", "the backup to check [default: the newest]")
     .option("--json", "print JSON");

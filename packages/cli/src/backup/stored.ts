@@ -12,6 +12,7 @@ import { binarySize } from "../admin/client/sizes.ts";
 import { CommandFailure } from "../failure.ts";
 import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
+import { isOfBr, verifyBr } from "./br-log.ts";
 import { describeRanges, rangeJson } from "./log-times.ts";
 import {
   describeProgress,
@@ -75,8 +76,12 @@ export async function list(terminal: Terminal, text: string, options: StoredOpti
 export async function verify(terminal: Terminal, text: string, options: StoredOptions) {
   const { access } = await readTarget(terminal, text, options);
   const interrupted = "the check was interrupted";
-  const { report, log } = await withDestination(terminal, { access, interrupted }, async (work) => {
+  const result = await withDestination(terminal, { access, interrupted }, async (work) => {
     const { env, destination, line, signal } = work;
+    if (options.backup === undefined && (await isOfBr(destination))) {
+      await verifyBr(terminal, work, options);
+      return null;
+    }
     const wanted: VerifyOptions = {
       id: options.backup?.trim(),
       passphrase: access.passphrase,
@@ -89,6 +94,8 @@ export async function verify(terminal: Terminal, text: string, options: StoredOp
       log: await verifyLogs(env, destination, { ...wanted, verified }, signal),
     };
   });
+  if (result === null) return;
+  const { report, log } = result;
   const { backup, problems, problemCount, authenticated } = report;
   if (backup.encrypted && !authenticated) {
     terminal.err(

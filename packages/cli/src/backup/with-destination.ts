@@ -1,6 +1,6 @@
 // What the backup commands share: settings, the open destination, progress and Ctrl-C.
 
-import { type Destination, openDestination, type Progress } from "@sampan/backup";
+import { openDestination, type Progress, type RangedDestination } from "@sampan/backup";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { type Config, flagOf } from "@sampan/server/config";
@@ -80,7 +80,7 @@ function withoutStorageVariables(
 
 export interface Work {
   readonly env: Env;
-  readonly destination: Destination;
+  readonly destination: RangedDestination;
   readonly line: ProgressLine;
   /** Aborts on Ctrl-C. */
   readonly signal: AbortSignal;

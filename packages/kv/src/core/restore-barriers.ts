@@ -13,3 +13,6 @@ export const logRestoreBarriers = {
 export function isLogRestoreBarrier(id: string): boolean {
   return id === logRestoreBarriers.files || id === logRestoreBarriers.setting;
 }
+
+/** This etcd key exists if BR's last log restore sent the stores no log. It has that restore's timestamp. */
+export const emptyLogRestoreKey = "/sampan/log-restore-result/empty";

@@ -12,6 +12,7 @@ import { savedSafePointKey } from "../client/txn-store/safe-point.ts";
 import { createSafePointApi } from "../client/txn-store/safe-point-api.ts";
 import { progressPrefix } from "../core/backup-progress.ts";
 import { encodeTimestamp, type Timestamp } from "../core/index.ts";
+import { emptyLogRestoreKey } from "../core/restore-barriers.ts";
 import { createMemoryEngine } from "../engine/memory.ts";
 import { StreamBackupError, StreamBackupTaskInfo } from "../proto/brpb.ts";
 import { KV } from "../proto/etcdserverpb.ts";
@@ -174,5 +175,15 @@ test("an unfinished restore is reported until it is abandoned", () =>
     await claimCluster(env, access, "monday");
     match(await expect("error unfinished"), /kv restore SOURCE --backup monday.*--abandon/);
     await abandonRestore(env, access, async () => {});
+    await expect();
+  }));
+
+test("a log restore that sends the stores no log is reported for 30 days", () =>
+  withCluster(async ({ expect, now, passMinutes, put }) => {
+    await expect();
+    await put(emptyLogRestoreKey, encodeTimestamp(await now()));
+    await passMinutes(29 * 24 * 60);
+    match(await expect("error empty"), /sampan backup verify/);
+    await passMinutes(2 * 24 * 60);
     await expect();
   }));

@@ -1,4 +1,5 @@
-// The health checks of BR's log backup tasks and of continuous backups. Each backup has at most one finding.
+// The health checks of BR's log backups and log restores, and of continuous backups. Each backup has at most
+// one finding.
 
 import { type Problem, roughDuration, shellWord } from "@sampan/env/health";
 import type { ClusterState, LogBackupState } from "./cluster-state.ts";
@@ -8,6 +9,7 @@ const lagMsMax = 10 * 60_000;
 const failingLagMsMax = 60_000;
 /** A running continuous backup reports every minute. */
 const silentMsMax = 5 * 60_000;
+const emptyRestoreDays = 30;
 
 type Condition = "broken" | "stopped" | "behind";
 
@@ -76,7 +78,28 @@ const broken = stateCheck(
   }),
 );
 
-export const logBackupChecks: readonly ClusterCheck[] = [behind, stopped, broken];
+const emptyRestore = stateCheck(
+  {
+    name: "kv-log-restore-empty",
+    severity: "error",
+    description: "In the last 30 days, `br restore point` finished without replaying any rows.",
+    remedy: "Check the log with `sampan backup verify`. If it is intact, mute the finding.",
+  },
+  (state) => {
+    const agoMs = state.emptyLogRestoreAgoMs ?? null;
+    if (agoMs === null || agoMs > emptyRestoreDays * 86_400_000) return [];
+    const message =
+      "`br restore point` replayed no rows. Either the restored tables had no further changes, or the log " +
+      "has lost its folder v1/backupmeta and the restore is incomplete.";
+    const mute = `doctor mute kv-log-restore-empty --for ${emptyRestoreDays}d --reason verified`;
+    const remedy =
+      "Run `sampan backup verify` with the log's location. If files are missing, get them from a copy and " +
+      `restore again. Otherwise run ${command(state, mute)}.`;
+    return [{ object: "restore", message, remedy, sinceMs: state.nowMs - agoMs }];
+  },
+);
+
+export const logBackupChecks: readonly ClusterCheck[] = [behind, stopped, broken, emptyRestore];
 
 function findIn(
   condition: Condition,

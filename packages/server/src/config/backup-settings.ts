@@ -29,6 +29,8 @@ export const backupLocation: Kind<BackupLocation> = {
       return parsed.value === null ? err("is not a backup location") : ok(parsed.value);
     }
     if (/^file:\//i.test(text)) return parseFileUrl(text);
+    // This is how BR names a directory.
+    if (/^local:\/\/\//i.test(text)) return parseFileUrl(text.replace(/^local/i, "file"));
     // A mistyped URL must not become a local directory that is mistaken for a remote copy.
     if (/^(s3:|[a-z][a-z0-9+.-]*:\/|[\w.-]+@[\w.-]+:)/i.test(text)) {
       return err("is not a supported URL");

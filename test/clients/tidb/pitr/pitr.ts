@@ -11,6 +11,7 @@ import {
   restoreBeforeDelete,
   restoreDamaged,
   restoreTruncated,
+  restoreWithoutMetadata,
 } from "./restores.ts";
 import {
   logThroughFaults,
@@ -51,6 +52,8 @@ export async function pitrChecks(seed: number, site: Site): Promise<Check[]> {
       onEmptyCluster(1, (target) => restoreTruncated(source, target, minio)),
     "refuses missing and damaged files, and restores once they are back": () =>
       onEmptyCluster(1, (target) => restoreDamaged(source, target)),
+    "reports a restore from a log that has lost all its metadata files": () =>
+      onEmptyCluster(1, (target) => restoreWithoutMetadata(source, target)),
   };
   return Object.entries(checks).map(([name, run]) => ({ name, run }));
 }

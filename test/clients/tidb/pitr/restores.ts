@@ -6,6 +6,7 @@ import { basename, join } from "node:path";
 import { ListObjectsV2Command } from "@aws-sdk/client-s3";
 import type { Minio } from "../../servers/minio-server.ts";
 import { advanceSafePoint } from "../timestamps.ts";
+import { logFindings, verifyLog } from "./commands.ts";
 import { assertRestored, type Moment } from "./moment.ts";
 import { endOfLog, momentOf, type Source } from "./source.ts";
 import type { Target } from "./targets.ts";
@@ -36,6 +37,7 @@ async function restoreMoment(
 ): Promise<void> {
   await restorePoint(target, full, log, moment.timestamp);
   await assertRestored(target.sql, moment);
+  assert.deepEqual(await logFindings(target.pd), []);
 }
 
 export async function restoreBeforeDelete(source: Source, target: Target): Promise<void> {
@@ -99,6 +101,7 @@ export async function restoreDamaged(source: Source, target: Target): Promise<vo
   ];
   for (const { content, error, file } of faults) {
     await (content === null ? rm(file.path) : writeFile(file.path, content));
+    assert.match(await verifyLog(directoryLog), /^1 the .* is (missing|damaged)/);
     await assert.rejects(
       restorePoint(target, secondFull, directoryLog, moment.timestamp),
       RegExp(error, "s"),
@@ -106,6 +109,16 @@ export async function restoreDamaged(source: Source, target: Target): Promise<vo
     await writeFile(file.path, file.bytes);
   }
   await restoreMoment(target, secondFull, directoryLog, moment);
+}
+
+/** This destroys the log. */
+export async function restoreWithoutMetadata(source: Source, target: Target): Promise<void> {
+  const { directoryLog, secondFull } = source.storage;
+  assert.match(await verifyLog(directoryLog), /^0 BR's log is intact/);
+  await rm(join(new URL(directoryLog).pathname, "v1", "backupmeta"), { recursive: true });
+  assert.match(await verifyLog(directoryLog), /^1 the file .* is missing/);
+  await restorePoint(target, secondFull, directoryLog, momentOf(source, "last").timestamp);
+  assert.deepEqual(await logFindings(target.pd), ["kv-log-restore-empty"]);
 }
 
 async function readFiles(

@@ -1,17 +1,16 @@
 // What happens to the source cluster while its log is backed up.
 
 import assert from "node:assert/strict";
-import { tryRun } from "../../../harness/command.ts";
 import { isListening } from "../../../harness/probes.ts";
 import { eventually, waitFor } from "../../../harness/wait.ts";
 import { type StartedCluster, storeProcesses, storesOf } from "../../kv/store.ts";
-import { sampanProgram } from "../../registry/registry-under-test.ts";
 import type { Minio } from "../../servers/minio-server.ts";
 import { accountCounts, type Bank, openBank } from "../bank.ts";
 import { type Br, createBr } from "../br-program.ts";
 import { openSession, type Site, startNodes, startTidb } from "../servers.ts";
 import type { Session } from "../sql.ts";
 import { timestampOf } from "../timestamps.ts";
+import { logFindings } from "./commands.ts";
 import { type Moment, recordMoment } from "./moment.ts";
 
 /** The storage URLs of the backups. */
@@ -106,12 +105,7 @@ export async function outlastOutage(
   { bank, br, cluster, sql, storage }: Source,
   minio: Minio,
 ): Promise<void> {
-  const findings = async () => {
-    const args = [sampanProgram(), "doctor", "--pd", cluster.pd, "--json"];
-    const report = JSON.parse((await tryRun(process.execPath, args)).stdout);
-    const checks: string[] = report.findings.map(({ check }: { check: string }) => check);
-    return checks.filter((check) => check.includes("log-backup"));
-  };
+  const findings = () => logFindings(cluster.pd);
   assert.deepEqual(await findings(), []);
   await minio.whileDown(async () => {
     await sql.rows(`delete from created where id = 1; ${addNotes(10)}`);

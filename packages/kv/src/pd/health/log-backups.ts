@@ -2,6 +2,7 @@
 
 import { decodeProgress, progressPrefix } from "../../core/backup-progress.ts";
 import { latest, physicalMs, type Timestamp, timestampBytes } from "../../core/index.ts";
+import { emptyLogRestoreKey } from "../../core/restore-barriers.ts";
 import type { LogBackupState } from "../../health/cluster-state.ts";
 import { StreamBackupError, StreamBackupTaskInfo } from "../../proto/brpb.ts";
 import type { EtcdKeys } from "../etcd/etcd.ts";
@@ -27,10 +28,24 @@ export function logBackupStates(deps: LogBackupDeps): LogBackupState[] {
     ...backup,
     error: backup.error?.slice(0, textCharsMax).replace(/\p{Cc}+/gu, " ") ?? null,
     checkpointMs: physicalMs(checkpoint),
-    lagMs: Math.max(0, Math.round(deps.timestampMs() - physicalMs(checkpoint))),
+    lagMs: ageMs(deps, checkpoint),
     heldMs: heldMs(deps, checkpoint),
     isCollected: deps.safePoints.gc > checkpoint,
   }));
+}
+
+export function emptyLogRestoreAgoMs(deps: LogBackupDeps): number | null {
+  const endedTs = storedTimestamp(deps.etcdKeys, emptyLogRestoreKey);
+  return endedTs === null ? null : ageMs(deps, endedTs);
+}
+
+function storedTimestamp(etcdKeys: LogBackupDeps["etcdKeys"], key: string): Timestamp | null {
+  const stored = etcdKeys.get(key);
+  return stored?.length === timestampBytes ? Buffer.from(stored).readBigUInt64BE() : null;
+}
+
+function ageMs({ timestampMs }: LogBackupDeps, timestamp: Timestamp): number {
+  return Math.max(0, Math.round(timestampMs() - physicalMs(timestamp)));
 }
 
 function continuousBackups({ etcdKeys, time }: LogBackupDeps): Backup[] {
@@ -50,9 +65,8 @@ function brTasks({ etcdKeys }: LogBackupDeps): Backup[] {
     const task = StreamBackupTaskInfo.decode(value);
     if (!task.ok) return [];
     const { endTs, name, startTs } = task.value;
-    const stored = etcdKeys.get(`${brPrefix}/checkpoint/${name}/central_global`);
-    const reached = stored?.length === timestampBytes ? Buffer.from(stored).readBigUInt64BE() : 0n;
-    const checkpoint = latest(startTs, reached);
+    const reached = storedTimestamp(etcdKeys, `${brPrefix}/checkpoint/${name}/central_global`);
+    const checkpoint = latest(startTs, reached ?? 0n);
     if (endTs > 0n && checkpoint >= endTs) return [];
     const [error = null] = etcdKeys.list(`${brPrefix}/last-error/${name}/`).flatMap((each) => {
       const decoded = StreamBackupError.decode(each.value);

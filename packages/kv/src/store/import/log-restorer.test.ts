@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { composeTimestamp, encodeWrite, newRollback } from "../../core/index.ts";
+import { emptyLogRestoreKey } from "../../core/restore-barriers.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { PD } from "../../proto/pdpb.ts";
 import type { LogEntry } from "../log-backup/log-file.ts";
@@ -251,4 +252,18 @@ test("BR's raw puts of schema records become versions, and no other raw key is s
     await target.collect();
     await target.assertStored([`mDB:1@${commitTs}=${long}`]);
     assert.equal(await write(target, "mDB:1", null), long);
+  }));
+
+test("each run of BR that shows no store its log is recorded as empty", () =>
+  withLogTarget(1, async (target) => {
+    const { pd, stores } = target.cluster;
+    const key = Buffer.from(emptyLogRestoreKey);
+    for (const hasLog of [false, true, false]) {
+      for (const { running } of stores) await running?.store.setGcEnabled?.(false);
+      if (hasLog) await target.apply(target.section("write", []));
+      for (const _ of stores) await target.finish();
+      const reply = await pd?.etcd?.txn({ success: [{ type: "range", value: { key } }] });
+      const found = reply?.responses[0];
+      assert.equal(found?.type === "range" && found.value.kvs.length, hasLog ? 0 : 1);
+    }
   }));

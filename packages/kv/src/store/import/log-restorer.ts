@@ -14,6 +14,7 @@ import { type Section, selectEntries } from "./log-entries.ts";
 import { writeLogEntries } from "./log-writer.ts";
 import { statusOf } from "./restore-errors.ts";
 import { holdForReplay } from "./restore-hold.ts";
+import { markLogChecked } from "./restore-result.ts";
 import { ledRange, restoreCallsOf } from "./restore-writer.ts";
 import type { RestorerDeps } from "./restorer.ts";
 
@@ -96,7 +97,10 @@ export class LogRestorer {
   async #checkOnce({ request, storage }: Replay, meta: KVMeta): Promise<void> {
     const run = `${request.storageCacheId} ${meta.startTs} ${meta.restoreTs}`;
     if (run === this.#checkedRun) return;
-    await this.#checks.run(run, () => checkLog(storage, meta));
+    await this.#checks.run(run, async () => {
+      await checkLog(storage, meta);
+      await markLogChecked(this.#deps.placement);
+    });
     if (request.storageCacheId !== "") this.#checkedRun = run;
   }
 }

@@ -11,6 +11,7 @@ import type { PlacementDriver } from "../placement.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { LogRestorer } from "./log-restorer.ts";
 import { finishReplay } from "./restore-hold.ts";
+import { clearCheckedMark, recordResult } from "./restore-result.ts";
 import { restoreCallsOf } from "./restore-writer.ts";
 import type { RestorerDeps } from "./restorer.ts";
 
@@ -32,17 +33,22 @@ export function logRestoreHandlers(
     },
     // BR sends this once every file is applied.
     async ClearFiles() {
+      await recordResult(deps.placement);
       await finishReplay(deps.placement);
       return {};
     },
   };
 }
 
-/** Enabling GC also gives up a log restore that has failed. */
+/** BR calls this before and after each run. Enabling GC also gives up a log restore that has failed. */
 export async function setGcEnabled(placement: PlacementDriver, isEnabled: boolean): Promise<void> {
   const calls = restoreCallsOf(placement);
-  if (!isEnabled) await calls.holdSafePoint(logRestoreBarriers.setting, logRestoreHoldMs);
-  else for (const id of Object.values(logRestoreBarriers)) await calls.releaseSafePoint(id);
+  if (isEnabled) {
+    for (const id of Object.values(logRestoreBarriers)) await calls.releaseSafePoint(id);
+    return;
+  }
+  await calls.holdSafePoint(logRestoreBarriers.setting, logRestoreHoldMs);
+  await clearCheckedMark(placement);
 }
 
 /** Takes BR's schema records (schema-puts.ts) out of the raw commands of a transactional cluster. */

@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { errorMessage, IoError } from "@sampan/env";
 import type { Timestamp } from "../../core/index.ts";
+import { EncryptionMethod } from "../../proto/brpb.ts";
 import { createMemoryStorage } from "../backup/testing/memory-backups.ts";
 import { checkLog, explainDamage } from "./check-log.ts";
-import { checkpointFolder } from "./log-chain.ts";
+import { checkpointFolder, metadataFolder } from "./log-chain.ts";
 import { type LogWorld, rowKey, withLog } from "./testing/log-world.ts";
+import { verifyLog } from "./verify-log.ts";
 
 /** Writes three files on each store. Returns the start and the commits. */
 async function writeHistory(log: LogWorld): Promise<[Timestamp, ...Timestamp[]]> {
@@ -128,3 +130,47 @@ test("a log with TiKV's names passes", async () => {
   ]);
   await assert.doesNotReject(checkLog(createMemoryStorage(files), { startTs: 1n, restoreTs: 9n }));
 });
+
+const verify = (log: LogWorld) => verifyLog(log.storage, () => {});
+
+test("verification finds each missing, cut or altered file, and gives ranges that restore", () =>
+  withLog(async (log) => {
+    const [startTs, , secondTs = 0n] = await writeHistory(log);
+    const ranges = [{ startTs, restoreTs: log.checkpointTs }];
+    assert.deepEqual(await verify(log), { files: 6, problems: [], ranges });
+    for (const [name, content] of [...log.files]) {
+      if (!name.endsWith(".log") && !log.chainNames.includes(name)) continue;
+      const altered = Buffer.from(content.map((byte, at) => (at === 20 ? byte ^ 1 : byte)));
+      for (const damaged of [null, content.subarray(0, -1), altered]) {
+        if (damaged === null) log.files.delete(name);
+        else log.files.set(name, damaged);
+        const report = await verify(log);
+        assert.equal(report.problems.length, 1, name);
+        for (const range of report.ranges) await log.assertRestores(range.startTs, range.restoreTs);
+      }
+      log.files.set(name, content);
+    }
+    log.truncate(secondTs + 1n);
+    assert.deepEqual((await verify(log)).problems, []);
+  }));
+
+test("verification notices the loss of a whole folder, and needs no key", () =>
+  withLog(async (log) => {
+    const plaintextDataKey = {
+      cipherType: EncryptionMethod.aes256Ctr,
+      cipherKey: Buffer.alloc(32, 7),
+    };
+    await log.start({ securityConfig: { plaintextDataKey } });
+    await log.commit(0, rowKey(7n, "a"), "secret");
+    await log.advance();
+    assert.deepEqual((await verify(log)).problems, []);
+    for (const [name, content] of log.files) if (name.endsWith(".log")) content.fill(0);
+    assert.match((await verify(log)).problems.join(), /\.log is damaged/);
+    const lose = (folder: string) => {
+      for (const name of log.files.keys()) if (name.startsWith(folder)) log.files.delete(name);
+    };
+    lose(metadataFolder);
+    assert.match((await verify(log)).problems.join(), /number 1 of store \d+\) is missing/);
+    lose(checkpointFolder);
+    await assert.rejects(verify(log), /no intact file of a Sampan store/);
+  }));

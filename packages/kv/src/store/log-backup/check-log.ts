@@ -23,7 +23,7 @@ export interface RestoreSpan {
 }
 
 /** Commits above `floorTs`, up to `maxTs`, may be lost. */
-interface Gap {
+export interface Gap {
   readonly floorTs: Timestamp;
   readonly maxTs: Timestamp;
   readonly cause: string;
@@ -63,15 +63,20 @@ export async function explainDamage(
   span: RestoreSpan,
   name: string,
 ): Promise<string> {
-  const file = parseLogFileName(name);
-  const survey = file === null ? null : await surveyLog(storage, span);
-  if (file === null || survey === null) return "restore to a time before this file's first entry";
-  const gap = { floorTs: file.minTs - 1n, maxTs: file.maxTs + 1n, cause: name };
+  const gap = gapOfLogFile(name, name);
+  const survey = gap === null ? null : await surveyLog(storage, span);
+  if (gap === null || survey === null) return "restore to a time before this file's first entry";
   return describeRanges({ ...survey, gaps: [...survey.gaps, gap] });
 }
 
+/** Returns null if the file is not Sampan's. */
+export function gapOfLogFile(name: string, cause: string): Gap | null {
+  const file = parseLogFileName(name);
+  return file && { floorTs: file.minTs - 1n, maxTs: file.maxTs + 1n, cause };
+}
+
 /** Finds the gaps after the start of the span. Returns null if no file is Sampan's. */
-async function surveyLog(storage: LogStorage, span: RestoreSpan): Promise<Survey | null> {
+export async function surveyLog(storage: LogStorage, span: RestoreSpan): Promise<Survey | null> {
   // The checkpoint is read first, because a running task adds files.
   const checkpoint = await readCheckpoint(storage);
   // For long values, BR asks for a start that is earlier than that of the restore.
@@ -136,17 +141,23 @@ function walkChain(
   return { found, gaps };
 }
 
-function describeRanges({ firstTs, gaps, lastTs }: Survey): string {
+/** The first range begins at the start of the survey, and may be empty. */
+export function restorableRanges({ firstTs, gaps, lastTs }: Survey): RestoreSpan[] {
   const sorted = gaps.toSorted((a, b) => Number(a.floorTs - b.floorTs));
-  const ranges: string[] = [];
+  const ranges: RestoreSpan[] = [];
   let fromTs = firstTs;
   for (const { floorTs, maxTs } of [...sorted, { floorTs: lastTs, maxTs: lastTs }]) {
     const toTs = latest(firstTs, earliest(floorTs, lastTs));
-    const range = `from ${describeTime(fromTs)} to ${describeTime(toTs)}`;
-    if (ranges.length === 0 || fromTs < toTs) ranges.push(range);
+    if (ranges.length === 0 || fromTs < toTs) ranges.push({ startTs: fromTs, restoreTs: toTs });
     fromTs = latest(fromTs, maxTs);
   }
-  const [first, ...later] = ranges;
+  return ranges;
+}
+
+function describeRanges(survey: Survey): string {
+  const [first, ...later] = restorableRanges(survey).map(
+    ({ restoreTs, startTs }) => `from ${describeTime(startTs)} to ${describeTime(restoreTs)}`,
+  );
   const shown = later.slice(1 - rangesShownMax).join(" or ");
   return `the log can be restored ${first}${shown && `, or with a later full backup ${shown}`}`;
 }

@@ -10,7 +10,7 @@ import { IoError } from "@sampan/env";
 import { physicalMs, type Timestamp } from "../../core/index.ts";
 import { type CipherInfo, CompressionType, type FileEncryptionInfo } from "../../proto/brpb.ts";
 import { createFileCipher } from "../backup/cipher.ts";
-import type { LogStorage } from "../backup/storage.ts";
+import type { LogStorage, Zstd } from "../backup/storage.ts";
 import { readWhole } from "./whole-files.ts";
 
 /** TiKV starts a flush at 256 MiB by default, and one section can have all of it. */
@@ -113,10 +113,20 @@ export async function readSection(
     const plain = createFileCipher(cipher, encryption.fileIv)(content);
     content = Buffer.from(plain.buffer, plain.byteOffset, plain.length);
   }
-  if (compressionType === CompressionType.zstd) {
-    const bytesMax = Number(section.length) || sectionBytesMax;
-    content = await storage.zstd.decompress(content, bytesMax).catch(() => null);
-  }
-  if (content === null || !sha256Of(content).equals(section.sha256)) throw mismatch;
+  content = await unpackSection(storage.zstd, section, content);
+  if (content === null) throw mismatch;
   return content;
+}
+
+/** Decompresses a section that is not encrypted. Returns null if it is damaged. */
+export async function unpackSection(
+  zstd: Zstd,
+  { compressionType, length, sha256 }: Omit<SectionLocation, "name">,
+  stored: Buffer,
+): Promise<Buffer | null> {
+  const content =
+    compressionType === CompressionType.zstd
+      ? await zstd.decompress(stored, Number(length) || sectionBytesMax).catch(() => null)
+      : stored;
+  return content !== null && sha256Of(content).equals(sha256) ? content : null;
 }
