@@ -63,7 +63,7 @@ export async function readRefusal(response: HttpResponse, isHead = false): Promi
 
 /** Returns the registry's refusal with the token service's reason. */
 export function tokenRefusal(
-  { message, refused }: TokenFailure,
+  { isRateLimited, message, refused }: TokenFailure,
   given: SourceFailure,
 ): SourceFailure {
   if (refused === "repository")
@@ -71,6 +71,7 @@ export function tokenRefusal(
   const reason = refused === "login" ? "has refused the login" : "is unavailable";
   return {
     ...given,
+    ...(isRateLimited && { isTokenRateLimited: true }),
     cause: refused === "login" ? "wrong-login" : "outage",
     message: `the token service ${reason}: ${message}`.slice(0, messageCharsMax),
   };

@@ -26,6 +26,7 @@ export interface TokenFailure {
   /** What the token service has refused, or null if it gave no definite answer. */
   readonly refused: "login" | "repository" | null;
   readonly message: string;
+  readonly isRateLimited?: true;
 }
 
 /** An Authorization value, or null if there is none. */
@@ -109,6 +110,7 @@ async function classify(
     const answer = await ask();
     if (answer.ok) return answer;
     const { message, status } = answer.error;
+    if (status === 429) return err({ refused: null, message, isRateLimited: true });
     // OAuth 2 refuses a refresh token with 400.
     const isInvalidGrant = status === 400 && login?.identityToken !== undefined;
     if (login !== null && (status === 401 || isInvalidGrant))

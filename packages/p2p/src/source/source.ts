@@ -35,6 +35,8 @@ export interface Refusal {
   readonly message: string;
   /** How long the source has asked this client to wait, with status 429 or 503. */
   readonly retryAfterMs?: number;
+  /** The token service has returned 429. The status is still that of the registry. */
+  readonly isTokenRateLimited?: true;
 }
 
 /** A client of a repository. */

@@ -258,7 +258,7 @@ scenario("probes are few, slow down after a 429, and then withdraw nothing", asy
   let limited = 0;
   source.manifest = async () => err(sourceFailure("outage", 429, `request ${++limited}`));
   await clock.sleep(5 * minuteMs);
-  ok(limited > 0 && limited <= 2 * 2 * 5, String(limited));
+  ok(limited > 0 && limited <= 2 * (6 + 1) * 5, String(limited));
   deepEqual(await scene.servedInOutage(), names);
 });
 

@@ -23,7 +23,8 @@ import type {
 } from "../../source/source.ts";
 import type { Link } from "../../wire/link.ts";
 import type { Message, MessageOf } from "../../wire/messages.ts";
-import { PublicProbes, probeRoundMs } from "./public-probes.ts";
+import { PublicProbes } from "./public-probes.ts";
+import { probeRoundMs } from "./sweep.ts";
 
 type Notice = MessageOf<"login-required"> | MessageOf<"image-closed">;
 

@@ -8,7 +8,6 @@
 // suspects, and each is probed in turn.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import {
   type ImageName,
@@ -21,12 +20,10 @@ import { isDenial, isLoginRequired, isOutage, isUnconfirmed } from "../../source
 import { canonicalName, type Repository, upstreamHost } from "../../source/registry-location.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import { publicReportMs } from "../../wire/login-messages.ts";
+import { Sweep } from "./sweep.ts";
 
 /** In each round, a registry gets one routine probe, and a limited number for suspects. */
-export const probeRoundMs = 10_000;
 const probesPerRoundMax = 20;
-/** A sweep takes ten minutes, whatever the number of images. */
-const roundsPerSweep = 60;
 /** A denied probe is not repeated. It counts as this part of one, so that a large project closes soon. */
 const denialWeight = 1 / 32;
 /** The denials that many nodes see within this time cause one search for suspects. */
@@ -42,13 +39,13 @@ interface Watched extends ImageName {
   readonly host: string;
   /** The host and the first part of the path. Its repositories usually close together. */
   readonly project: string;
-  /** The round of each sweep in which the image is probed. */
-  readonly sweepRound: number;
   /** Monotonic time of the last probe, or of the last anonymous request that succeeded. */
   askedAt: number;
   probedAt: number;
   isSuspect: boolean;
 }
+
+type Outcome = "not-denied" | "failed" | "rate-limited";
 
 export interface PublicProbesDeps {
   readonly source: Pick<Source, "manifest">;
@@ -67,11 +64,9 @@ export class PublicProbes {
   /** The monotonic time of each repository's last denial, unless a later probe has succeeded. */
   readonly #deniedAt = new BoundedCache<string, number>({ max: recordsMax });
   readonly #searched: BoundedCache<string, true>;
-  #addedCount = 0;
   /** The rest are keyed by host. */
   readonly #failed: BoundedCache<string, true>;
-  readonly #rateLimited: BoundedCache<string, true>;
-  readonly #sweepRounds = new BoundedCache<string, number>({ max: recordsMax });
+  readonly #sweeps = new Map<string, Sweep<Watched>>();
   readonly #queues = new Map<string, Watched[]>();
   readonly #probesInRound = new Map<string, number>();
 
@@ -82,7 +77,6 @@ export class PublicProbes {
     this.#stopped = stopped;
     this.#watched = new BoundedCache({ max: recordsMax, clock, ttlMs: 2 * publicReportMs });
     this.#failed = new BoundedCache({ max: recordsMax, clock, ttlMs: restMs });
-    this.#rateLimited = new BoundedCache({ max: recordsMax, clock, ttlMs: restMs });
     this.#searched = new BoundedCache({ max: recordsMax, clock, ttlMs: searchMs });
   }
 
@@ -96,7 +90,6 @@ export class PublicProbes {
       name,
       host: upstreamHost(registry, []),
       project: name.split("/", 2).join("/"),
-      sweepRound: this.#addedCount++ % roundsPerSweep,
       askedAt,
       probedAt: Number.NEGATIVE_INFINITY,
       isSuspect: false,
@@ -129,8 +122,11 @@ export class PublicProbes {
       if (!hosts.has(watched.host)) hosts.set(watched.host, []);
       hosts.get(watched.host)?.push(watched);
     }
+    for (const host of this.#sweeps.keys()) if (!hosts.has(host)) this.#sweeps.delete(host);
     for (const [host, all] of hosts) {
-      void this.#sweep(host, all);
+      const sweep = this.#sweeps.get(host) ?? this.#createSweep();
+      this.#sweeps.set(host, sweep);
+      void sweep.runRound(all, this.#stopped);
       if (this.#queues.has(host)) continue;
       const suspects = all.filter(({ isSuspect }) => isSuspect);
       suspects.sort((a, b) => a.askedAt - b.askedAt);
@@ -171,20 +167,10 @@ export class PublicProbes {
     return [due.reduce((a, b) => (compare(a, b) <= 0 ? a : b))];
   }
 
-  /**
-   * Spreads this round's probes over its length. Only a rate limit pauses the sweep, so that images which
-   * are slow or always fail delay no other.
-   */
-  async #sweep(host: string, all: readonly Watched[]): Promise<void> {
-    if (this.#rateLimited.has(host)) return;
-    const round = this.#sweepRounds.get(host) ?? 0;
-    this.#sweepRounds.set(host, (round + 1) % roundsPerSweep);
-    const due = all.filter(({ sweepRound }) => sweepRound === round);
-    const gapMs = probeRoundMs / (due.length + 1);
-    for (const watched of due) {
-      if (!(await sleepUnlessAborted(this.#env.clock, gapMs, this.#stopped))) return;
-      if (this.#watched.has(imageKey(watched))) void this.#check(watched);
-    }
+  #createSweep(): Sweep<Watched> {
+    return new Sweep(this.#env.clock, async (watched) =>
+      (await this.#check(watched)) === "rate-limited" ? "rate-limited" : "done",
+    );
   }
 
   /** Sends one probe at a time. Suspects that it does not reach are left for the next round. */
@@ -199,21 +185,24 @@ export class PublicProbes {
         continue;
       }
       if (count() >= probesPerRoundMax) break;
-      const isDenied = await this.#check(watched);
+      const isDenied = (await this.#check(watched)) === "denied";
       this.#probesInRound.set(host, count() + (isDenied ? denialWeight : 1));
     }
     this.#queues.delete(host);
   }
 
-  /** Returns true if the registry has denied access. */
-  async #check(watched: Watched): Promise<boolean> {
+  async #check(watched: Watched): Promise<Outcome | "denied"> {
     const isDoubtful = this.#isDoubtful(watched);
     const result = await this.#probe(watched);
     watched.isSuspect = false;
-    if (result === "failed" && isDoubtful) this.#closeUnchecked(watched);
-    if (result === null || result === "failed") return false;
-    this.#takeDenial(watched, result);
-    return true;
+    if (typeof result === "object") {
+      this.#takeDenial(watched, result);
+      return "denied";
+    }
+    if (result === "not-denied") return result;
+    this.#failed.set(watched.host, true);
+    if (isDoubtful) this.#closeUnchecked(watched);
+    return result;
   }
 
   /** The whole repository may have closed, and the outage must not keep it public. */
@@ -241,8 +230,8 @@ export class PublicProbes {
     this.#deps.onClosed(watched);
   }
 
-  /** Returns null if the registry has responded without denying access. */
-  async #probe(watched: Watched): Promise<Refusal | "failed" | null> {
+  /** Returns a refusal only if the registry has denied access. */
+  async #probe(watched: Watched): Promise<Refusal | Outcome> {
     const { host, name, project, registry } = watched;
     watched.askedAt = this.#env.clock.monotonic();
     watched.probedAt = watched.askedAt;
@@ -253,18 +242,18 @@ export class PublicProbes {
         this.#deniedAt.delete(name);
         this.#failed.delete(host);
         this.#deps.onServed(watched);
-        return null;
+        return "not-denied";
       }
       if (isDenial(answer.error)) return answer.error;
-      if (!isOutage(answer.error) || isUnconfirmed(answer.error)) return null;
-      if (answer.error.status === 429) this.#rateLimited.set(host, true);
+      // A 404 withdraws nothing: a proxy cache also sends it while its upstream is down.
+      if (!isOutage(answer.error) || isUnconfirmed(answer.error)) return "not-denied";
+      if (answer.error.status === 429 || answer.error.isTokenRateLimited) return "rate-limited";
     } catch (error) {
       this.#env.log.debug("cannot check for anonymous access", {
         registry,
         error: errorMessage(error),
       });
     }
-    this.#failed.set(host, true);
     return "failed";
   }
 }
