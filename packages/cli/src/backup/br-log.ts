@@ -11,8 +11,14 @@ const problemsShownMax = 100;
 
 /** Returns true if the location has BR's files, and no backup of Sampan's own. */
 export async function isOfBr(destination: Destination): Promise<boolean> {
-  if ((await destination.size("backupmeta").catch(() => null)) === null) return false;
-  return (await listBackups(destination)).length === 0;
+  // The check of Sampan's own backups explains a location that cannot be read.
+  if (!(await hasBrFiles(destination).catch(() => false))) return false;
+  return (await listBackups(destination).catch(() => [])).length === 0;
+}
+
+async function hasBrFiles(destination: Destination): Promise<boolean> {
+  for await (const _ of destination.list("v1/global_checkpoint/")) return true;
+  return (await destination.size("backupmeta")) !== null;
 }
 
 export async function verifyBr(

@@ -96,3 +96,15 @@ test("the metadata is restored onto the existing blobs", async (t) => {
   assert.match((await sampan(url, "doctor", "--json")).out, /was restored from the backup/);
   assert.equal(await readFile(newer, "utf8"), "newer");
 });
+
+test("verify takes BR's form of a directory, and does not print the keys in its S3 URL", async (t) => {
+  const root = await createDirectory(t);
+  await writeFile(join(root, "backupmeta"), "not a protocol buffer");
+  const damaged = await run(["backup", "verify", `local://${root}`], {});
+  assert.equal(damaged.code, 1);
+  assert.match(damaged.err, /backupmeta is missing or damaged/);
+  const url = "s3://backups/log?endpoint=http://127.0.0.1:9&secret-access-key=SECRET";
+  const { err } = await run(["backup", "verify", url], {});
+  assert.match(err, /--backup-s3-endpoint/);
+  assert.doesNotMatch(err, /SECRET/);
+});

@@ -14,6 +14,13 @@ export const locationHelp = "a directory, s3://BUCKET or s3://BUCKET/PREFIX";
 
 /** Throws a usage error for an invalid location. */
 export function parseLocation(text: string): BackupLocation {
+  // BR's URLs have their keys in a query, so the error must not repeat it.
+  if (/^\s*s3:\/\/.*\?/i.test(text)) {
+    throw new CommandFailure(
+      "an S3 location takes no options after ?; use --backup-s3-endpoint and the other --backup-s3 flags",
+      2,
+    );
+  }
   return expectParsed(text, backupLocation.parse(text), backupLocation.allowed);
 }
 

@@ -14,5 +14,5 @@ export function isLogRestoreBarrier(id: string): boolean {
   return id === logRestoreBarriers.files || id === logRestoreBarriers.setting;
 }
 
-/** This etcd key exists if BR's last log restore sent the stores no log. It has that restore's timestamp. */
+/** This etcd key has the timestamp of the last log restore in which BR sent the stores no log. */
 export const emptyLogRestoreKey = "/sampan/log-restore-result/empty";

@@ -23,8 +23,8 @@ export interface ClusterState {
   readonly logBackups?: readonly LogBackupState[];
   /** The ID of the backup whose restore has begun and not finished. */
   readonly unfinishedRestore?: string | null;
-  /** The time since BR finished its last log restore, if that replayed no rows. */
-  readonly emptyLogRestoreAgoMs?: number | null;
+  /** The last log restore in which BR sent the stores no log. */
+  readonly emptyLogRestore?: { readonly endedMs: number; readonly agoMs: number } | null;
   readonly mutes: readonly Mute[];
   /** Set if PD lacks the endpoint. Replicas, slow disks, safe points and mutes are then unknown. */
   readonly isPartial?: true;

@@ -82,20 +82,25 @@ const emptyRestore = stateCheck(
   {
     name: "kv-log-restore-empty",
     severity: "error",
-    description: "In the last 30 days, `br restore point` finished without replaying any rows.",
-    remedy: "Check the log with `sampan backup verify`. If it is intact, mute the finding.",
+    description:
+      "In the last 30 days, `br restore point` finished without sending the stores a log.",
+    remedy:
+      "Check the log with `sampan backup verify`. Restore again if files were missing, and mute the finding.",
   },
   (state) => {
-    const agoMs = state.emptyLogRestoreAgoMs ?? null;
-    if (agoMs === null || agoMs > emptyRestoreDays * 86_400_000) return [];
+    const restore = state.emptyLogRestore ?? null;
+    if (restore === null || restore.agoMs > emptyRestoreDays * 86_400_000) return [];
+    // Muting one restore must not hide the next.
+    const object = new Date(restore.endedMs).toISOString();
     const message =
-      "`br restore point` replayed no rows. Either the restored tables had no further changes, or the log " +
-      "has lost its folder v1/backupmeta and the restore is incomplete.";
-    const mute = `doctor mute kv-log-restore-empty --for ${emptyRestoreDays}d --reason verified`;
+      "`br restore point` sent the stores no log, so the restore is incomplete if the log has lost its " +
+      "folder v1/backupmeta. This also happens if the restored tables never changed, or if a resumed " +
+      "restore had no files left.";
+    const mute = `doctor mute kv-log-restore-empty ${object} --for ${emptyRestoreDays}d --reason verified`;
     const remedy =
       "Run `sampan backup verify` with the log's location. If files are missing, get them from a copy and " +
-      `restore again. Otherwise run ${command(state, mute)}.`;
-    return [{ object: "restore", message, remedy, sinceMs: state.nowMs - agoMs }];
+      `restore again. Then run ${command(state, mute)}.`;
+    return [{ object, message, remedy, sinceMs: state.nowMs - restore.agoMs }];
   },
 );
 

@@ -3,7 +3,7 @@
 import { decodeProgress, progressPrefix } from "../../core/backup-progress.ts";
 import { latest, physicalMs, type Timestamp, timestampBytes } from "../../core/index.ts";
 import { emptyLogRestoreKey } from "../../core/restore-barriers.ts";
-import type { LogBackupState } from "../../health/cluster-state.ts";
+import type { ClusterState, LogBackupState } from "../../health/cluster-state.ts";
 import { StreamBackupError, StreamBackupTaskInfo } from "../../proto/brpb.ts";
 import type { EtcdKeys } from "../etcd/etcd.ts";
 import type { GcApiDeps } from "../gc-api.ts";
@@ -34,9 +34,9 @@ export function logBackupStates(deps: LogBackupDeps): LogBackupState[] {
   }));
 }
 
-export function emptyLogRestoreAgoMs(deps: LogBackupDeps): number | null {
+export function emptyLogRestore(deps: LogBackupDeps): Required<ClusterState>["emptyLogRestore"] {
   const endedTs = storedTimestamp(deps.etcdKeys, emptyLogRestoreKey);
-  return endedTs === null ? null : ageMs(deps, endedTs);
+  return endedTs === null ? null : { endedMs: physicalMs(endedTs), agoMs: ageMs(deps, endedTs) };
 }
 
 function storedTimestamp(etcdKeys: LogBackupDeps["etcdKeys"], key: string): Timestamp | null {

@@ -28,7 +28,7 @@ import type { PdMembers } from "../pd-members.ts";
 import type { RegionsApiDeps } from "../regions-api.ts";
 import { silentMs } from "../scheduler.ts";
 import type { StoreMessage } from "../stores.ts";
-import { emptyLogRestoreAgoMs, type LogBackupDeps, logBackupStates } from "./log-backups.ts";
+import { emptyLogRestore, type LogBackupDeps, logBackupStates } from "./log-backups.ts";
 
 export interface ObserverDeps extends LogBackupDeps, RegionsApiDeps {
   readonly nowMs: () => number;
@@ -85,7 +85,7 @@ export function createObserver(
       regions: regionStates(deps, stores),
       gc: gcState(),
       logBackups: logBackupStates(deps),
-      emptyLogRestoreAgoMs: emptyLogRestoreAgoMs(deps),
+      emptyLogRestore: emptyLogRestore(deps),
       unfinishedRestore: mark?.backupId ?? null,
       strayKeys: deps.facts.strayMode,
     };

@@ -258,12 +258,15 @@ test("each run of BR that shows no store its log is recorded as empty", () =>
   withLogTarget(1, async (target) => {
     const { pd, stores } = target.cluster;
     const key = Buffer.from(emptyLogRestoreKey);
-    for (const hasLog of [false, true, false]) {
+    let recordedAt = 0n;
+    for (const hasLog of [true, false, true, false]) {
       for (const { running } of stores) await running?.store.setGcEnabled?.(false);
       if (hasLog) await target.apply(target.section("write", []));
       for (const _ of stores) await target.finish();
       const reply = await pd?.etcd?.txn({ success: [{ type: "range", value: { key } }] });
       const found = reply?.responses[0];
-      assert.equal(found?.type === "range" && found.value.kvs.length, hasLog ? 0 : 1);
+      const revision = (found?.type === "range" && found.value.kvs[0]?.modRevision) || 0n;
+      assert.equal(revision === recordedAt, hasLog);
+      recordedAt = revision;
     }
   }));

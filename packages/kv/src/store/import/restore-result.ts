@@ -14,13 +14,12 @@ export async function markLogChecked({ etcd }: Placement): Promise<void> {
   await etcd?.txn({ success: [{ type: "put", value: { key: checkedKey } }] });
 }
 
-/** Every store calls this at the end of a restore, so it leaves the mark. */
+/** Every store calls this at the end of a restore, so it leaves the mark. A later restore repairs nothing. */
 export async function recordResult(placement: Placement): Promise<void> {
   const key = Buffer.from(emptyLogRestoreKey);
   await placement.etcd?.txn({
     compare: [{ key: checkedKey, target: CompareTarget.version, version: 0n }],
     success: [{ type: "put", value: { key, value: encodeTimestamp(await placement.timestamp()) } }],
-    failure: [{ type: "deleteRange", value: { key } }],
   });
 }
 

@@ -5,6 +5,7 @@ import type { Timestamp } from "../../core/index.ts";
 import { EncryptionMethod } from "../../proto/brpb.ts";
 import { createMemoryStorage } from "../backup/testing/memory-backups.ts";
 import { checkLog, explainDamage } from "./check-log.ts";
+import { truncationName } from "./log-bounds.ts";
 import { checkpointFolder, metadataFolder } from "./log-chain.ts";
 import { type LogWorld, rowKey, withLog } from "./testing/log-world.ts";
 import { verifyLog } from "./verify-log.ts";
@@ -150,8 +151,15 @@ test("verification finds each missing, cut or altered file, and gives ranges tha
       }
       log.files.set(name, content);
     }
-    log.truncate(secondTs + 1n);
-    assert.deepEqual((await verify(log)).problems, []);
+    const read: typeof log.storage.read = (name) => {
+      if (name.endsWith(".log")) log.truncate(secondTs + 1n);
+      return log.storage.read(name);
+    };
+    assert.deepEqual((await verifyLog({ ...log.storage, read }, () => {})).problems, []);
+    for (const name of [`${checkpointFolder}99.ts`, truncationName]) {
+      log.files.set(name, Buffer.alloc(0));
+      assert.match((await verify(log)).problems.join(), RegExp(`${name} is damaged`));
+    }
   }));
 
 test("verification notices the loss of a whole folder, and needs no key", () =>

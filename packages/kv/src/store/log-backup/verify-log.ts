@@ -12,8 +12,20 @@ import {
   restorableRanges,
   surveyLog,
 } from "./check-log.ts";
-import { metadataBytesMax, readBackupMeta, readCheckpoint } from "./log-bounds.ts";
-import { checkpointFolder, digestOf, metadataFolder, parseMetadataName } from "./log-chain.ts";
+import {
+  metadataBytesMax,
+  readBackupMeta,
+  readCheckpoint,
+  readLogStart,
+  truncationName,
+} from "./log-bounds.ts";
+import {
+  checkpointFolder,
+  decodeCheckpoint,
+  digestOf,
+  metadataFolder,
+  parseMetadataName,
+} from "./log-chain.ts";
 import { sectionBytesMax, sha256Of, unpackSection } from "./log-file.ts";
 import { readWhole } from "./whole-files.ts";
 
@@ -72,8 +84,30 @@ export async function verifyLog(
     }
     onProgress(++done, names.length);
   });
-  const ranges = restorableRanges({ ...survey, gaps }).filter((one) => one.startTs < one.restoreTs);
-  return { files, problems: [...new Set(gaps.map(({ cause }) => cause))].sort(), ranges };
+  // A truncation may have started during the check.
+  const firstTs = await readLogStart(storage);
+  const left = [...gaps, ...(await checkBounds(storage))].filter(({ maxTs }) => maxTs > firstTs);
+  const ranges = restorableRanges({ ...survey, firstTs, gaps: left });
+  return {
+    files,
+    problems: [...new Set(left.map(({ cause }) => cause))].sort(),
+    ranges: ranges.filter(({ restoreTs, startTs }) => startTs < restoreTs),
+  };
+}
+
+/** BR reads these files before any restore. */
+async function checkBounds(storage: LogStorage): Promise<Gap[]> {
+  const causes: string[] = [];
+  const truncated = await readWhole(storage, truncationName, metadataBytesMax);
+  if (truncated !== null && !/^\d+$/.test(truncated.toString())) {
+    causes.push(`the file ${truncationName} is damaged`);
+  }
+  for await (const name of storage.list(checkpointFolder)) {
+    const content = name.endsWith(".ts") ? await readWhole(storage, name, metadataBytesMax) : null;
+    if (content === null || decodeCheckpoint(content) !== null) continue;
+    causes.push(`the file ${name} is damaged; remove it to use the checkpoint of another store`);
+  }
+  return causes.map((cause) => ({ ...allTime, cause }));
 }
 
 async function readMetadata(
