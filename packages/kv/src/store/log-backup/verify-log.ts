@@ -46,16 +46,15 @@ export async function verifyLog(
   onProgress: (done: number, total: number) => void,
 ): Promise<LogReport> {
   const meta = await readBackupMeta(storage);
-  if (meta !== null && (meta.endVersion > 0n || meta.startVersion === 0n)) {
+  if (meta !== null && meta.endVersion > 0n) {
     throw new IoError(
       "invalid",
       "this is not a log backup; check a full backup with `br debug checksum`",
     );
   }
-  if (meta === null) {
-    const cause =
-      "the file backupmeta is missing or damaged, or is that of an encrypted full backup";
-    throw new IoError("corrupt", cause);
+  if (meta === null || meta.startVersion === 0n) {
+    const cause = "the file backupmeta is missing or damaged, or is not that of a log";
+    throw new IoError("corrupt", `${cause}; give the location that \`br log start\` was given`);
   }
   const span = { startTs: 0n, restoreTs: timestampMax };
   const survey = (await readCheckpoint(storage)) && (await surveyLog(storage, span));
