@@ -157,6 +157,7 @@ export class ClosedRegistries {
 
   #closeImage({ digest, isBlob, registry, repository }: ImageName): void {
     const notice = { type: "image-closed", registry, repository, digest, isBlob } as const;
+    this.#env.log.info("an image no longer counts as public", { registry, repository, digest });
     this.#images.set(imageKey(notice), this.#env.clock.monotonic());
     this.#deps.publicContent?.removeImage(notice);
     for (const link of this.#deps.agents) notify(link, notice);
