@@ -139,12 +139,16 @@ async function killInIndexBuild(scene: Scene, aim: Aim): Promise<void> {
 }
 
 async function reshape(scene: Scene): Promise<void> {
-  const { operator } = scene;
+  const { cluster, operator } = scene;
   const showRegions = "show table t regions";
-  const isMerged = async () => {
+  const mergeSome = async () => {
     // TiDB lists the regions and then asks PD about each, which fails if one has merged in between.
     const outcome = await operator.attempt(showRegions);
-    return !isError(outcome) && (outcome[0]?.rows.length ?? Infinity) <= 2;
+    if (isError(outcome) || outcome[0] === undefined) return false;
+    const ids = outcome[0].rows.map(([id]) => Number(id));
+    if (ids.length <= 2) return true;
+    await requestMerges(cluster, ids);
+    return false;
   };
   await operator.rows("set tidb_wait_split_region_finish = off");
   await whileScanning(scene, async () => {
@@ -154,13 +158,22 @@ async function reshape(scene: Scene): Promise<void> {
         split table t index by_v between (0) and (1000) regions 4`);
       assert.ok((await operator.rows(showRegions)).length >= regions);
       await operator.rows("alter table t attributes default");
-      await waitFor("the regions to merge", isMerged, { timeoutMs: waitMsMax, pollMs: 1_000 });
+      await waitFor("the regions to merge", mergeSome, { timeoutMs: waitMsMax, pollMs: 1_000 });
     }
   });
   await checkTable(scene, "by_v");
 }
 
 /** Runs the fault while one session scans slowly, and another runs one query after another. */
+/** The scans make the regions hot, so PD does not merge them by itself. It refuses pairs that are busy. */
+async function requestMerges({ endpoints }: LocalCluster, ids: readonly number[]): Promise<void> {
+  for (const [at, id] of ids.slice(1).entries()) {
+    const merge = { name: "merge-region", source_region_id: ids[at], target_region_id: id };
+    const request = { method: "POST", body: JSON.stringify(merge) };
+    await (await fetch(`http://${endpoints[0]}/pd/api/v1/operators`, request)).text();
+  }
+}
+
 async function whileScanning(scene: Scene, fault: () => Promise<void>): Promise<void> {
   const { beside, main, values } = scene;
   const rows = values.map((v, id) => [`${id}`, `${v}`, "0"]);
