@@ -21,7 +21,7 @@ const headlines: readonly Headline[] = [
   },
   {
     title: "P2P: 100 MB to 16 nodes at 50 Mbit/s",
-    source: ["bench-p2p", "dfget: time until the last node finishes", "s", "Dragonfly"],
+    source: ["bench-p2p-dfget", "dfget: time until the last node finishes", "s", "Dragonfly"],
   },
   {
     title: "P2P: hard link to a cached file of 1 GiB",
