@@ -21,6 +21,7 @@ export function imagePath({ output, version, arch }: Release): string {
 export function buildImage(release: Release): void {
   requirePrograms("buildah", "mmdebstrap");
   const { root, archive, version } = release;
+  const name = `localhost/sampan:${version}`;
   const base = buildBase(release.arch);
   inTemporaryFolder((folder) => {
     // vfs works on any filesystem, and leaves no mounts behind.
@@ -37,18 +38,16 @@ export function buildImage(release: Release): void {
       buildah("commit", timestamp, container, "localhost/base");
       buildah(
         "build",
-        ...[
-          "--isolation=chroot",
-          "--pull-never",
-          "--http-proxy=false",
-          "--disable-compression=false",
-        ],
+        ...["--isolation=chroot", "--pull-never", "--http-proxy=false"],
         ...["--build-arg=BASE=localhost/base", `--build-context=archive=${context}`],
         ...[timestamp, `--label=org.opencontainers.image.version=${version}`],
         `--file=${join(root, "Containerfile")}`,
-        `--tag=oci:${folder}/layout:localhost/sampan:${version}`,
+        `--tag=${name}`,
         context,
       );
+      // Only a push takes a compression level.
+      const compression = ["--compression-format=gzip", "--compression-level=9"];
+      buildah("push", ...compression, name, `oci:${folder}/layout:${name}`);
       packTar(root, imagePath(release), join(folder, "layout"), [
         "oci-layout",
         "index.json",
