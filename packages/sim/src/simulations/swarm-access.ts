@@ -1,4 +1,4 @@
-// Turns some cached images private while nobody pulls, and then takes their registry down.
+// Turns some cached images private while no client pulls, and then takes their registry down.
 
 import { err, IoError } from "@sampan/env";
 import type { SimulatedWorld } from "@sampan/env/simulated";
