@@ -13,6 +13,7 @@ const problemsShownMax = 100;
 export async function isOfBr(destination: Destination): Promise<boolean> {
   // The check of Sampan's own backups explains a location that cannot be read.
   if (!(await hasBrFiles(destination).catch(() => false))) return false;
+  // The listing fails for a location that has only the files of another program.
   return (await listBackups(destination).catch(() => [])).length === 0;
 }
 

@@ -14,7 +14,7 @@ export async function markLogChecked({ etcd }: Placement): Promise<void> {
   await etcd?.txn({ success: [{ type: "put", value: { key: checkedKey } }] });
 }
 
-/** Every store calls this at the end of a restore, so it leaves the mark. A later restore repairs nothing. */
+/** Every store calls this at the end of a restore, so the mark must stay until the next one starts. */
 export async function recordResult(placement: Placement): Promise<void> {
   const key = Buffer.from(emptyLogRestoreKey);
   await placement.etcd?.txn({
