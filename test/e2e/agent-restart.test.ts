@@ -14,6 +14,7 @@ import { buffer } from "node:stream/consumers";
 import { after, type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorCode } from "@sampan/env";
+import { cheapHashes } from "../harness/cheap-hashes.ts";
 import { type Child, isInstalled, launch } from "../harness/command.ts";
 import { returns200 } from "../harness/probes.ts";
 import { root } from "../harness/root.ts";
@@ -35,9 +36,13 @@ async function freeAddress(): Promise<string> {
 const registry = await freeAddress();
 const supernode = await freeAddress();
 const upFlags = [`--listen=${registry}`, `--supernode-listen=${supernode}`, "--admin-listen=off"];
-const up = launch(process.execPath, [program, "up", `--data=${folder}/up`, ...upFlags], {
-  environment: { SAMPAN_ADMIN_PASSWORD: "correct-horse", SAMPAN_ADVISORY_FEED: "off" },
-});
+const up = launch(
+  process.execPath,
+  [cheapHashes, program, "up", `--data=${folder}/up`, ...upFlags],
+  {
+    environment: { SAMPAN_ADMIN_PASSWORD: "correct-horse", SAMPAN_ADVISORY_FEED: "off" },
+  },
+);
 after(async () => {
   await up.stop();
   await rm(folder, { recursive: true });

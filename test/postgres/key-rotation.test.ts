@@ -12,6 +12,7 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { findPostgres, startPostgres } from "@sampan/kv/postgres/testing";
 import { randomImage, seededRandom, type TestImage } from "@sampan/oci/testing";
 import type { ApiKey, ApiP2pNode } from "@sampan/registry/schema";
+import { cheapHashes } from "../harness/cheap-hashes.ts";
 import { type Child, launch, run } from "../harness/command.ts";
 import { root } from "../harness/root.ts";
 import { waitFor } from "../harness/wait.ts";
@@ -146,7 +147,9 @@ async function start(
 ): Promise<Child> {
   const registry = { SAMPAN_ADMIN_PASSWORD: adminPassword, SAMPAN_ADVISORY_FEED: "off" };
   const environment = { ...(args[0] === "up" && registry), ...variables };
-  const child = launch(process.execPath, [program, ...args, "--admin-listen=off"], { environment });
+  const child = launch(process.execPath, [cheapHashes, program, ...args, "--admin-listen=off"], {
+    environment,
+  });
   t.after(() => child.stop());
   await child.ready(() => child.output().includes('"msg":"ready"'), patiently);
   return child;

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext } from "node:test";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { cheapHashes } from "../harness/cheap-hashes.ts";
 import { startDaemon, tryRun } from "../harness/command.ts";
 import { root } from "../harness/root.ts";
 import { waitFor } from "../harness/wait.ts";
@@ -43,7 +44,11 @@ export async function spawnRegistry(
     SAMPAN_LOG_LEVEL: "debug",
     ...variables,
   };
-  const daemon = startDaemon(process.execPath, [launcher, ...args], { environment, logFile });
+  const flags = launcher === program ? [cheapHashes] : [];
+  const daemon = startDaemon(process.execPath, [...flags, launcher, ...args], {
+    environment,
+    logFile,
+  });
   t.after(() => daemon.stop());
   const log = daemon.output;
   const probe = (path: string) =>

@@ -1,5 +1,5 @@
-// `node --require` this file to make new password hashes cheap. Test processes and the registries of
-// the client suites do. It is CommonJS for the same reason as packages/cli/bin/sampan.cjs.
+// `node --require` this file to make new password hashes cheap. Test processes and most registries
+// that they start do. It is CommonJS for the same reason as packages/cli/bin/sampan.cjs.
 
 "use strict";
 

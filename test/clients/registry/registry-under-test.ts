@@ -4,6 +4,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { cheapHashes } from "../../harness/cheap-hashes.ts";
 import { type Daemon, run, startDaemon } from "../../harness/command.ts";
 import { returns200 } from "../../harness/probes.ts";
 import { root } from "../../harness/root.ts";
@@ -71,7 +72,6 @@ export async function startSampan(folder: string, given?: Endpoint): Promise<Own
 
 /** Runs `sampan up` on the data in `folder`, which may exist already, and waits until it is ready. */
 export async function startSampanDaemon(folder: string, endpoint: Endpoint): Promise<Daemon> {
-  const cheapHashes = `--require=${join(root, "tools", "test-runner", "cheap-hashes.cjs")}`;
   const daemon = startDaemon(process.execPath, [cheapHashes, sampanProgram(), "up"], {
     environment: {
       SAMPAN_DATA: join(folder, "data"),

@@ -3,6 +3,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { freeAddress } from "@sampan/env/testing/ports";
+import { cheapHashes } from "../../harness/cheap-hashes.ts";
 import { type Daemon, run, startDaemon } from "../../harness/command.ts";
 import { returns200 } from "../../harness/probes.ts";
 import { waitFor } from "../../harness/wait.ts";
@@ -63,7 +64,8 @@ export async function startNode(
   args: readonly string[],
   { adminListen, environment, logFile, program = sampanProgram() }: NodeOptions,
 ): Promise<Daemon> {
-  const daemon = startDaemon(process.execPath, [program, ...args], {
+  const flags = program === sampanProgram() ? [cheapHashes] : [];
+  const daemon = startDaemon(process.execPath, [...flags, program, ...args], {
     environment: { ...environment, SAMPAN_ADMIN_LISTEN: adminListen },
     logFile,
   });
