@@ -148,7 +148,8 @@ const suites = [
     soak: "packages/registry",
     // Also runs releases 0.3.0 and 0.4.0 beside this code, on one database and one bucket.
     soakEnvironment: { SAMPAN_TEST_UPGRADE: "1", SAMPAN_SOAK: "1" },
-    slots: 2,
+    // Each file runs several servers, but Linux gives every suite an equal share of the CPU.
+    slots: 3,
   },
   // On the release's Node and RocksDB. Skipped without micromamba.
   {
