@@ -168,15 +168,19 @@ export class Group {
     this.#hibernation.wake();
   }
 
-  /** See `Hibernation.hibernateIfIdle`. A group with pending requests stays awake. */
+  /** Such a peer must stay awake, because only ticks repeat its requests and time them out. */
+  get #hasPendingRequests(): boolean {
+    return this.reads.hasPending || this.proposals.hasQueued;
+  }
+
+  /** See `Hibernation.hibernateIfIdle`. */
   hibernateIfIdle(quietMs: number): readonly Message[] {
-    if (this.reads.hasPending || this.proposals.hasQueued) return [];
-    return this.#hibernation.hibernateIfIdle(quietMs);
+    return this.#hasPendingRequests ? [] : this.#hibernation.hibernateIfIdle(quietMs);
   }
 
   /** See `Hibernation.hibernateWith`. */
   hibernateWith(heartbeat: Message): void {
-    this.#hibernation.hibernateWith(heartbeat);
+    if (!this.#hasPendingRequests) this.#hibernation.hibernateWith(heartbeat);
   }
 
   /** Records that an entry was added to a write batch for the data engine. */

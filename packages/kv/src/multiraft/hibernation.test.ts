@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createSimulatedWorld } from "@sampan/env/simulated";
+import { errorCode } from "@sampan/env";
+import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import type { Message } from "@sampan/raft";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Group } from "./group.ts";
@@ -25,25 +26,31 @@ interface Node {
   readonly group: Group;
 }
 
-test("an idle group hibernates on all nodes, whenever its last write came", async () => {
-  const world = createSimulatedWorld(1);
-  const { clock, random } = world.env;
+/** Starts three nodes and waits until they hibernate. The network loses what `isLost` selects. */
+async function startNodes(world: SimulatedWorld, isLost: (message: Message) => boolean) {
+  const { clock } = world.env;
   const nodes = new Map<number, Node>();
-  const open = async (peer: number): Promise<Node> => {
+  const send = (group: number, message: Message, rests?: boolean) => {
+    if (isLost(message)) return;
+    clock.timer(1, () => nodes.get(message.to)?.groups.receive(group, message, rests));
+  };
+  for (const peer of peers) {
     const { data, life, logs } = new FailingNode(world, `node-${peer}`);
-    const send = (group: number, message: Message, rests?: boolean) => {
-      clock.timer(1, () => nodes.get(message.to)?.groups.receive(group, message, rests));
-    };
     const groups = new Groups(life.env, { logs, data, send }, options);
     await groups.create(id, peers);
     const group = await groups.open({ id, peer, machine: createPlainStateMachine(range) });
     void groups.run(new AbortController().signal);
-    return { groups, group };
-  };
+    nodes.set(peer, { groups, group });
+  }
+  await clock.sleep(10_000);
+  return [...nodes.values()];
+}
+
+test("an idle group hibernates on all nodes, whenever its last write came", async () => {
+  const world = createSimulatedWorld(1);
+  const { clock, random } = world.env;
   const run = async (): Promise<void> => {
-    for (const peer of peers) nodes.set(peer, await open(peer));
-    const all = [...nodes.values()];
-    await clock.sleep(10_000);
+    const all = await startNodes(world, () => false);
     const terms = () => all.map(({ group }) => group.node.status.term);
     const before = terms();
     for (let round = 0; round < 20; round += 1) {
@@ -62,3 +69,31 @@ test("an idle group hibernates on all nodes, whenever its last write came", asyn
   };
   await world.drive(run());
 });
+
+for (const [what, index, expected] of [
+  ["repeats a read whose request was lost", null, "done"],
+  ["times out a wait for an entry that never comes", 1_000, "no-quorum"],
+] as const) {
+  test(`a follower whose leader hibernates ${what}`, async () => {
+    const world = createSimulatedWorld(1);
+    const { clock } = world.env;
+    let isLossy = true;
+    const run = async (): Promise<void> => {
+      const all = await startNodes(world, ({ type }) => isLossy && type === "read-index");
+      const leader = all.find(({ group }) => group.node.status.role === "leader");
+      const follower = all.find((node) => node !== leader);
+      assert.ok(leader !== undefined && follower !== undefined);
+      const { term } = leader.group.node.status;
+      await leader.groups.read(leader.group);
+      await clock.sleep(options.hibernateAfterMs - 500);
+      const read = follower.groups.read(follower.group, index).then(() => "done", errorCode);
+      while (!leader.group.isHibernating) await clock.sleep(10);
+      await clock.sleep(10);
+      isLossy = false;
+      assert.equal(await Promise.race([read, clock.sleep(10_000).then(() => "pending")]), expected);
+      await clock.sleep(10_000);
+      assert.ok(all.every(({ group }) => group.isHibernating && group.node.status.term === term));
+    };
+    await world.drive(run());
+  });
+}
