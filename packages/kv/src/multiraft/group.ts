@@ -65,8 +65,6 @@ export class Group {
   readonly node: RaftNode;
   readonly proposals: Proposals;
   readonly reads: Reads;
-  /** The monotonic time of the last append or heartbeat from a leader. */
-  heardMs = 0;
   /** The peers that have responded to a heartbeat since the last Ready. */
   readonly responded = new Set<number>();
   /** True from accepting a snapshot until the log has been reset to start after it. */
@@ -163,6 +161,16 @@ export class Group {
     return this.#hibernation.isHibernating;
   }
 
+  /** See `Hibernation.heardMs`. */
+  get heardMs(): number {
+    return this.#hibernation.heardMs;
+  }
+
+  /** Records an append or heartbeat from a leader. */
+  hearLeader(): void {
+    this.#hibernation.hearLeader();
+  }
+
   /** Records activity and ends hibernation. */
   wake(): void {
     this.#hibernation.wake();
@@ -181,6 +189,11 @@ export class Group {
   /** See `Hibernation.hibernateWith`. */
   hibernateWith(heartbeat: Message): void {
     if (!this.#hasPendingRequests) this.#hibernation.hibernateWith(heartbeat);
+  }
+
+  /** See `Hibernation.wakeSilentLeader`. */
+  wakeSilentLeader(electionTicks: number): readonly Message[] {
+    return this.#hibernation.wakeSilentLeader(this.#applied.members, electionTicks);
   }
 
   /** Records that an entry was added to a write batch for the data engine. */

@@ -211,8 +211,7 @@ export class Groups {
     if (isVoteRequest && this.#env.clock.monotonic() < this.#mayVoteMs) return;
     // Only a leader's messages count: peers that were removed together send each other votes
     // forever.
-    if (message.type === "append" || message.type === "heartbeat")
-      group.heardMs = this.#env.clock.monotonic();
+    if (message.type === "append" || message.type === "heartbeat") group.hearLeader();
     // The response to the last heartbeat before hibernation must not wake the group.
     if (message.type === "heartbeat-response") group.responded.add(message.from);
     else group.wake();
@@ -342,6 +341,9 @@ export class Groups {
         if (mayTick && !this.#starvation.skipsTick(group)) group.node.tick(missedTicks);
         group.reads.retry();
         group.reads.renewLease();
+        for (const message of group.wakeSilentLeader(electionTicks)) {
+          this.#deps.send(group.id, message);
+        }
         this.wake(group);
         // A heartbeat of this tick would arrive after the hibernation message and wake the
         // follower.

@@ -7,12 +7,14 @@ import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated
 import type { Message } from "@sampan/raft";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Group } from "./group.ts";
+import { putNewGroup } from "./group-records.ts";
 import { Groups } from "./groups.ts";
 import { createPlainStateMachine } from "./state-machine.ts";
 import { FailingNode } from "./testing/failing-node.ts";
 
 const id = 7;
-const peers = [1, 2, 3];
+const members = { voters: [1, 2, 3], learners: [4] };
+const peers = [...members.voters, ...members.learners];
 const range = { lower: Buffer.from("z"), upper: Buffer.from("{") };
 const options = {
   tickMs: 100,
@@ -26,7 +28,7 @@ interface Node {
   readonly group: Group;
 }
 
-/** Starts three nodes and waits until they hibernate. The network loses what `isLost` selects. */
+/** Starts the nodes and waits until they hibernate. The network loses what `isLost` selects. */
 async function startNodes(world: SimulatedWorld, isLost: (message: Message) => boolean) {
   const { clock } = world.env;
   const nodes = new Map<number, Node>();
@@ -37,7 +39,9 @@ async function startNodes(world: SimulatedWorld, isLost: (message: Message) => b
   for (const peer of peers) {
     const { data, life, logs } = new FailingNode(world, `node-${peer}`);
     const groups = new Groups(life.env, { logs, data, send }, options);
-    await groups.create(id, peers);
+    const batch = createWriteBatch();
+    putNewGroup(batch, id, members);
+    await data.write(batch, { sync: true });
     const group = await groups.open({ id, peer, machine: createPlainStateMachine(range) });
     void groups.run(new AbortController().signal);
     nodes.set(peer, { groups, group });
@@ -93,6 +97,28 @@ for (const [what, index, expected] of [
       assert.equal(await Promise.race([read, clock.sleep(10_000).then(() => "pending")]), expected);
       await clock.sleep(10_000);
       assert.ok(all.every(({ group }) => group.isHibernating && group.node.status.term === term));
+    };
+    await world.drive(run());
+  });
+}
+
+for (const [role, ids] of Object.entries(members)) {
+  test(`one of the ${role} restarts, wakes the leader and reads`, async () => {
+    const world = createSimulatedWorld(1);
+    const run = async (): Promise<void> => {
+      const all = await startNodes(world, () => false);
+      const node = all.find(({ group: { node } }) => {
+        return ids.includes(node.status.id) && node.status.role !== "leader";
+      });
+      assert.ok(node?.group.isHibernating);
+      const { groups, group: before } = node;
+      const { id: peer, leader, term } = before.node.status;
+      await groups.close(before);
+      const group = await groups.open({ id, peer, machine: createPlainStateMachine(range) });
+      await groups.read(group);
+      await world.env.clock.sleep(10_000);
+      const { status } = group.node;
+      assert.deepEqual([status.leader, status.term, group.isHibernating], [leader, term, true]);
     };
     await world.drive(run());
   });

@@ -1,7 +1,7 @@
 // Decides when an idle Raft group stops ticking. The leader announces it in a last heartbeat.
 
 import type { Clock } from "@sampan/env";
-import { type Message, noPeer, type RaftNode } from "@sampan/raft";
+import { type ConfState, type Message, newMessage, noPeer, type RaftNode } from "@sampan/raft";
 
 /** The fixed fields of the heartbeat that starts hibernation. */
 const hibernateHeartbeat: Omit<Message, "commit" | "from" | "term" | "to"> = {
@@ -24,6 +24,9 @@ export class Hibernation {
   isHibernating = false;
   /** The monotonic time of the last request or message that woke the group. */
   #lastActiveMs: number;
+  /** The monotonic time of the last append or heartbeat from a leader. */
+  heardMs = 0;
+  #silentTicks = 0;
 
   constructor(clock: Clock, node: RaftNode) {
     this.#clock = clock;
@@ -60,6 +63,25 @@ export class Hibernation {
     const { applied, commit: own, lastIndex, leader, term: now } = this.#node.status;
     const hasAll = own === commit && lastIndex === commit && applied === commit;
     if (leader === from && now === term && hasAll) this.#hibernate();
+  }
+
+  hearLeader(): void {
+    this.heardMs = this.#clock.monotonic();
+    this.#silentTicks = 0;
+  }
+
+  /**
+   * Call this at each tick, and send the messages that it returns. A voter that hears no leader, as
+   * after a restart, wakes it with a pre-vote. A learner cannot campaign, so it asks the voters for a
+   * read index instead, which every release understands. No read waits for the response.
+   */
+  wakeSilentLeader({ learners, voters }: ConfState, electionTicks: number): readonly Message[] {
+    this.#silentTicks += 1;
+    if (this.#silentTicks % electionTicks !== 0) return [];
+    const from = this.#node.status.id;
+    return learners.includes(from)
+      ? voters.map((to) => newMessage("read-index", to, { from }))
+      : [];
   }
 
   #hibernate(): void {
