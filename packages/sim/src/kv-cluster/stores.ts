@@ -73,6 +73,8 @@ export class Stores {
   readonly #parts: StoresParts;
   readonly #settings: ClusterSettings;
   readonly #machines = new Map<StoreId, Machine<DualEngineDisk>>();
+  /** For each store, waits until its latest life has caught up. */
+  readonly #untilCaughtUp = new Map<StoreId, () => Promise<void>>();
   #leaving: StoreId | null = null;
   #evicted: StoreId | null = null;
 
@@ -126,6 +128,15 @@ export class Stores {
     }
     if (this.#settings.stores > replicas && random.int(2) === 0) this.#planRemoval(durationMs);
     if (random.int(4) === 0) this.#planEviction(durationMs);
+  }
+
+  /** Restarts a store gracefully. Resolves when a server would report that it is ready. */
+  async restart(id: StoreId, downMs: number): Promise<void> {
+    const machine = this.#machines.get(id);
+    assert(machine !== undefined, "the store has not joined");
+    await machine.restart(downMs);
+    await machine.up();
+    await this.#untilCaughtUp.get(id)?.();
   }
 
   /** Returns a checkpoint of each store that stays in the cluster. */
@@ -221,6 +232,7 @@ export class Stores {
       store.run(signal, resolveLocks, 10_000),
       placement.run(this.#counted(store), signal),
     ]);
+    this.#untilCaughtUp.set(id, () => store.untilCaughtUp(signal));
     return {
       stop: async () => {
         await store.resign();
