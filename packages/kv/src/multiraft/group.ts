@@ -176,7 +176,7 @@ export class Group {
     this.#hibernation.wake();
   }
 
-  /** Such a peer must stay awake, because only ticks repeat its requests and time them out. */
+  /** Pending requests keep a peer awake, because only ticks repeat them and time them out. */
   get #hasPendingRequests(): boolean {
     return this.reads.hasPending || this.proposals.hasQueued;
   }

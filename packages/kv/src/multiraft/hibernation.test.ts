@@ -106,7 +106,9 @@ for (const [role, ids] of Object.entries(members)) {
   test(`one of the ${role} restarts, wakes the leader and reads`, async () => {
     const world = createSimulatedWorld(1);
     const run = async (): Promise<void> => {
-      const all = await startNodes(world, () => false);
+      // A learner's first attempt is lost.
+      let losses = members.voters.length;
+      const all = await startNodes(world, ({ type }) => type === "read-index" && losses-- > 0);
       const node = all.find(({ group: { node } }) => {
         return ids.includes(node.status.id) && node.status.role !== "leader";
       });
@@ -119,6 +121,7 @@ for (const [role, ids] of Object.entries(members)) {
       await world.env.clock.sleep(10_000);
       const { status } = group.node;
       assert.deepEqual([status.leader, status.term, group.isHibernating], [leader, term, true]);
+      assert.ok(all.every((each) => each.group.isHibernating));
     };
     await world.drive(run());
   });

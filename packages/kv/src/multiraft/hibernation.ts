@@ -73,7 +73,7 @@ export class Hibernation {
   /**
    * Call this at each tick, and send the messages that it returns. A voter that hears no leader, as
    * after a restart, wakes it with a pre-vote. A learner cannot campaign, so it asks the voters for a
-   * read index instead, which every release understands. No read waits for the response.
+   * read index instead, which every release understands. Its context is 0, which matches no read.
    */
   wakeSilentLeader({ learners, voters }: ConfState, electionTicks: number): readonly Message[] {
     this.#silentTicks += 1;

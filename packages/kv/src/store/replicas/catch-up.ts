@@ -1,28 +1,59 @@
 // Finds out when a restarted store has caught up. Until then its replicas do not help their regions
 // to commit, so restarting another store would stall them.
 
-import { type Env, IoError } from "@sampan/env";
+import { type Clock, type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { Region } from "../../core/index.ts";
+import { peerOnStore, type Region, type RegionId } from "../../core/index.ts";
 import type { Replicas } from "./replicas.ts";
 
 /** Each check wakes a hibernating region on all its stores. */
 const checksAtOnceMax = 256;
 const retryMs = 200;
+/** After a snapshot, the peers of regions that had split off are created by their leaders' heartbeats. */
+const heartbeatsMs = 1_000;
 
 /**
  * Resolves once every region on the store has applied what its leader had committed at some time
- * after this call, or when the signal is aborted. A region without a quorum delays it.
+ * after this call, or when the signal is aborted. That includes the regions that split off while the
+ * store was down. A region without a quorum delays it, and so does a full disk.
  */
 export async function untilCaughtUp(
   { clock }: Env,
   replicas: Replicas,
   signal: AbortSignal,
 ): Promise<void> {
-  const lagging = [...replicas.held.all];
+  const checked = new Set<RegionId>();
+  const hasChanged = ({ epoch, id }: Region) =>
+    replicas.regionOf(id)?.epoch.version !== epoch.version;
+  while (!signal.aborted) {
+    const regions = regionsOf(replicas).filter(({ id }) => !checked.has(id));
+    if (regions.length === 0) return;
+    for (const { id } of regions) checked.add(id);
+    await readAll(clock, replicas, regions, signal);
+    if (regions.some(hasChanged)) await sleepUnlessAborted(clock, heartbeatsMs, signal);
+  }
+}
+
+/** Leaves out the learners that await their first snapshot, because PD may keep adding more. */
+function regionsOf(replicas: Replicas): readonly Region[] {
+  const uninitialized = replicas.groups
+    .filter(({ id }) => replicas.held.byId(id) === null)
+    .flatMap(({ id }) => replicas.regionOf(id) ?? [])
+    .filter((region) => peerOnStore(region, replicas.storeId)?.role !== "learner");
+  return [...replicas.held.all, ...uninitialized];
+}
+
+async function readAll(
+  clock: Clock,
+  replicas: Replicas,
+  regions: readonly Region[],
+  signal: AbortSignal,
+): Promise<void> {
+  const lagging = [...regions];
   const check = async (region: Region): Promise<boolean> => {
     try {
-      if (replicas.held.byId(region.id) !== null) await replicas.read(region);
+      const isHere = (replicas.held.byId(region.id) ?? replicas.group(region.id)) !== null;
+      if (isHere) await replicas.read(region);
       return true;
     } catch (error) {
       if (!(error instanceof IoError)) throw error;

@@ -3,10 +3,15 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
+import type { RegionId } from "../../core/index.ts";
 import type { ClusterPlacement } from "../placement.ts";
 import type { Replicas } from "./replicas.ts";
 
 const intervalMs = 2_000;
+/** Longer than most elections. */
+const unheardMs = 3_000;
+/** A hibernating peer expects no messages, so it cannot tell that it has missed its removal. */
+const hibernatingIntervalMs = 600_000;
 
 /** Runs until the signal is aborted. A check that fails is retried. */
 export async function leaveRemoved(
@@ -20,8 +25,9 @@ export async function leaveRemoved(
   },
   signal: AbortSignal,
 ): Promise<void> {
-  const run = async (): Promise<void> => {
-    for (const id of replicas.unheardOf) {
+  const check = async (suspects: readonly { readonly id: RegionId }[]): Promise<void> => {
+    for (const { id } of suspects) {
+      if (signal.aborted) return;
       try {
         const region = await placement.region(id);
         if (region !== null) replicas.leaveIfRemoved(region);
@@ -34,5 +40,20 @@ export async function leaveRemoved(
       }
     }
   };
-  await runPeriodically(env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
+  const checkUnheard = (): Promise<void> => {
+    const { sources } = replicas;
+    const since = env.clock.monotonic() - unheardMs;
+    const unheard = replicas.groups.filter(({ heardMs, isHibernating, node }) => {
+      return !isHibernating && heardMs < since && node.status.role !== "leader";
+    });
+    // A frozen region that no local target waits for may have been merged without this store.
+    return check([...unheard, ...sources.frozen.filter((source) => !sources.isPinned(source))]);
+  };
+  const checkHibernating = () => check(replicas.groups.filter((group) => group.isHibernating));
+  const every = (ms: number, run: () => Promise<void>) =>
+    runPeriodically(env.clock, { intervalMs: ms, delayMs: ms, run }, signal);
+  await Promise.all([
+    every(intervalMs, checkUnheard),
+    every(hibernatingIntervalMs, checkHibernating),
+  ]);
 }

@@ -71,8 +71,6 @@ interface Replica {
   readonly group: Group;
 }
 
-/** Longer than most elections. */
-const unheardMs = 3_000;
 /** Limit on the regions for which a vote is buffered until a split creates them. */
 const earlyMax = 1_024;
 /** The tombstone of a merged region, which no later peer can pass. */
@@ -275,18 +273,9 @@ export class Replicas {
     return peer === status?.id || status?.progress.get(peer)?.state === "replicate";
   }
 
-  /**
-   * The regions that have had no message from a leader for a long time. Their peers may have been
-   * removed while the store was offline. Frozen regions that no local target waits for are included,
-   * because they may have been merged without this store.
-   */
-  get unheardOf(): readonly RegionId[] {
-    const since = this.#env.clock.monotonic() - unheardMs;
-    const lost = [...this.#replicas].filter(([, { group }]) => {
-      return !group.isHibernating && group.heardMs < since && group.node.status.role !== "leader";
-    });
-    const orphans = this.sources.frozen.filter((source) => !this.sources.isPinned(source));
-    return [...lost.map(([id]) => id), ...orphans.map(({ id }) => id)];
+  /** The Raft groups of all open peers, including uninitialized ones. */
+  get groups(): readonly Group[] {
+    return [...this.#replicas.values()].map(({ group }) => group);
   }
 
   /** Returns the region of a local peer, as far as it is known even if the peer is uninitialized. */
