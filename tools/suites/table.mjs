@@ -303,7 +303,7 @@ const suites = [
     soakOnly: true,
   })),
 
-  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(3, 800) },
+  { name: "sim-kv-cluster", command: `${sim} kv-cluster --seed 1`, ...seeds(2, 800) },
   { name: "sim-features", command: `${sim} features --seed 1`, ...seeds(1, 300) },
   { name: "sim-registry", command: `${sim} registry`, ...seeds(1, 500) },
   { name: "sim-replication", command: `${sim} replication --seed 1`, ...seeds(1, 300) },

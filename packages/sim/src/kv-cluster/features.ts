@@ -5,7 +5,7 @@ import { createContendedKeys } from "./contended-keys.ts";
 import type { CreateFeature } from "./feature.ts";
 import { createLongLocks } from "./long-locks.ts";
 import { createMerges } from "./merges.ts";
-import { createRollingRestart } from "./rolling-restart.ts";
+import { createReadiness } from "./readiness.ts";
 import { createRuleChanges } from "./rule-changes.ts";
 import { createSickMembers } from "./sick-members.ts";
 import { createSiteLoss } from "./site-loss.ts";
@@ -18,7 +18,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   merges: createMerges,
   "contended-keys": createContendedKeys,
   "long-locks": createLongLocks,
-  "rolling-restart": createRollingRestart,
+  readiness: createReadiness,
   "sick-members": createSickMembers,
   "change-feed": createChangeFeed,
   "wrong-clocks": createWrongClocks,

@@ -73,8 +73,7 @@ export class Stores {
   readonly #parts: StoresParts;
   readonly #settings: ClusterSettings;
   readonly #machines = new Map<StoreId, Machine<DualEngineDisk>>();
-  /** For each store, waits until its latest life has caught up. */
-  readonly #untilCaughtUp = new Map<StoreId, () => Promise<void>>();
+  readonly #caughtUp = new Set<StoreId>();
   #leaving: StoreId | null = null;
   #evicted: StoreId | null = null;
 
@@ -130,13 +129,9 @@ export class Stores {
     if (random.int(4) === 0) this.#planEviction(durationMs);
   }
 
-  /** Restarts a store gracefully. Resolves when a server would report that it is ready. */
-  async restart(id: StoreId, downMs: number): Promise<void> {
-    const machine = this.#machines.get(id);
-    assert(machine !== undefined, "the store has not joined");
-    await machine.restart(downMs);
-    await machine.up();
-    await this.#untilCaughtUp.get(id)?.();
+  /** Returns whether the store has caught up since its last start, which readiness requires. */
+  hasCaughtUp(id: StoreId): boolean {
+    return this.#caughtUp.has(id);
   }
 
   /** Returns a checkpoint of each store that stays in the cluster. */
@@ -231,8 +226,10 @@ export class Stores {
       // A seed is too short for the default grace period.
       store.run(signal, resolveLocks, 10_000),
       placement.run(this.#counted(store), signal),
+      store.untilCaughtUp(signal).then(() => {
+        if (!signal.aborted) this.#caughtUp.add(id);
+      }),
     ]);
-    this.#untilCaughtUp.set(id, () => store.untilCaughtUp(signal));
     return {
       stop: async () => {
         await store.resign();
@@ -244,6 +241,7 @@ export class Stores {
   }
 
   #unplug(id: StoreId): void {
+    this.#caughtUp.delete(id);
     this.#parts.wire.to(storeAddress(id)).cut();
     this.#parts.links.serve(id, null);
   }
