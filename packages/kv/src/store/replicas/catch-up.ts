@@ -1,7 +1,7 @@
 // Finds out when a restarted store has caught up. Until then its replicas do not help their regions
 // to commit, so restarting another store would stall them.
 
-import { type Clock, type Env, IoError } from "@sampan/env";
+import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { peerOnStore, type Region, type RegionId } from "../../core/index.ts";
 import type { Replicas } from "./replicas.ts";
@@ -9,6 +9,8 @@ import type { Replicas } from "./replicas.ts";
 /** Each check wakes a hibernating region on all its stores. */
 const checksAtOnceMax = 256;
 const retryMs = 200;
+const warningIntervalMs = 60_000;
+const loggedRegionsMax = 10;
 /** After a snapshot, the peers of regions that had split off are created by their leaders' heartbeats. */
 const heartbeatsMs = 1_000;
 
@@ -18,7 +20,7 @@ const heartbeatsMs = 1_000;
  * store was down. A region without a quorum delays it, and so does a full disk.
  */
 export async function untilCaughtUp(
-  { clock }: Env,
+  env: Env,
   replicas: Replicas,
   signal: AbortSignal,
 ): Promise<void> {
@@ -29,8 +31,8 @@ export async function untilCaughtUp(
     const regions = regionsOf(replicas).filter(({ id }) => !checked.has(id));
     if (regions.length === 0) return;
     for (const { id } of regions) checked.add(id);
-    await readAll(clock, replicas, regions, signal);
-    if (regions.some(hasChanged)) await sleepUnlessAborted(clock, heartbeatsMs, signal);
+    await readAll(env, replicas, regions, signal);
+    if (regions.some(hasChanged)) await sleepUnlessAborted(env.clock, heartbeatsMs, signal);
   }
 }
 
@@ -44,7 +46,7 @@ function regionsOf(replicas: Replicas): readonly Region[] {
 }
 
 async function readAll(
-  clock: Clock,
+  { clock, log }: Env,
   replicas: Replicas,
   regions: readonly Region[],
   signal: AbortSignal,
@@ -61,8 +63,18 @@ async function readAll(
       return false;
     }
   };
+  let warnedMs = clock.monotonic();
   while (lagging.length > 0 && !signal.aborted) {
     const passed = await Promise.all(lagging.splice(0, checksAtOnceMax).map(check));
-    if (passed.includes(false)) await sleepUnlessAborted(clock, retryMs, signal);
+    if (!passed.includes(false)) continue;
+    if (clock.monotonic() - warnedMs >= warningIntervalMs) {
+      warnedMs = clock.monotonic();
+      const ids = lagging.slice(-loggedRegionsMax).map(({ id }) => id);
+      log.warn("regions have not caught up: they may need a quorum, a snapshot or disk space", {
+        count: lagging.length,
+        regions: ids.join(","),
+      });
+    }
+    await sleepUnlessAborted(clock, retryMs, signal);
   }
 }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  first,
   type ReplicatedCluster,
   type ReplicatedStore,
   withReplicatedCluster,
@@ -52,6 +53,20 @@ for (const [source, logLimits] of [
     return withReplicatedCluster(1, run, logLimits);
   });
 }
+
+test("a store that cannot catch up names the regions once a minute", (t) =>
+  withReplicatedCluster(1, async (cluster) => {
+    const { client, follower } = await setUp(cluster);
+    const warn = t.mock.method(follower.node.life.env.log, "warn");
+    cluster.deaf = follower.id;
+    const caughtUp = storeOf(follower).untilCaughtUp(new AbortController().signal);
+    await cluster.world.env.clock.sleep(90_000);
+    cluster.deaf = 0;
+    await caughtUp;
+    const fields = warn.mock.calls.map((call) => call.arguments[1]);
+    assert.deepEqual(fields, [{ count: 1, regions: `${first.id}` }]);
+    await client.close();
+  }));
 
 test("a hibernating peer that has missed its removal deletes its data", () =>
   withReplicatedCluster(1, async (cluster) => {
