@@ -47,7 +47,10 @@ async function startCluster(t: TestContext) {
 
   const firstPd = serve("pd", "pd", "--pd-listen", pd);
   const stores = [startStore(0), startStore(1), startStore(2)] as const;
-  const hasVoters = async () => (await page("regions")).match(/"Voter"/g)?.length === 3;
+  const hasVoters = async () => {
+    const peers: { role_name: string }[] = JSON.parse(await page("regions")).regions[0].peers;
+    return peers.filter(({ role_name }) => role_name === "Voter").length === 3;
+  };
   await waitFor("three voters", hasVoters, polling);
   /** Gives up all stores but the first, and returns the report. */
   const forceRecovery = async () => {

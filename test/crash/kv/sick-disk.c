@@ -73,3 +73,6 @@ int statfs64(const char *path, struct statfs64 *disk) {
   if (*state == FULL) disk->f_bfree = disk->f_bavail = 0;
   return 0;
 }
+
+// The release's Node uses this name.
+int statfs(const char *path, struct statfs *disk) { return statfs64(path, (struct statfs64 *)disk); }
