@@ -120,10 +120,10 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  or several: "plain|TLS")
   harbor-import  the import of an empty Harbor at HARBOR_URL that it fills, compared with skopeo sync
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
-  kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0, 0.4.0
-  kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0, 0.4.0
+  kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0 to 0.5.0
+  kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0 to 0.5.0
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
-                 and cgroup v1); peers: 0.4.0 (--only one-phase or two-phase)
+                 and cgroup v1); peers: 0.5.0 (--only one-phase or two-phase)
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
   kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
   kv-size        startup time and memory of a store, idle and with 1,000 regions

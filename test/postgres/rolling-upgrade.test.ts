@@ -51,8 +51,8 @@ interface Image {
   readonly manifest: Buffer;
 }
 
-// Release 0.3.0 has neither staged uploads nor list indexes.
-for (const release of ["0.3.0", previousVersion] as const) {
+// Release 0.3.0 has neither staged uploads nor list indexes, and 0.4.0 has no journal.
+for (const release of ["0.3.0", "0.4.0", previousVersion] as const) {
   test(`${release} and this code share uploads, a quota and garbage`, { skip }, (t) =>
     checkBeside(t, release),
   );

@@ -166,6 +166,7 @@ test("CI starts with npm test and leaves only the listed suites to soak", () => 
       "crash-kv-geo",
       "crash-kv-merge",
       "crash-kv-upgrade",
+      "crash-kv-upgrade-0.4",
       "crash-kv-upgrade-0.3",
       "crash-kv-upgrade-0.2",
       "crash-kv-upgrade-0.1",

@@ -146,7 +146,7 @@ const suites = [
     command: "npm run --silent postgres --",
     ci: "registry/src/distribution/races registry/src/features/tag-history",
     soak: "packages/registry",
-    // Also runs releases 0.3.0 and 0.4.0 beside this code, on one database and one bucket.
+    // Also runs each release since 0.3.0 beside this code, on one database and one bucket.
     soakEnvironment: { SAMPAN_TEST_UPGRADE: "1", SAMPAN_SOAK: "1" },
     // Each file runs several servers, but Linux gives every suite an equal share of the CPU.
     slots: 3,
@@ -241,6 +241,7 @@ const suites = [
   { name: "crash-kv-merge", command: `${crash} kv-merge`, ...soakRounds(1), alone: true },
   // A cluster of each earlier release is upgraded node by node under load.
   { name: "crash-kv-upgrade", command: `${crash} kv-upgrade`, ...soakRounds(4) },
+  { name: "crash-kv-upgrade-0.4", command: `${crash} kv-upgrade --from 0.4.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.3", command: `${crash} kv-upgrade --from 0.3.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.2", command: `${crash} kv-upgrade --from 0.2.0`, ...soakRounds(4) },
   { name: "crash-kv-upgrade-0.1", command: `${crash} kv-upgrade --from 0.1.0`, ...soakRounds(4) },

@@ -19,19 +19,15 @@ type Features = readonly {
   readonly waitingFor: readonly string[];
 }[];
 
+const since020 = ["merge", "placement-rules", "stale-read"];
+const since030 = [...since020, "rule-groups", "etcd"];
+const since040 = [...since030, "schedule-settings", "flashback"];
 const featuresOf: Readonly<Record<ReleasedVersion, readonly string[]>> = {
   "0.1.0": [],
-  "0.2.0": ["merge", "placement-rules", "stale-read"],
-  "0.3.0": ["merge", "placement-rules", "stale-read", "rule-groups", "etcd"],
-  "0.4.0": [
-    "merge",
-    "placement-rules",
-    "stale-read",
-    "rule-groups",
-    "etcd",
-    "schedule-settings",
-    "flashback",
-  ],
+  "0.2.0": since020,
+  "0.3.0": since030,
+  "0.4.0": since040,
+  "0.5.0": since040,
 };
 const group = { id: "upgrade", index: 1 };
 const etcdKey = Buffer.from("/upgrade");
