@@ -180,6 +180,7 @@ async function build() {
   await Promise.all([
     quiet(process.execPath, [join(root, "packages", "rocksdb", "build.mjs")]),
     quiet(process.execPath, [join(root, "packages", "env", "build.mjs")]),
+    quiet(process.execPath, [join(root, "packages", "p2p", "build.mjs")], { showWarnings: true }),
     compile([]),
     buildPortal(),
   ]);
@@ -195,11 +196,16 @@ function buildPortal() {
 }
 
 /** Runs a command and shows its output only if it fails. */
-async function quiet(command, args, { env = process.env, allowFailure = false, hint = "" } = {}) {
+async function quiet(
+  command,
+  args,
+  { env = process.env, allowFailure = false, showWarnings = false, hint = "" } = {},
+) {
   const child = spawn(command, args, { cwd: root, env, stdio: ["ignore", "pipe", "pipe"] });
   let said = "";
   child.stdout.on("data", (chunk) => (said += chunk));
-  child.stderr.on("data", (chunk) => (said += chunk));
+  if (showWarnings) child.stderr.pipe(process.stderr);
+  else child.stderr.on("data", (chunk) => (said += chunk));
   const failure = await new Promise((resolve) => {
     child.on("error", (error) => resolve(error.message));
     child.on("close", (code) => resolve(code === 0 ? null : `exit code ${code}`));

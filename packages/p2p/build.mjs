@@ -3,20 +3,40 @@
 //
 //   node packages/p2p/build.mjs [--directory DIR]
 
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, realpathSync, renameSync } from "node:fs";
-import { createRequire } from "node:module";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+// The workspaces are siblings in an installed package too.
+import { buildIfMain, buildOptionalAddon } from "../env/optional-addon.mjs";
 
-const here = fileURLToPath(new URL(".", import.meta.url));
-const directory = join(here, "build");
-mkdirSync(directory, { recursive: true });
-const path = join(directory, "sampan_transfer.node");
-const sources = readdirSync(join(here, "native")).filter((name) => name.endsWith(".c"));
-const headers = createRequire(import.meta.url)("node-api-headers").include_dir;
-const openssl = join(realpathSync(process.execPath), "../../include/node");
-const flags = "-x c -std=c11 -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -O2 -fPIC -fvisibility=hidden -pthread -Wall -Wextra -DNAPI_VERSION=8 -shared -Wl,--as-needed -Wl,-z,relro,-z,now,-z,nodelete";
-const files = sources.map((name) => join(here, "native", name));
-spawnSync("g++", [...flags.split(" "), "-I", headers, "-I", openssl, ...files, "-o", `${path}.new`], { stdio: "inherit" });
-if (existsSync(`${path}.new`)) renameSync(`${path}.new`, path);
+// An official Node has the headers of its OpenSSL in include/node, and a conda prefix has them in include.
+// The compiler searches CPATH before these, and the system's headers after them. /usr/include is left
+// out because it would hide the older C library of a release's compiler.
+const opensslFlags = ["include/node", "include"]
+  .map((folder) => join(process.execPath, "..", "..", folder))
+  .filter((folder) => folder !== "/usr/include" && existsSync(join(folder, "openssl", "ssl.h")))
+  .flatMap((folder) => ["-isystem", folder]);
+
+const addon = {
+  name: "transfer",
+  script: import.meta.url,
+  flags: [
+    "-D_GNU_SOURCE",
+    "-D_FILE_OFFSET_BITS=64",
+    "-fvisibility=hidden",
+    "-pthread",
+    // The addon's threads can outlive the environment that loaded it, so it is never unloaded.
+    "-Wl,-z,nodelete",
+    ...opensslFlags,
+  ],
+  header: {
+    file: "openssl/ssl.h",
+    description: "OpenSSL's headers (the package libssl-dev or openssl-devel)",
+  },
+};
+
+/** @param {import("../env/optional-addon.mjs").BuildOptions} [options] */
+export function buildAddon(options) {
+  return buildOptionalAddon(addon, options);
+}
+
+buildIfMain(addon);

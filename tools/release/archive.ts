@@ -9,12 +9,12 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { stageLicenses } from "./licenses.ts";
-import { stageNative, stageSendfileAddon, verifyPortable } from "./native.ts";
+import { stageNative, stageOptionalAddon, verifyPortable } from "./native.ts";
 import { installLocked } from "./npm.ts";
 import type { Release } from "./release.ts";
 import { run } from "./run.ts";
 import { packTar } from "./tar.ts";
-import { compileAddon, compileSendfileAddon, installToolchain } from "./toolchain.ts";
+import { compileAddon, compileOptionalAddon, installToolchain } from "./toolchain.ts";
 
 /** Stages the archive's folder in `work`, and packs it. */
 export function buildArchive(
@@ -26,8 +26,12 @@ export function buildArchive(
   const staged = join(work, `sampan-${version}-linux-${arch}`);
   const components = stageNative(staged, compileAddon(root, toolchain), toolchain);
   stageProgram(root, release.npmPackage, staged);
-  const env = join(staged, "lib", "sampan", "dist", "node_modules", "@sampan", "env");
-  stageSendfileAddon(env, compileSendfileAddon(root, toolchain), toolchain);
+  const workspaces = join(staged, "lib", "sampan", "dist", "node_modules", "@sampan");
+  for (const [workspace, name] of Object.entries({ env: "sendfile", p2p: "transfer" })) {
+    const addon = compileOptionalAddon(join(root, "packages", workspace), name, toolchain);
+    stageOptionalAddon(join(workspaces, workspace), addon, toolchain);
+  }
+  rmSync(join(workspaces, "env", "optional-addon.mjs"));
   stageLicenses({ root, staged, components }, toolchain);
   run("chmod", ["-R", "u=rwX,go=rX", staged]);
   verifyPortable(staged, toolchain);

@@ -52,8 +52,8 @@ export function stageNative(
     });
 }
 
-/** Replaces the addon's sources in the staged workspace `env`. The addon needs only glibc. */
-export function stageSendfileAddon(workspace: string, addon: string, { prefix }: Toolchain): void {
+/** Replaces the addon's sources in its staged workspace. The addon links only glibc. */
+export function stageOptionalAddon(workspace: string, addon: string, { prefix }: Toolchain): void {
   for (const name of ["native", "build.mjs"]) rmSync(join(workspace, name), { recursive: true });
   const target = join(workspace, "build", basename(addon));
   mkdirSync(dirname(target), { recursive: true });

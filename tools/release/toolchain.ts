@@ -112,8 +112,12 @@ export function compileAddon(root: string, toolchain: Toolchain): string {
   return join(runBuild(join(root, "packages", "rocksdb"), toolchain), "sampan_rocksdb.node");
 }
 
-export function compileSendfileAddon(root: string, toolchain: Toolchain): string {
-  return join(runBuild(join(root, "packages", "env"), toolchain), "sampan_sendfile.node");
+export function compileOptionalAddon(
+  workspace: string,
+  name: string,
+  toolchain: Toolchain,
+): string {
+  return join(runBuild(workspace, toolchain), `sampan_${name}.node`);
 }
 
 /** Runs a workspace's build.mjs, and returns the directory of its output. */

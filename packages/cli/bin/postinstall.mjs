@@ -1,5 +1,5 @@
 // Compiles the addons when the package is installed. A failure does not fail the install: agents,
-// supernodes and client commands do not use RocksDB, and the sendfile addon is optional.
+// supernodes and client commands do not use RocksDB, and the other addons are optional.
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -8,6 +8,7 @@ import { bundled, isClone } from "./compiled.cjs";
 // In a clone, `npm run build` compiles the addons.
 if (!isClone) {
   await compile("env", "blobs will be sent without sendfile");
+  await compile("p2p", "P2P transfers will need more CPU time");
   await compile("rocksdb", "the RocksDB addon will be built on first use");
 }
 
@@ -15,7 +16,8 @@ async function compile(workspace, otherwise) {
   try {
     const build = join(bundled, "@sampan", workspace, "build.mjs");
     const { buildAddon } = await import(pathToFileURL(build).href);
-    await buildAddon();
+    const { skipped } = await buildAddon();
+    if (skipped !== undefined) console.error(`sampan: ${otherwise}: ${skipped}`);
   } catch (error) {
     console.error(`sampan: ${otherwise}: ${error.message}`);
   }

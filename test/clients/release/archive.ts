@@ -31,10 +31,16 @@ export function asInstallation({ unpacked }: ReleaseUnderTest): Installation {
 export async function checkContents({ archive, unpacked }: ReleaseUnderTest): Promise<void> {
   const { size } = await stat(archive);
   ok(size < archiveBytesMax, `the archive has ${size} bytes`);
-  // Without this addon, the servers would silently copy every blob.
-  const sendfile = join(unpacked, "lib/sampan/dist/node_modules/@sampan/env/dist/node/sendfile.js");
-  const loads = `require(${JSON.stringify(sendfile)}).sendfileAddon() !== null`;
-  match(await run(join(unpacked, "libexec", "node"), ["-p", loads]), /true/);
+  // Without these addons, the servers would silently take their slower paths.
+  const loaders = {
+    sendfileAddon: "env/dist/node/sendfile.js",
+    transferAddon: "p2p/dist/transfer/addon.js",
+  };
+  for (const [name, path] of Object.entries(loaders)) {
+    const loader = join(unpacked, "lib/sampan/dist/node_modules/@sampan", path);
+    const loads = `require(${JSON.stringify(loader)}).${name}() !== null`;
+    match(await run(join(unpacked, "libexec", "node"), ["-p", loads]), /true/, `${name} is null`);
+  }
   const buildPaths = ["-e", join(root, "packages"), "-e", "/sampan/toolchain-"];
   deepEqual(await tryRun("grep", ["-rlF", ...buildPaths, unpacked]), {
     code: 1,
