@@ -45,6 +45,7 @@ import { createMirror, type HttpHandler } from "./mirror/mirror.ts";
 import { type PulledNameStore, PulledNames } from "./mirror/pulled-names.ts";
 import { createAgentLoader } from "./preheat/loader.ts";
 import { type ContainerRuntime, RuntimePulls } from "./preheat/runtime-pulls.ts";
+import { PassedBytes } from "./ranges/passed-bytes.ts";
 import type { KnownNodeStore } from "./standby/neighbours.ts";
 import { Standby } from "./standby/standby.ts";
 import { RemoteStarts } from "./starts/remote-starts.ts";
@@ -71,7 +72,7 @@ export interface Agent {
   downloads(): Iterable<Download>;
   /** Stops sharing a cached item. Returns false if a client is reading it. */
   release(digest: Digest): boolean;
-  /** Returns the piece bytes received since startup, by origin. */
+  /** Returns the bytes received since startup, by origin, including those that were passed through. */
   received(): Readonly<Record<PieceOrigin, number>>;
   condition(): NodeCondition;
 }
@@ -126,7 +127,6 @@ const supernodeGraceMs = 1_000;
 
 export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): Agent {
   const { dialer, store } = deps;
-  const { version = "" } = options;
   const supernodes = createSupernodes(
     env,
     {
@@ -169,7 +169,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const links = (): Link[] => supernodes.connections.flatMap(({ link }) => link ?? []);
   const reports = new PublicReports(env.clock, records.publicContent, supernodes);
   const swarmBytes = (): number => downloads.received().peer + downloads.received().supernode;
-  const condition = new ConditionReporter(env.clock, { store, links, swarmBytes }, version);
+  const condition = new ConditionReporter(env.clock, { store, links, swarmBytes }, options.version);
   const source = condition.counting(withProofs(routes.source, records));
   const downloads: Downloads = new Downloads(env, {
     exchange,
@@ -199,12 +199,13 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   );
   const remoteStarts = new RemoteStarts(env, supernodes);
   const starts = new Starts(env, { ...readDeps, remote: remoteStarts, store }, ending.signal);
-  const mirrorDeps = { ...readDeps, manifests: served, segments, source, store, runtimePulls };
+  const passed = new PassedBytes(env.clock, source, supernodes);
+  const mirrorDeps = { ...readDeps, manifests: served, segments, store, runtimePulls, routes };
   const asksForLogins = privateContent.grants.maxAgeMs !== null;
   const pulledNames = new PulledNames(env, deps.pulledNames);
   const mirror = createMirror(
     env,
-    { ...mirrorDeps, routes, pulledNames, starts, mountKey: deps.mountKey },
+    { ...mirrorDeps, source: passed, pulledNames, starts, mountKey: deps.mountKey },
     { ...options, asksForLogins },
   );
   const loader = createAgentLoader(env, {
@@ -260,7 +261,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     loginMaxAgeOf: (link) => logins.maxAgeOf(link),
     downloads: () => downloads,
     release: (digest) => downloads.release(digest),
-    received: () => downloads.received(),
+    received() {
+      const stored = downloads.received();
+      return { ...stored, source: stored.source + passed.total };
+    },
     condition: () => condition.current(),
   };
 }

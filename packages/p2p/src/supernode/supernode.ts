@@ -151,7 +151,7 @@ export function createSupernode(
         neighboursAim: 0,
       }),
       others: (link, message) => {
-        if ([holders, starts, closed].some((part) => part.take(link, message))) return;
+        if ([holders, starts, closed, swarms].some((part) => part.take(link, message))) return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (message.type === "division") search.divided(link, message);
         else if (message.type === "condition") activity.reported(link, message);
@@ -166,7 +166,7 @@ export function createSupernode(
     },
     { ...options, downloadRate: null },
   );
-  const swarms = new Swarms(env, {
+  const swarms: Swarms = new Swarms(env, {
     ...deps,
     exchange,
     holders,

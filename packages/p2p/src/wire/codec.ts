@@ -190,6 +190,7 @@ const forms: Forms<ControlMessage> = {
   "ask-source": form(52, { channel, pieces: u32 }),
   "grant-source": form(53, { channel, pieces: u32 }),
   "swarm-waits": form(59, { channel }),
+  "passed-through": form(139, { digest, bytes: u48 }),
   "ask-list": form(130, { channel }),
   "list-pending": form(131, { channel }),
   "piece-list": form(132, {

@@ -40,6 +40,8 @@ export const allFeatures = [
   "share-permissions",
   /** A supernode sends the hashes with which an agent verifies a range. */
   "piece-list",
+  /** An agent reports the bytes that went from a registry straight to a client. */
+  "passed-through",
   /** An agent marks the manifest requests of a preheat, which are not pulls. */
   "preheat-manifest",
   /** A preheat that ends with a pull by the node's container runtime. */

@@ -347,6 +347,8 @@ export type Message =
       readonly first: PieceIndex;
       readonly hashes: Uint8Array;
     }
+  /** Bytes that an agent has read for a client and not stored. It needs the feature of the same name. */
+  | { readonly type: "passed-through"; readonly digest: Digest; readonly bytes: number }
   /** Bytes since the node entered. Sent at most once a second, for `sampan swarm status`. */
   | {
       readonly type: "progress";

@@ -290,7 +290,10 @@ export class Downloads {
 
   /** Downloads the whole layer, so that its digest verifies a range. Throws IoError `disk-full`. */
   async verifyWhole(download: Download): Promise<void> {
-    if (download.isPartial) await this.#reserve(download, "all");
+    // A small layer is its own only segment, so it may exceed the cache's size like one.
+    const isSegment = download.bytes <= segmentBytesMin && this.#deps.hasSupernode();
+    if (download.isPartial)
+      (await this.#hold(download.membership.held, "all", isSegment)).release();
     download.dispatch({ type: "digest-needed", nowMs: this.#env.clock.monotonic() });
   }
 

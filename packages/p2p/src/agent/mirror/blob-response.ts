@@ -21,6 +21,9 @@ import type { Refusal } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { Access } from "../access/access.ts";
 import type { Permission } from "../access/permissions.ts";
+import type { Downloads } from "../downloads/downloads.ts";
+import type { RangePattern, RangePatterns } from "../ranges/chunked-pulls.ts";
+import type { ChunkedPull } from "../ranges/pass-through.ts";
 import type { Starts } from "../starts/starts.ts";
 import { type BodyDeps, RefusedRead, readBody } from "./body.ts";
 import { BodyWriter } from "./body-writer.ts";
@@ -38,14 +41,24 @@ export interface MirrorRequest {
 
 export interface BlobResponseDeps extends BodyDeps {
   readonly access: Access;
+  readonly downloads: BodyDeps["downloads"] & Pick<Downloads, "find">;
+  readonly patterns: RangePatterns;
   readonly earlyHeaders: EarlyHeaders;
   readonly starts: Pick<Starts, "watch">;
   readonly readAhead: MemoryBudget;
 }
 
+/** SOCI waits 3 s for headers, and a chunk may have to wait for its whole layer. */
+const chunkHeadersMs = 1_500;
+
 /** Writes the best headers known so far. Null if there are none. */
 interface Head {
   write: (() => void) | null;
+}
+
+interface AllowedBlob {
+  readonly wanted: BlobRequest;
+  readonly permission: Permission;
 }
 
 /** The same blob in each registry that the client may mean. The first to allow it supplies it. */
@@ -148,11 +161,14 @@ async function respond(
   }
   const isOpenEnded = isOfWholePull(request, rangeHeader);
   const writer = new BodyWriter(response, signal);
+  const isOneClosedRange = parsed.type === "partial" && !isOpenEnded;
+  const pull = isOneClosedRange ? watchRange(deps, found.value, parsed.range) : undefined;
   // The parts of a multipart body are read ahead, so they cannot go straight to the client.
   const asked = {
     wanted,
     permission,
     isOpenEnded,
+    pull,
     writer: parsed.type === "multipart" ? null : writer,
   };
   const read = (range: ByteRange): AsyncIterable<Uint8Array> =>
@@ -171,7 +187,9 @@ async function respond(
     if (request.method === "GET" && range.start < range.end) body = read(range);
   }
   const writeHead = (): void => {
-    if (!response.headersSent) response.writeHead(parsed.type === "whole" ? 200 : 206, headers);
+    if (response.headersSent) return;
+    response.writeHead(parsed.type === "whole" ? 200 : 206, headers);
+    pull?.served();
   };
   // A snapshotter repeats a request that gets no response, but not one whose body is late.
   if (wanted.isPart !== true) head.write = writeHead;
@@ -181,9 +199,38 @@ async function respond(
       parsed.type === "multipart" ? parsed.ranges : parsed.type === "partial" ? [parsed.range] : [];
     const watched = { headers: request.headers, wanted, permission };
     const ended = deps.starts.watch({ ...watched, ranges: isOpenEnded ? [] : ranges });
-    await writer.write(body, writeHead).finally(ended);
+    const beginChunk = (): void => {
+      if (response.headersSent || !pull?.isChunk()) return;
+      writeHead();
+      response.flushHeaders();
+    };
+    const timer = pull && env.clock.timer(chunkHeadersMs, beginChunk);
+    await writer.write(body, writeHead).finally(() => {
+      timer?.cancel();
+      ended();
+    });
   }
   response.end();
+}
+
+/** Adds a closed range to the pattern of its layer. */
+function watchRange(
+  { downloads, patterns }: BlobResponseDeps,
+  { permission, wanted }: AllowedBlob,
+  range: ByteRange,
+): ChunkedPull & { served(): void } {
+  const pattern: RangePattern = patterns.of(wanted.digest, permission.bytes);
+  pattern.requested(range);
+  return {
+    isChunk: () => pattern.isChunk(range),
+    served: () => pattern.served(range),
+    downloadLayer() {
+      const download = downloads.find(wanted.digest);
+      // If the layer does not fit, each chunk downloads its own pieces.
+      if (download?.isPartial && download.readers > 0)
+        downloads.verifyWhole(download).catch(() => undefined);
+    },
+  };
 }
 
 /** Returns true if the range's client reads the whole blob, and checks its digest. */
@@ -204,7 +251,7 @@ async function findFirst(
   access: Access,
   [wanted, next, ...rest]: Candidates,
   signal: AbortSignal,
-): Promise<Result<{ readonly wanted: BlobRequest; readonly permission: Permission }, Refusal>> {
+): Promise<Result<AllowedBlob, Refusal>> {
   const first = access
     .find(wanted, signal)
     .then((found) => (found.ok ? ok({ wanted, permission: found.value }) : found));

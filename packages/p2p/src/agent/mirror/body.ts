@@ -55,6 +55,7 @@ export interface BodyRequest extends RangeRead {
   readonly permission: Permission;
   /** The consumer of the chunks, if stored bytes may be sent through it instead of being yielded. */
   readonly writer: BodyWriter | null;
+  readonly pull?: Passage["pull"];
 }
 
 /** The registry has refused to send a blob that it had authorized, as after a token has expired. */
@@ -180,7 +181,7 @@ async function* checkIfClosed(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   const { lists } = deps.downloads;
-  const { range } = request;
+  const { pull, range } = request;
   if (!isClosed(request)) return yield* read(range, signal);
   const direct = directLayer(deps, request);
   const layer = { ...direct, read };
@@ -191,7 +192,7 @@ async function* checkIfClosed(
       if (mayPass) passAfter(lists.isComputing(request.wanted) ? 0 : passAfterMs);
       hashes = await lists.compute(layer, until);
     };
-    start = yield* passUntilProved(env, lists, { layer: direct, range, prove }, signal);
+    start = yield* passUntilProved(env, lists, { layer: direct, range, prove, pull }, signal);
   }
   if (start === range.end) return;
   assert(hashes !== null, "a range is passed through until there is a list");
@@ -238,7 +239,7 @@ function passThrough(
   return passUntilProved(
     env,
     deps.downloads.lists,
-    { layer: directLayer(deps, request), range: request.range, prove },
+    { layer: directLayer(deps, request), range: request.range, prove, pull: request.pull },
     signal,
   );
 }

@@ -20,6 +20,7 @@ import {
 } from "../access/logins.ts";
 import type { Routes } from "../access/token-routes.ts";
 import type { RuntimePulls } from "../preheat/runtime-pulls.ts";
+import { RangePatterns } from "../ranges/chunked-pulls.ts";
 import { type BlobResponseDeps, type MirrorRequest, sendBlob } from "./blob-response.ts";
 import { EarlyHeaders } from "./early-headers.ts";
 import { LazyMounts, type MountKeyStore, withoutGrant } from "./lazy-mounts.ts";
@@ -56,11 +57,12 @@ export type HttpHandler = (request: IncomingMessage, response: ServerResponse) =
 
 export function createMirror(
   env: Env,
-  given: Omit<MirrorDeps, "earlyHeaders" | "readAhead" | "mounts">,
+  given: Omit<MirrorDeps, "earlyHeaders" | "patterns" | "readAhead" | "mounts">,
   options: MirrorOptions,
 ): HttpHandler {
   const earlyHeaders = new EarlyHeaders(env.clock);
-  const blobDeps = { ...given, earlyHeaders, readAhead: memoryBudget(env) };
+  const patterns = new RangePatterns(env.clock);
+  const blobDeps = { ...given, earlyHeaders, patterns, readAhead: memoryBudget(env) };
   const deps = { ...blobDeps, mounts: new LazyMounts(env, blobDeps, given.mountKey) };
   const answers = env.metrics.counter("sampan_agent_requests_total", {
     help: "Responses to container runtimes, by request kind and HTTP status.",

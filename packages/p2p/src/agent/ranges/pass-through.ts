@@ -1,10 +1,13 @@
 // Passes a closed range from the client's own registry to that client, while the layer is being read whole
 // so that its digest can verify ranges (ADR 0048). The client gets what a direct pull would give it. These
 // bytes are never stored, so no other client or node gets them.
+//
+// A chunk of a whole pull waits for the swarm instead, or every node would read a copy from the registry.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import type { ByteRange } from "@sampan/oci/model";
+import { sourceWaitMs } from "../../wire/messages.ts";
 import { follow } from "../signals.ts";
 import type { PieceLists, RawLayer } from "./piece-lists.ts";
 import { layerShareMax } from "./range-reads.ts";
@@ -12,10 +15,18 @@ import { layerShareMax } from "./range-reads.ts";
 /** A snapshotter fails the container's read if a body breaks off, so a small range is sent at once. */
 const batchBytes = 1024 * 1024;
 
+/** The chunked pull to which a range may belong. */
+export interface ChunkedPull {
+  isChunk(): boolean;
+  /** Downloads the whole layer meanwhile, so that it is here once it is verified. */
+  downloadLayer(): void;
+}
+
 export interface Passage {
   /** Reads the client's registry with the client's credential. */
   readonly layer: RawLayer;
   readonly range: ByteRange;
+  readonly pull: ChunkedPull | undefined;
   /** Resolves when the range can be verified. It calls `passAfter` if that takes the whole layer. */
   prove(passAfter: (delayMs: number) => void, signal: AbortSignal): Promise<void>;
 }
@@ -28,7 +39,7 @@ export interface Passage {
 export async function* passUntilProved(
   { clock, log }: Env,
   lists: Pick<PieceLists, "isPassable">,
-  { layer, prove, range }: Passage,
+  { layer, prove, pull, range }: Passage,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, number> {
   const ending = new AbortController();
@@ -49,6 +60,11 @@ export async function* passUntilProved(
         const delayMs = await unlessAborted(delay, ending.signal);
         if (delayMs > 0) await clock.sleep(delayMs, ending.signal);
         const isPassable = await lists.isPassable(layer.wanted, ending.signal);
+        if (isPassable && pull?.isChunk()) {
+          pull.downloadLayer();
+          // SOCI fails the pull if a request takes 5 minutes, so a very slow layer still passes a few chunks.
+          await clock.sleep(sourceWaitMs, ending.signal);
+        }
         while (isPassable && !ending.signal.aborted) {
           const batch = await unlessAborted(batches.next(), ending.signal);
           if (batch.done) break;

@@ -40,19 +40,6 @@ async function readImpatiently(agent: VirtualAgent, clock: Clock): Promise<void>
   }
 }
 
-/** Makes the whole layer take this long. */
-function slowDown({ source }: VirtualCluster, clock: Clock, ms: number): void {
-  const { read: readNow } = source;
-  async function* slowly(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    for await (const chunk of chunks)
-      yield await clock.sleep((chunk.length / size) * ms).then(() => chunk);
-  }
-  source.read = async (...args) => {
-    const given = await readNow(...args);
-    return given.ok ? { ...given, value: slowly(given.value) } : given;
-  };
-}
-
 /** Only a range that is passed through is smaller than a piece. */
 function replacePassedRanges({ source }: VirtualCluster, respond: typeof source.read): void {
   const { read: readPieces } = source;
@@ -86,9 +73,9 @@ const setups: Record<string, (cluster: VirtualCluster) => VirtualAgent> = {
 
 for (const [name, setUp] of Object.entries(setups)) {
   test(`with ${name}, no range gets a byte from a registry that has lied`, () =>
-    play(async (cluster, clock) => {
+    play(async (cluster) => {
       cluster.source.putFalseBlob("library/app", digest, lie);
-      slowDown(cluster, clock, 1_000);
+      cluster.limitSource(size / 1_000);
       const agent = setUp(cluster);
       for (const ranges of [`0-${size - 1}`, "0-99", "-100", `0-9,${piece}-${piece + 9}`]) {
         const { body, status } = await ask(agent, ranges);
@@ -101,7 +88,7 @@ for (const [name, setUp] of Object.entries(setups)) {
     play(async (cluster, clock) => {
       const { source } = cluster;
       source.putBlob("library/app", content);
-      slowDown(cluster, clock, 60_000);
+      cluster.limitSource(size / 60_000);
       const agent = setUp(cluster);
       await clock.sleep(1_000);
       for (const index of [5, 6]) {
@@ -123,7 +110,7 @@ for (const [name, setUp] of Object.entries(setups)) {
   test(`with ${name}, one slow read serves a client that hangs up every ten seconds`, () =>
     play(async (cluster, clock) => {
       cluster.source.putBlob("library/app", content);
-      slowDown(cluster, clock, 60_000);
+      cluster.limitSource(size / 60_000);
       replacePassedRanges(cluster, () => new Promise(() => undefined));
       const agent = setUp(cluster);
       await readImpatiently(agent, clock);
@@ -178,7 +165,7 @@ test("a long range continues from the swarm once the layer is verified", () =>
     const { source } = cluster;
     const large = randomBytes(3 * MiB);
     source.putBlob("library/app", large);
-    slowDown(cluster, clock, 1_000);
+    cluster.limitSource(size / 1_000);
     const { read: readPieces } = source;
     let passing: AbortSignal | undefined;
     async function* firstHalf(signal: AbortSignal): AsyncGenerator<Uint8Array> {
@@ -200,7 +187,7 @@ test("a long range continues from the swarm once the layer is verified", () =>
 test("a range that the registry refuses gets none of the pieces that a whole pull streams", () =>
   play(async (cluster, clock) => {
     cluster.source.putFalseBlob("library/app", digest, lie);
-    slowDown(cluster, clock, 4_000);
+    cluster.limitSource(size / 4_000);
     replacePassedRanges(cluster, async () => ({
       ok: false,
       error: { status: 403, challenge: null, message: "denied" },
@@ -218,7 +205,7 @@ test("with the registry's hashes, a range does not wait for a whole pull", () =>
   play(async (cluster, clock) => {
     cluster.source.putBlob("library/app", content);
     cluster.source.hasPieceHashes = true;
-    slowDown(cluster, clock, 8_000);
+    cluster.limitSource(size / 8_000);
     cluster.supernode();
     const pull = cluster.agent("a").get(digest);
     await clock.sleep(100);

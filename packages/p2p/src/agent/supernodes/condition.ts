@@ -36,7 +36,7 @@ export class ConditionReporter {
   readonly #sent = new WeakMap<Link, string>();
   #directBytes = 0;
 
-  constructor(clock: Clock, deps: ConditionDeps, version: string) {
+  constructor(clock: Clock, deps: ConditionDeps, version = "") {
     this.#clock = clock;
     this.#deps = deps;
     this.#version = version;

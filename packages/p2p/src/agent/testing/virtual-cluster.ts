@@ -9,7 +9,7 @@ import {
   type SimulatedProcess,
   type SimulatedWorld,
 } from "@sampan/env/simulated";
-import type { Digest } from "@sampan/oci/model";
+import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { UnsentPull } from "@sampan/oci/remote";
 import { createKeys } from "../../exchange/testing/keys.ts";
 import { createMemoryFileSource } from "../../files/index.ts";
@@ -95,6 +95,20 @@ export class VirtualCluster {
       pieces: store,
       get: (digest, options) => request(`blobs/${digest}`, options),
       manifest: (reference, options) => request(`manifests/${reference}`, options),
+    };
+  }
+
+  /** Limits the speed of each response of the registry. */
+  limitSource(bytesPerMs: number, applies: (range: ByteRange) => boolean = () => true): void {
+    const { clock } = this.world.env;
+    const { read } = this.source;
+    async function* slowly(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+      for await (const chunk of chunks)
+        yield await clock.sleep(chunk.length / bytesPerMs).then(() => chunk);
+    }
+    this.source.read = async (wanted, range, signal) => {
+      const given = await read(wanted, range, signal);
+      return given.ok && applies(range) ? { ...given, value: slowly(given.value) } : given;
     };
   }
 

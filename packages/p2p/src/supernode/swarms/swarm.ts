@@ -329,6 +329,11 @@ export class Swarm {
     else this.#check.begin();
   }
 
+  /** Counts bytes that a member has passed through. They are no part of its progress. */
+  notePassed(bytes: number): void {
+    this.#statistics.totals.fromSource += bytes;
+  }
+
   gone(link: Link): void {
     this.#lists.remove(link);
     this.#members.remove(link);

@@ -11,7 +11,7 @@ import type { FoundBlob, Refusal, Source } from "../../source/source.ts";
 import { SourceDenylist } from "../../source/source-denylist.ts";
 import { isFileId } from "../../wire/file-id.ts";
 import type { Link } from "../../wire/link.ts";
-import type { BlobRequest, NodeId } from "../../wire/messages.ts";
+import type { BlobRequest, Message, NodeId } from "../../wire/messages.ts";
 import { createReadPools, type ReadPools } from "../fetch/source-fetch.ts";
 import { createFileReads } from "../files/file-reads.ts";
 import type { SwarmStatus } from "../status/status.ts";
@@ -214,6 +214,15 @@ export class Swarms {
 
   handleMessage(membership: Membership, link: Link, trackerMessage: TrackerMessage): void {
     this.#open.get(membership.held.digest)?.handleMessage(link, trackerMessage);
+  }
+
+  /** Handles a message. Returns false if it is not a report of bytes that were passed through. */
+  take(link: Link, message: Message): boolean {
+    if (message.type !== "passed-through") return false;
+    const { bytes, digest } = message;
+    this.#open.get(digest)?.notePassed(bytes);
+    this.#deps.onReceived(link, { fromPeers: 0, fromSupernode: 0, fromSource: bytes });
+    return true;
   }
 
   /** Closes the blob's swarm. Returns false if it is opening or a member is downloading. */
