@@ -80,6 +80,7 @@ export {
 } from "./pieces.ts";
 export {
   damagedHeader,
+  type ProbeMiss,
   parsePulledAgo,
   probeHeader,
   pulledAgoHeader,

@@ -15,6 +15,9 @@ export const damagedHeader = "sampan-damaged";
 /** Marks a HEAD that only checks access. Sampan fetches and records nothing for it. */
 export const probeHeader = "sampan-probe";
 
+/** The value of that header in a 404: the content is not there, or a proxy cache could not find out. */
+export type ProbeMiss = "absent" | "upstream-failed";
+
 /** Sampan does not count a read that has this header as a pull. The value is ignored. */
 export const uncountedHeader = "sampan-uncounted";
 

@@ -261,10 +261,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     loginMaxAgeOf: (link) => logins.maxAgeOf(link),
     downloads: () => downloads,
     release: (digest) => downloads.release(digest),
-    received() {
-      const stored = downloads.received();
-      return { ...stored, source: stored.source + passed.total };
-    },
+    received: () => passed.addedTo(downloads.received()),
     condition: () => condition.current(),
   };
 }

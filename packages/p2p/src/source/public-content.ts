@@ -28,6 +28,8 @@ export interface PublicRecord {
   readonly proved: boolean;
   /** The time of the last anonymous request that succeeded. */
   readonly confirmedMs: number;
+  /** True while the registry has deleted or blocked it, as far as a supernode knows. */
+  readonly isSuspended?: boolean;
 }
 
 /** A manifest that has a tag or no recorded index, or a blob that no recorded manifest names. */
@@ -122,7 +124,8 @@ export class PublicContent {
 
   findBlob(wanted: BlobRequest): PublicRecord | null {
     if (this.#hidden.has(canonicalName(wanted))) return null;
-    return this.#unexpired(this.#get(wanted, "blob", wanted.digest), this.#options.maxAgeMs);
+    const found = this.#unexpired(this.#get(wanted, "blob", wanted.digest), this.#options.maxAgeMs);
+    return found?.isSuspended ? null : found;
   }
 
   findManifest(wanted: ManifestRequest): FoundManifest | null {
@@ -136,7 +139,8 @@ export class PublicContent {
       reference = tag.digest;
     }
     const found = this.#unexpired(this.#get(wanted, "manifest", reference), maxAgeMs);
-    if (found === null || (found.content === null && !wanted.head)) return null;
+    if (found === null || found.isSuspended || (found.content === null && !wanted.head))
+      return null;
     const { bytes, content, digest, mediaType } = found;
     return { bytes, digest, mediaType, content: wanted.head ? null : content };
   }
@@ -160,11 +164,39 @@ export class PublicContent {
     return false;
   }
 
-  /** Returns what would be served in an outage: manifests before blobs, and the latest first. */
+  /** Returns the unexpired images, even if suspended: manifests before blobs, and the latest first. */
   images(of?: Repository): PublicImage[] {
+    return this.#list(rootsOf, of);
+  }
+
+  /** Also returns the images of each index, because a pull policy can block one of them alone. */
+  imagesAndChildren(of?: Repository): PublicImage[] {
+    return this.#list((records) => {
+      const roots = new Set(rootsOf(records));
+      return records.filter((one) => one.type === "manifest" || roots.has(one));
+    }, of);
+  }
+
+  isSuspended(image: ImageName): boolean {
+    return this.#recordOf(image)?.isSuspended === true;
+  }
+
+  /** Returns false if nothing has changed. An image's layers stay available to running containers. */
+  setSuspended(image: ImageName, isSuspended: boolean): boolean {
+    const known = this.#recordOf(image);
+    if (known === undefined || this.isSuspended(image) === isSuspended) return false;
+    this.#put({ ...known, isSuspended });
+    return true;
+  }
+
+  #recordOf(image: ImageName): PublicRecord | undefined {
+    return this.#get(image, image.isBlob ? "blob" : "manifest", image.digest);
+  }
+
+  #list(select: typeof rootsOf, of?: Repository): PublicImage[] {
     const all = of === undefined ? [...this.#records.values()] : this.#recordsOf(of);
-    const roots = rootsOf(all.filter((one) => this.#unexpired(one, this.#options.maxAgeMs)));
-    const images = roots.reverse().map(({ confirmedMs, digest, repository, type }) => {
+    const chosen = select(all.filter((one) => this.#unexpired(one, this.#options.maxAgeMs)));
+    const images = chosen.reverse().map(({ confirmedMs, digest, repository, type }) => {
       const [registry = "", ...path] = repository.split("/");
       const agoMs = Math.max(Math.ceil(elapsedSince(this.clock, confirmedMs)), 0);
       return { registry, repository: path.join("/"), digest, isBlob: type === "blob", agoMs };
@@ -313,8 +345,10 @@ export function keyOf(record: Pick<PublicRecord, "type" | "repository" | "refere
 }
 
 /** A record is written again only if this changes. */
-function summaryOf({ bytes, confirmedMs, content, digest, proved }: PublicRecord): string {
-  return [digest, bytes, content !== null, proved, Math.floor(confirmedMs / rewriteMs)].join();
+function summaryOf(record: PublicRecord): string {
+  const { bytes, confirmedMs, content, digest, isSuspended, proved } = record;
+  const period = Math.floor(confirmedMs / rewriteMs);
+  return [digest, bytes, content !== null, proved, isSuspended, period].join();
 }
 
 /** Returns the manifests and blobs that have a tag, or that no manifest of their repository names. */

@@ -2,7 +2,7 @@
 // nothing, because a maintenance or login page has it too.
 
 import { err, IoError, ok } from "@sampan/env";
-import { loginRequiredHeader, parseErrorBody } from "@sampan/oci/model";
+import { loginRequiredHeader, parseErrorBody, probeHeader } from "@sampan/oci/model";
 import {
   type BlobBody,
   describeWebPage,
@@ -54,7 +54,9 @@ export async function readRefusal(response: HttpResponse, isHead = false): Promi
     head.challenge !== null || response.header("docker-distribution-api-version") !== null;
   if (cause === "outage" || hasHeader || errors.length > 0) {
     const message = errors.join("; ") || `the registry returned HTTP ${response.status}`;
-    return { ...head, cause, message: message.slice(0, messageCharsMax) };
+    const failure = { ...head, cause, message: message.slice(0, messageCharsMax) };
+    const miss = response.header(probeHeader);
+    return miss === "absent" || miss === "upstream-failed" ? { ...failure, miss } : failure;
   }
   const what = `HTTP ${response.status}${isHead ? " to a HEAD request" : ""}`;
   const message = `${what}, possibly from a proxy or a redirect target`;

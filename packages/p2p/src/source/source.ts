@@ -2,6 +2,7 @@
 // the co-located registry's own blob store (composed in `server`).
 
 import type { Result } from "@sampan/env";
+import type { ProbeMiss } from "@sampan/oci/model";
 import type { BlobRequest } from "../wire/messages.ts";
 
 /** The names are part of the protocol between nodes. refusals.ts groups them by their effect. */
@@ -37,6 +38,8 @@ export interface Refusal {
   readonly retryAfterMs?: number;
   /** The token service has returned 429. The status is still that of the registry. */
   readonly isTokenRateLimited?: true;
+  /** What a Sampan registry means by its 404 to a probe. */
+  readonly miss?: ProbeMiss;
 }
 
 /** A client of a repository. */

@@ -80,6 +80,8 @@ export const allFeatures = [
   "clock",
   /** Nodes follow a rotation of the cluster's keys, and supernodes share their evictions. */
   "rotation",
+  /** Nodes pass on that a registry has deleted or blocked a public image, or serves it again. */
+  "image-suspended",
   /** Nodes pass on that a registry or a repository has turned off anonymous access. */
   "login-required",
 ] as const;

@@ -1,5 +1,6 @@
-// The messages that decide who can pull during an outage (ADR 0042). The last three require the feature
-// `login-required`, and the others `offline-logins`. They carry ages instead of times, because clocks differ.
+// The messages that decide who can pull during an outage (ADR 0042). The first four require the feature
+// `offline-logins`, the next three `login-required`, and the last `image-suspended`.
+// They carry ages instead of times, because clocks differ.
 
 import { flag, text, u16, u48 } from "./fields.ts";
 import {
@@ -55,6 +56,14 @@ export type LoginMessage =
       readonly digest: string;
       readonly isBlob: boolean;
       readonly agoMs: number;
+    })
+  /** The registry has deleted or blocked a public image. From an agent, this only causes a probe. */
+  | (Repository & {
+      readonly type: "image-suspended";
+      readonly digest: string;
+      readonly isBlob: boolean;
+      /** False if the registry serves it again. */
+      readonly isSuspended: boolean;
     });
 
 /** An agent repeats `image-public` after this time. */
@@ -71,4 +80,5 @@ export const loginForms: Forms<LoginMessage> = {
   "login-required": form(116, repository),
   "image-closed": form(117, { ...repository, digest: name, isBlob: flag }),
   "image-public": form(118, { ...repository, digest: name, isBlob: flag, agoMs: u48 }),
+  "image-suspended": form(119, { ...repository, digest: name, isBlob: flag, isSuspended: flag }),
 };

@@ -2,7 +2,7 @@
 // gets every authorized request, because it may also have to revalidate a hit or refuse a push. Other
 // projects pay one lookup in memory. Hot path.
 
-import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
+import { mediaTypes, type ProbeMiss, probeHeader, type RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
 import type {
   DistributionAuth,
@@ -14,7 +14,7 @@ import type {
 import { getBlob, isRangeRead } from "./endpoints/blobs.ts";
 import { getReferrers, indexOf } from "./endpoints/referrers.ts";
 import { failureReply, jsonReply, type Reply, tryAgainReply } from "./reply.ts";
-import type { Call } from "./request.ts";
+import { type Call, isProbe } from "./request.ts";
 
 export function dispatch(
   context: DistributionContext,
@@ -69,10 +69,27 @@ function handle(
 ): Reply | Promise<Reply> {
   const project = projectOf(call.repository);
   const found = project === null ? null : (context.findMissHandler?.(project) ?? null);
-  if (found === null) return route.handle(context, call);
+  if (found === null) return handleStored(context, route, call);
   return Promise.resolve(found).then((handler) =>
-    handler === null ? route.handle(context, call) : handler(context, route, call),
+    handler === null ? handleStored(context, route, call) : handler(context, route, call),
   );
+}
+
+function handleStored(
+  context: DistributionContext,
+  route: RepositoryRoute,
+  call: Call,
+): Reply | Promise<Reply> {
+  const reply = route.handle(context, call);
+  if (!isProbe(call.request)) return reply;
+  return Promise.resolve(reply).then((given) => withProbeMiss(given, "absent"));
+}
+
+/** Tells a supernode whether a 404 is a reason to stop serving its cached copy. */
+export function withProbeMiss(reply: Reply, miss: ProbeMiss): Reply {
+  return reply.status === 404
+    ? { ...reply, headers: [...reply.headers, probeHeader, miss] }
+    : reply;
 }
 
 /** The handler of a virtual project, which stores nothing. Its pulls are resolved before they get here. */

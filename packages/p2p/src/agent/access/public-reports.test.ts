@@ -6,6 +6,8 @@ import { type Clock, err, IoError, ok as success } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import { createMemorySource } from "../../source/index.ts";
 import { sourceFailure } from "../../source/refusals.ts";
+import type { Refusal } from "../../source/source.ts";
+import { allFeatures } from "../../wire/features.ts";
 import { get } from "../testing/node.ts";
 import { runSupernode } from "../testing/parts.ts";
 import {
@@ -65,6 +67,15 @@ async function createScene(cluster: VirtualCluster, clock: Clock) {
         return err(sourceFailure("denied", status, "denied"));
       };
       await clock.sleep(5_000);
+    },
+    /** Returns a function that ends the refusals, and any outage. */
+    refuse(repositories: readonly string[], refusal: Refusal): () => void {
+      const { manifest } = source;
+      source.manifest = async (wanted, signal) =>
+        repositories.includes(wanted.repository) ? err(refusal) : manifest(wanted, signal);
+      return () => {
+        source.manifest = manifest;
+      };
     },
     stopSupernodes: () => Promise.all(supernodes.map((each) => each.stop())),
     closeTeam(): void {
@@ -243,6 +254,73 @@ scenario("an outage right after a denial withdraws the repository", async (scene
   };
   await scene.clock.sleep(10 * minuteMs);
   await scene.stopSupernodes();
+  deepEqual(await scene.servedInOutage(), names.slice(1));
+});
+
+const notFound = sourceFailure("not-found", 404, "manifest unknown");
+const blocked = sourceFailure("blocked", 412, "policy violation");
+const team = names.slice(0, 3);
+const misses: readonly (readonly [string, readonly string[], Refusal, readonly string[]])[] = [
+  ["a blocked project", team, blocked, ["open/a"]],
+  ["a deleted image", ["team/a"], notFound, names.slice(1)],
+  ["a bare 404", ["team/a"], sourceFailure("unconfirmed", 404, ""), names.slice(1)],
+  ["an emptied project of Sampan", team, { ...notFound, miss: "absent" }, ["open/a"]],
+  ["a proxy cache without its upstream", team, notFound, names],
+  ["a miss of Sampan's proxy cache", ["team/a"], { ...notFound, miss: "upstream-failed" }, names],
+];
+
+for (const [name, repositories, refusal, served] of misses) {
+  scenario(
+    `after ${name}, nodes serve ${served.length} of 4 images until it ends`,
+    async (scene) => {
+      const restore = scene.refuse(repositories, refusal);
+      await scene.clock.sleep(11 * minuteMs);
+      deepEqual(await scene.servedInOutage(), served);
+      restore();
+      await scene.clock.sleep(11 * minuteMs);
+      await scene.stopSupernodes();
+      deepEqual(await scene.servedInOutage(), names);
+    },
+  );
+}
+
+for (const refusal of [notFound, blocked]) {
+  scenario(
+    `one node's ${refusal.status} for a tag suspends the image everywhere`,
+    async (scene) => {
+      ok(await isFound(scene.a, "manifests/v1"));
+      await scene.clock.sleep(30_000);
+      scene.refuse(["team/a"], refusal);
+      equal(await isFound(scene.b, "manifests/v1"), false);
+      await scene.clock.sleep(1_000);
+      deepEqual(await scene.servedInOutage(), names.slice(1));
+      equal(await isFound(scene.a, "manifests/v1"), false);
+    },
+  );
+}
+
+scenario("an agent that was off learns of a block, and a new supernode ends it", async (scene) => {
+  await scene.a.stop();
+  const restore = scene.refuse(["team/a"], blocked);
+  await scene.clock.sleep(11 * minuteMs);
+  const again = scene.cluster.agent("a");
+  deepEqual(await scene.servedInOutage(again), names.slice(1));
+  await scene.stopSupernodes();
+  restore();
+  scene.cluster.publicRecords?.delete("s1");
+  scene.cluster.supernode("s1");
+  await scene.clock.sleep(minuteMs);
+  deepEqual(await scene.servedInOutage(again), names);
+});
+
+scenario("nodes without suspensions forget a blocked image, but not after a 404", async (scene) => {
+  await scene.stopSupernodes();
+  const older = allFeatures.filter((name) => name !== "image-suspended");
+  const supernode = scene.cluster.supernode("s1", [], older);
+  scene.refuse(["team/a"], blocked);
+  scene.refuse(["team/b"], notFound);
+  await scene.clock.sleep(11 * minuteMs);
+  await supernode.stop();
   deepEqual(await scene.servedInOutage(), names.slice(1));
 });
 

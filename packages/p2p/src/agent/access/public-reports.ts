@@ -1,5 +1,5 @@
 // Tells the supernodes which images this node has recorded as public, and withdraws those that they
-// find closed. Only supernodes ask the registries, so more nodes cause no more requests.
+// find closed, deleted or blocked. Only supernodes ask the registries, so more nodes cause no more requests.
 
 import type { Clock } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
@@ -9,7 +9,7 @@ import type { Repository } from "../../source/registry-location.ts";
 import { nameBytesMax } from "../../wire/forms.ts";
 import type { Link } from "../../wire/link.ts";
 import { publicReportMs } from "../../wire/login-messages.ts";
-import type { Message } from "../../wire/messages.ts";
+import type { Message, MessageOf } from "../../wire/messages.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
 
 type Recipients = Pick<Supernodes, "connections" | "readsOtherHost">;
@@ -33,6 +33,10 @@ export class PublicReports {
   /** Handles a message. Returns false if it is not a supernode's notice about anonymous access. */
   take(from: Link, message: Message): boolean {
     if (from.role !== "supernode") return false;
+    if (message.type === "image-suspended") {
+      this.#takeSuspension(from, message);
+      return true;
+    }
     if (message.type === "login-required") this.#content.removeRegistry(message);
     else if (message.type !== "image-closed") return false;
     else {
@@ -61,6 +65,16 @@ export class PublicReports {
     }
   }
 
+  #takeSuspension(from: Link, notice: MessageOf<"image-suspended">): void {
+    if (this.#supernodes.readsOtherHost(from, notice.registry)) return;
+    if (!this.#content.setSuspended(notice, notice.isSuspended) || !notice.isSuspended) return;
+    for (const link of this.#links()) {
+      // A cached response may renew the record, which then needs a new report.
+      this.#reported.get(link)?.delete(imageKey(notice));
+      if (link !== from) this.#report(link, notice);
+    }
+  }
+
   #links(): Link[] {
     const { connections } = this.#supernodes;
     return connections.flatMap(({ link }) => (link?.supports("login-required") ? link : []));
@@ -75,13 +89,16 @@ export class PublicReports {
         ttlMs: publicReportMs,
       });
     this.#reported.set(link, reported);
-    const due = this.#content.images(of).filter((each) => !reported.has(imageKey(each)));
+    const due = this.#content.imagesAndChildren(of).filter((each) => !reported.has(imageKey(each)));
     for (const each of due.slice(0, reportsMax)) {
       reported.set(imageKey(each), true);
       // Another host may deny a name that it does not know.
       if (this.#supernodes.readsOtherHost(link, each.registry)) continue;
-      if ([each.registry, each.repository].every((name) => Buffer.byteLength(name) <= nameBytesMax))
-        link.send({ type: "image-public", ...each });
+      if ([each.registry, each.repository].some((name) => Buffer.byteLength(name) > nameBytesMax))
+        continue;
+      link.send({ type: "image-public", ...each });
+      if (this.#content.isSuspended(each) && link.supports("image-suspended"))
+        link.send({ type: "image-suspended", ...each, isSuspended: true });
     }
   }
 }

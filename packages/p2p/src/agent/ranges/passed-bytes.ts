@@ -3,6 +3,7 @@
 
 import type { Clock } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
+import type { PieceOrigin } from "../../exchange/exchange.ts";
 import type { Source } from "../../source/source.ts";
 import type { Supernodes } from "../supernodes/supernodes.ts";
 
@@ -21,8 +22,8 @@ export class PassedBytes {
     this.#supernodes = supernodes;
   }
 
-  get total(): number {
-    return this.#total;
+  addedTo(stored: Readonly<Record<PieceOrigin, number>>): Record<PieceOrigin, number> {
+    return { ...stored, source: stored.source + this.#total };
   }
 
   readonly read: Source["read"] = async (wanted, range, signal) => {

@@ -12,7 +12,7 @@ import {
   type PublicContent,
   recordsMax,
 } from "../../source/public-content.ts";
-import { isDenial, isLoginRequired } from "../../source/refusals.ts";
+import { isDefinite, isDenial, isLoginRequired } from "../../source/refusals.ts";
 import { isLoopbackName, type Repository, upstreamHost } from "../../source/registry-location.ts";
 import type {
   Caller,
@@ -24,6 +24,7 @@ import type {
 import type { Link } from "../../wire/link.ts";
 import type { Message, MessageOf } from "../../wire/messages.ts";
 import { PublicProbes } from "./public-probes.ts";
+import { Suspensions } from "./suspensions.ts";
 import { probeRoundMs } from "./sweep.ts";
 
 type Notice = MessageOf<"login-required"> | MessageOf<"image-closed">;
@@ -46,6 +47,7 @@ export class ClosedRegistries {
   readonly #deps: ClosedRegistriesDeps;
   readonly #stopped: AbortSignal;
   readonly #probes: PublicProbes;
+  readonly #suspensions: Suspensions;
   readonly #checked: BoundedCache<string, true>;
   readonly #registries = new BoundedCache<string, Notice>({ max: registriesMax });
   /** The monotonic time at which each image was found closed. */
@@ -57,13 +59,17 @@ export class ClosedRegistries {
     this.#deps = deps;
     this.#stopped = stopped;
     this.#checked = new BoundedCache({ max: registriesMax, clock: env.clock, ttlMs: checkedMs });
-    const { source } = deps;
+    const { publicContent, source } = deps;
+    const agentsOf = (registry: string): Link[] =>
+      [...deps.agents].filter((link) => isSameRegistry(link, registry));
+    this.#suspensions = new Suspensions(env, { publicContent, agentsOf });
     this.#probes = new PublicProbes(
       env,
       {
         source,
         onServed: (image) => this.#reopen(image),
         onClosed: (image) => this.#closeImage(image),
+        onGone: (image, isCertain) => this.#suspensions.suspend(image, isCertain),
         onLoginRequired: (of) => this.#closeRegistry(of),
       },
       stopped,
@@ -77,7 +83,11 @@ export class ClosedRegistries {
         return answer;
       },
       manifest: async (wanted, signal) => {
+        // A refusal deletes the record of the tag.
+        const digest = publicContent?.digestOfTag(wanted, wanted.reference) ?? wanted.reference;
         const answer = await source.manifest(wanted, signal);
+        if (!answer.ok && isDefinite(answer.error) && !isDenial(answer.error))
+          this.#probes.suspectImage({ ...wanted, digest, isBlob: false });
         this.#noteManifest(wanted, answer);
         return answer;
       },
@@ -103,13 +113,16 @@ export class ClosedRegistries {
     if (message.type === "login-required") this.#checkRegistry(message);
     else if (message.type === "image-closed") this.#probes.suspect(message);
     else if (message.type === "image-public") this.#takeReport(link, message);
-    else return false;
+    else if (message.type === "image-suspended") {
+      if (this.#suspensions.takeReport(message)) this.#probes.suspectImage(message);
+    } else return false;
     return true;
   }
 
   async run(): Promise<void> {
     while (await sleepUnlessAborted(this.#env.clock, probeRoundMs, this.#stopped)) {
-      for (const each of this.#deps.publicContent?.images() ?? []) this.#probes.watch(each);
+      for (const each of this.#deps.publicContent?.imagesAndChildren() ?? [])
+        this.#probes.watch(each);
       this.#probes.beginRound();
     }
   }
@@ -122,6 +135,7 @@ export class ClosedRegistries {
     if (closedAt !== undefined && this.#env.clock.monotonic() - agoMs <= closedAt)
       notify(link, { type: "image-closed", registry, repository, digest, isBlob });
     else this.#probes.watch(report);
+    this.#suspensions.remind(link, report);
   }
 
   #noteManifest(wanted: ManifestRequest, answer: Result<FoundManifest, Refusal>): void {
@@ -144,6 +158,7 @@ export class ClosedRegistries {
   #reopen(of: ImageName): void {
     this.#registries.delete(upstreamHost(of.registry, []));
     this.#images.delete(imageKey(of));
+    this.#suspensions.resume(of);
   }
 
   #closeRegistry({ registry, repository }: Repository): void {

@@ -6,6 +6,9 @@
 //
 // A denial closes only its image, which may just be missing or blocked. The others of its project become
 // suspects, and each is probed in turn.
+//
+// A 404 may mean that the image is deleted, but a proxy cache also sends it while its upstream is down. A
+// Sampan registry says which. Any other must serve another image of the project, or keep it up for a day.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
@@ -16,7 +19,15 @@ import {
   recordsMax,
 } from "../../source/public-content.ts";
 import { probeOf } from "../../source/public-recheck.ts";
-import { isDenial, isLoginRequired, isOutage, isUnconfirmed } from "../../source/refusals.ts";
+import {
+  causeOf,
+  causeOfStatus,
+  isBlock,
+  isDenial,
+  isLoginRequired,
+  isOutage,
+  isUnconfirmed,
+} from "../../source/refusals.ts";
 import { canonicalName, type Repository, upstreamHost } from "../../source/registry-location.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import { publicReportMs } from "../../wire/login-messages.ts";
@@ -32,6 +43,10 @@ const searchMs = 1_000;
 const restMs = 60_000;
 /** Beyond this, further registries wait for a later round. */
 const busyRegistriesMax = 64;
+/** A 404 that has lasted this long is no outage of an upstream. */
+const missingMsMax = 24 * 3_600_000;
+/** The most images that are probed to confirm another one's 404. */
+const witnessesMax = 3;
 
 interface Watched extends ImageName {
   /** The canonical name of the repository. */
@@ -43,14 +58,20 @@ interface Watched extends ImageName {
   askedAt: number;
   probedAt: number;
   isSuspect: boolean;
+  /** Monotonic time since which the registry has refused the image as missing or blocked, or null. */
+  missingSince: number | null;
+  /** True once that is confirmed. */
+  isGone: boolean;
 }
 
-type Outcome = "not-denied" | "failed" | "rate-limited";
+type Outcome = "served" | "not-denied" | "failed" | "rate-limited";
 
 export interface PublicProbesDeps {
   readonly source: Pick<Source, "manifest">;
   readonly onServed: (image: ImageName) => void;
   readonly onClosed: (image: ImageName) => void;
+  /** The image is deleted or blocked. It stays watched. */
+  readonly onGone: (image: ImageName, isCertain: boolean) => void;
   readonly onLoginRequired: (of: Repository) => void;
 }
 
@@ -93,7 +114,10 @@ export class PublicProbes {
       askedAt,
       probedAt: Number.NEGATIVE_INFINITY,
       isSuspect: false,
+      missingSince: null,
+      isGone: false,
     };
+    if (agoMs === 0) markServed(watched);
     watched.askedAt = Math.max(watched.askedAt, askedAt);
     this.#watched.set(imageKey(image), watched);
     if (this.#isDoubtful(watched)) this.#probeSoon([watched]);
@@ -107,6 +131,15 @@ export class PublicProbes {
     const dueAt = this.#env.clock.monotonic() - restMs;
     const all = this.#all().filter((each) => each.name === name);
     this.#probeSoon(all.filter(({ probedAt }, at) => at === 0 || probedAt <= dueAt));
+  }
+
+  /** Probes an image that a client or another node has found deleted or blocked. */
+  suspectImage(image: ImageName): void {
+    const watched = this.#watched.peek(imageKey(image));
+    if (watched === undefined) return;
+    // A pod that cannot pull keeps asking.
+    const isRecent = this.#env.clock.monotonic() - watched.probedAt < restMs;
+    if (watched.missingSince === null || !isRecent) this.#probeSoon([watched]);
   }
 
   forgetRegistry(host: string): void {
@@ -195,14 +228,43 @@ export class PublicProbes {
     const isDoubtful = this.#isDoubtful(watched);
     const result = await this.#probe(watched);
     watched.isSuspect = false;
+    if (typeof result === "object" && !isDenial(result)) {
+      await this.#takeMiss(watched, result);
+      return "not-denied";
+    }
     if (typeof result === "object") {
       this.#takeDenial(watched, result);
       return "denied";
     }
-    if (result === "not-denied") return result;
+    if (result === "served" || result === "not-denied") return result;
     this.#failed.set(watched.host, true);
     if (isDoubtful) this.#closeUnchecked(watched);
     return result;
+  }
+
+  async #takeMiss(watched: Watched, refusal: Refusal): Promise<void> {
+    const isCertain = isBlock(refusal) || refusal.miss === "absent";
+    const now = this.#env.clock.monotonic();
+    const isLasting = now - (watched.missingSince ?? now) >= missingMsMax;
+    if (!(isCertain || isLasting || watched.isGone || (await this.#hasWitness(watched)))) return;
+    // A client may have pulled the image meanwhile.
+    if (watched.missingSince === null) return;
+    watched.isGone = true;
+    this.#deps.onGone(watched, isCertain);
+  }
+
+  /** Returns true if the registry serves another image of the project now. */
+  async #hasWitness({ name, project }: Watched): Promise<boolean> {
+    const others = this.#all().filter(
+      (each) => each.project === project && !each.isBlob && each.missingSince === null,
+    );
+    // A whole repository may have been deleted.
+    others.sort((a, b) => Number(a.name === name) - Number(b.name === name));
+    for (const other of others.slice(0, witnessesMax)) {
+      const result = await this.#probe(other);
+      if (result === "served" || result === "rate-limited") return result === "served";
+    }
+    return false;
   }
 
   /** The whole repository may have closed, and the outage must not keep it public. */
@@ -230,7 +292,7 @@ export class PublicProbes {
     this.#deps.onClosed(watched);
   }
 
-  /** Returns a refusal only if the registry has denied access. */
+  /** Returns a refusal only if the registry has denied access, or may have deleted or blocked the image. */
   async #probe(watched: Watched): Promise<Refusal | Outcome> {
     const { host, name, project, registry } = watched;
     watched.askedAt = this.#env.clock.monotonic();
@@ -241,11 +303,15 @@ export class PublicProbes {
       if (answer.ok) {
         this.#deniedAt.delete(name);
         this.#failed.delete(host);
+        markServed(watched);
         this.#deps.onServed(watched);
-        return "not-denied";
+        return "served";
       }
       if (isDenial(answer.error)) return answer.error;
-      // A 404 withdraws nothing: a proxy cache also sends it while its upstream is down.
+      if (mayBeGone(answer.error)) {
+        watched.missingSince ??= watched.probedAt;
+        return answer.error;
+      }
       if (!isOutage(answer.error) || isUnconfirmed(answer.error)) return "not-denied";
       if (answer.error.status === 429 || answer.error.isTokenRateLimited) return "rate-limited";
     } catch (error) {
@@ -256,4 +322,15 @@ export class PublicProbes {
     }
     return "failed";
   }
+}
+
+function markServed(watched: Watched): void {
+  watched.missingSince = null;
+  watched.isGone = false;
+}
+
+/** Some registries respond to a HEAD without any header of their own, which leaves it unconfirmed. */
+function mayBeGone(refusal: Refusal): boolean {
+  const cause = isUnconfirmed(refusal) ? causeOfStatus(refusal.status) : causeOf(refusal);
+  return cause === "blocked" || (cause === "not-found" && refusal.miss !== "upstream-failed");
 }

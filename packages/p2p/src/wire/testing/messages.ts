@@ -76,6 +76,13 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   },
   "login-verdict": { type: "login-verdict", request: 7, isKnown: true, isAllowed: false, agoMs: 5 },
   "image-closed": { type: "image-closed", ...image, digest, isBlob: false },
+  "image-suspended": {
+    type: "image-suspended",
+    ...image,
+    digest,
+    isBlob: false,
+    isSuspended: true,
+  },
   "image-public": { type: "image-public", ...image, digest, isBlob: true, agoMs: 2 ** 33 },
   "login-required": { type: "login-required", registry: "r.example", repository: "team/app" },
   "image-blocked": {

@@ -22,6 +22,7 @@ import {
   pulledAgoMs,
   pullerOf,
 } from "../../distribution/endpoints/manifests.ts";
+import { withProbeMiss } from "../../distribution/miss-handler.ts";
 import { type Reply, tryAgainReply } from "../../distribution/reply.ts";
 import { type Call, headerOf, isProbe } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -214,7 +215,8 @@ async function serveProbe(
     (await repository.upstream(signal)).headManifest(reference, signal),
   );
   // An outage of the upstream must not hide that another member of a virtual project has turned private.
-  if (!head.ok) return stored;
+  if (!head.ok)
+    return head.error.code === "not-found" ? stored : withProbeMiss(stored, "upstream-failed");
   const { mediaType, size } = head.value;
   return manifestReply(
     context,

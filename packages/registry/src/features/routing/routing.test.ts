@@ -310,6 +310,22 @@ test("a probe finds an image that is not cached, and none of a private member", 
   equal(await probe("all/team/app", insideDigest), 401);
 });
 
+test("the 404 to a probe says whether the image is absent or its upstream has failed", async (context) => {
+  const { api, push, send, token, upstream } = await open(context);
+  await push("corp/team/own", inside);
+  await api(200, "PUT", "/projects/corp", { public: true });
+  const missOf = async (name: string) => {
+    const headers = { ...(await token(`${name}:pull`)).headers, [probeHeader]: "true" };
+    const reply = await send("HEAD", `/v2/${name}/manifests/${otherDigest}`, { headers });
+    equal(reply.status, 404);
+    return reply.headers[probeHeader];
+  };
+  equal(await missOf("corp/team/own"), "absent");
+  equal(await missOf("hub/team/app"), undefined);
+  upstream.intercept = (_, response) => Boolean(response.writeHead(500).end());
+  equal(await missOf("hub/team/app"), "upstream-failed");
+});
+
 test("a virtual project refuses rules that would have no effect, and says why", async (context) => {
   const { api, create } = await open(context);
   await create("all", { virtual_members: ["corp"] });
