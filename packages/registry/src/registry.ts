@@ -9,7 +9,7 @@
 //
 // `initialise` must have run on the store before the first request.
 
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage } from "node:http";
 import type { Env } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
@@ -121,6 +121,7 @@ import { createPortal } from "./portal.ts";
 import { createRenewingRegistry, type Instance, type Registry } from "./renewal.ts";
 
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
+export type { PieceLists } from "./distribution/piece-hashing.ts";
 export type { ReferenceClock } from "./features/clocks/index.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
 export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
@@ -455,11 +456,7 @@ function createInstance(
   };
   const portal = createPortal(env, options.portalDirectory ?? null);
 
-  function handle(
-    request: IncomingMessage,
-    response: ServerResponse,
-    expectsContinue = false,
-  ): void {
+  const handle: Instance["handle"] = (request, response, expectsContinue = false) => {
     harborMetrics?.observe(request, response);
     const path = pathOf(request);
     if (path.startsWith("/v2/") || path === "/v2") {
@@ -469,10 +466,11 @@ function createInstance(
     if (expectsContinue) response.writeContinue();
     if (/^\/(?:api|service|c|chartrepo)\//.test(path)) management().routing(request, response);
     else portal(request, response);
-  }
+  };
 
   return {
     distribution,
+    pieceLists: services.pieceLists,
     backupSource: backup.source,
     replication: replication.replication,
     localRepository,

@@ -10,6 +10,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { OpenLocalRepository } from "./content/repositories/local-repository.ts";
 import type { Distribution } from "./distribution/distribution.ts";
+import type { PieceLists } from "./distribution/piece-hashing.ts";
 import type { Replication } from "./features/replication/replication.ts";
 import type { HttpHandler } from "./http/server.ts";
 import { type Epochs, epochsOf } from "./meta/epoch.ts";
@@ -38,6 +39,8 @@ export interface Registry extends HttpHandler {
   readonly backupSource: BackupSource;
   /** The operations of replication without HTTP, for tests and simulation. */
   readonly replication: Replication;
+  /** The piece hashes of blobs, for a supernode in this process. */
+  readonly pieceLists: PieceLists;
 }
 
 export interface Instance extends Omit<Registry, "epoch"> {
@@ -153,6 +156,7 @@ export function createRenewingRegistry<S extends Store>(
     distribution: forwardTo(() => current.instance.distribution),
     backupSource: forwardTo(() => current.instance.backupSource),
     replication: forwardTo(() => current.instance.replication),
+    pieceLists: forwardTo(() => current.instance.pieceLists),
   };
 }
 

@@ -23,7 +23,7 @@ import { createHttpEdge, type HttpEdge } from "./http/edge.ts";
 import { createLayerReads } from "./layer-reads.ts";
 import { createPullFor, type PullFor } from "./local/pulls.ts";
 import { createLocalRepositories } from "./local/repository.ts";
-import { PieceHashing } from "./piece-hashing.ts";
+import { PieceHashing, type PieceLists } from "./piece-hashing.ts";
 import type { PullPolicy } from "./pull-policy.ts";
 import { HashPool } from "./uploads/hash-pool.ts";
 import { createUploadIntake } from "./uploads/intake.ts";
@@ -73,6 +73,7 @@ export interface DistributionServices {
   readonly sweep: Sweep;
   readonly localRepository: OpenLocalRepository;
   readonly pullFor: PullFor;
+  readonly pieceLists: PieceLists;
   readonly blobCache: BlobCache | undefined;
   /** Computes the digest of stored bytes. */
   hash(body: BlobBody, algorithm: DigestAlgorithm): Promise<Digest>;
@@ -91,7 +92,6 @@ export function createDistributionServices(
   const pool = new BufferPool(budget);
   const workersMax = options.hashWorkers ?? (budget.isSmall ? 0 : spareCores());
   const hashes = new HashPool(env, { workersMax });
-  const pieceHashing = new PieceHashing(env, { store: deps.store, blobs: deps.blobs, hashes });
   const sessions = new UploadSessions(env, hashes);
   const uploads = env.metrics.gauge("sampan_registry_uploads_open", {
     help: "Uploads that are being received or verified.",
@@ -102,6 +102,16 @@ export function createDistributionServices(
   const hash: DistributionServices["hash"] = (body, algorithm) =>
     hashStored({ pool, hashes }, body, algorithm);
   const damage = createDamageChecks(env, { store: deps.store, blobs: deps.blobs, hash });
+  const pieceHashing = new PieceHashing(env, {
+    store: deps.store,
+    blobs: deps.blobs,
+    hashes,
+    damage,
+  });
+  const countUploads = (count: number): void => {
+    uploads.set(count);
+    pieceHashing.pushed.noteUploads(count);
+  };
   const onMismatch = (digest: Digest) => damage.report(digest, "digest");
   const cacheDeps = { onMismatch, blobs: deps.blobs, metrics: createCacheMetrics(env.metrics) };
   const blobCache = options.blobCache && createBlobCache(env, cacheDeps, options.blobCache);
@@ -127,7 +137,7 @@ export function createDistributionServices(
     intake: createUploadIntake(env, { pool }),
     sessions,
     uploadBodies: new PerClientLimit(
-      new ConcurrencyLimit(uploadBodiesMax, uploads),
+      new ConcurrencyLimit(uploadBodiesMax, { set: countUploads }),
       uploadBodiesPerUserMax,
     ),
     manifestBodies: new ConcurrencyLimit(manifestPermitsMax, manifests),
@@ -139,6 +149,7 @@ export function createDistributionServices(
       damage.close();
       await Promise.all([pieceHashing.close(), hashes.close()]);
     },
+    pieceLists: pieceHashing,
     hashPieces: async (digest) => void (await pieceHashing.get(digest, "background")),
     blobCache,
     distribution,

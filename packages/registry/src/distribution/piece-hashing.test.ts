@@ -76,7 +76,7 @@ check("a HEAD or a range of a large blob announces them", async (world) => {
   await world.expect(404, "GET", `/v2/${repository}/_sampan/pieces/${small}`);
 });
 
-check("only the push of a lazy layer hashes it", async (world, reads) => {
+check("without a swarm, only the push of a lazy layer hashes it", async (world, reads) => {
   const config = Buffer.from("{}");
   await world.pushBlob(repository, config);
   const push = (annotations: object) => {
@@ -94,6 +94,19 @@ check("only the push of a lazy layer hashes it", async (world, reads) => {
   await push({ "containerd.io/snapshot/stargz/toc.digest": digest });
   while ((await world.send("GET", path, onlyStored)).status === 404);
   assert.equal(reads(), 1);
+});
+
+check("a request that finds no list has the pushed layers hashed", async (world) => {
+  const config = Buffer.from("{}");
+  await world.pushBlob(repository, config);
+  await world.expect(201, "PUT", `/v2/${repository}/manifests/v1`, {
+    headers: { "content-type": ociManifest },
+    body: manifestOf(config, [layer]),
+  });
+  const other = await world.pushBlob(repository, layer.subarray(1));
+  await world.send("GET", path.replace(digest, other));
+  while ((await world.send("GET", path, onlyStored)).status === 404);
+  assert.deepEqual(await hashesOf(world), expected);
 });
 
 check("a damaged record is computed again", async (world) => {

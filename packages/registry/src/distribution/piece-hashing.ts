@@ -1,40 +1,31 @@
 // Computes the piece hashes of stored blobs, once for each blob: after the push of an image that is
-// meant for lazy pulls, or else at the first request.
+// meant for lazy pulls, after any push while a swarm is in use (pushed-layers.ts), or else on request.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { Semaphore, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
-import {
-  type Descriptor,
-  type Digest,
-  digestAlgorithm,
-  digestHex,
-  type Manifest,
-  pieceHashBytes,
-  pieceHashesBytes,
-  pieceRange,
-} from "@sampan/oci/model";
+import type { Descriptor, Digest, Manifest } from "@sampan/oci/model";
 import type { BlobStore } from "../blobs/blobs.ts";
-import { streamBlobBody } from "../blobs/body-stream.ts";
-import { type FoundBlob, locateBlob } from "../content/blobs/blob-links.ts";
+import { locateBlob } from "../content/blobs/blob-links.ts";
 import {
   findPieceHashes,
   hasPieceHashes,
+  pieceHashesKey,
+  type SizedBlob,
   storePieceHashes,
 } from "../content/blobs/piece-hashes.ts";
 import { isReadOnly } from "../features/configuration/configuration.store.ts";
-import { reportSuspect } from "../features/storage/verification.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { copyInto, newBuffer } from "./buffer-pool.ts";
-import type { HashPool, StreamHash } from "./uploads/hash-pool.ts";
+import type { DamageChecks } from "./damage-checks.ts";
+import { hashBody } from "./piece-pass.ts";
+import { PushedLayers } from "./pushed-layers.ts";
+import type { HashPool } from "./uploads/hash-pool.ts";
 
 /** Blobs that are read at once. Pushes get only one of these turns, so that requests need not wait. */
 const readsMax = 2;
 /** Further blobs are hashed at a later request. */
 const queuedMax = 256;
-/** Without a worker thread, the main thread hashes this much at a time. */
-const stepBytes = 512 * 1024;
 /** Limit on the hashes that could not be stored, as in read-only mode. */
 const unstoredBytesMax = 16 * 1024 * 1024;
 
@@ -52,9 +43,28 @@ export interface PieceHashingDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
   readonly hashes: HashPool;
+  readonly damage: Pick<DamageChecks, "report">;
 }
 
-export class PieceHashing {
+/** What a supernode in the registry's process needs. Only `find` can reject. */
+export interface PieceLists {
+  /** Returns the hashes if no blob has to be read for them. */
+  find(digest: Digest): Promise<Uint8Array | null>;
+  /** Keeps the hashes of bytes that have matched the digest. */
+  add(blob: SizedBlob, hashes: Uint8Array): Promise<void>;
+  /** Verifies a blob that is unreadable or seems wrong. Deletes its hashes, which may be at fault. */
+  reportDamage(digest: Digest): Promise<void>;
+  /** Hashes the layers that were pushed recently, and those of the next hour. */
+  expectPulls(): void;
+  /** Leaves the hashing of a pushed layer to the caller, unless it has begun. */
+  dequeue(digest: Digest): void;
+}
+
+/** `ahead` is for a layer that nobody may need, and gives way to uploads. */
+type Turn = "request" | "background" | "ahead";
+
+export class PieceHashing implements PieceLists {
+  readonly pushed: PushedLayers;
   readonly #env: Env;
   readonly #deps: PieceHashingDeps;
   readonly #flights = new SingleFlight<Digest, Uint8Array | null>();
@@ -67,13 +77,16 @@ export class PieceHashing {
     sizeOf: ({ length }) => length,
   });
   readonly #closing = new AbortController();
+  /** The calls of `get` that must not wait for uploads, even behind a layer that is hashed ahead. */
+  #urgent = 0;
 
   constructor(env: Env, deps: PieceHashingDeps) {
     this.#env = env;
     this.#deps = deps;
+    const hash = (digest: Digest): Promise<unknown> => this.get(digest, "ahead");
+    this.pushed = new PushedLayers(env.clock, hash, this.#closing.signal);
   }
 
-  /** Returns the hashes if no blob has to be read for them. */
   async find(digest: Digest): Promise<Uint8Array | null> {
     const stored = await withSnapshot(this.#deps.store, (reader) =>
       findPieceHashes(reader, digest),
@@ -81,28 +94,64 @@ export class PieceHashing {
     return stored ?? this.#unstored.get(digest) ?? null;
   }
 
+  async add(blob: SizedBlob, hashes: Uint8Array): Promise<void> {
+    const { store } = this.#deps;
+    const { bytes, digest } = blob;
+    if (!hasPieceHashes(bytes)) return;
+    this.#unstored.set(digest, hashes);
+    try {
+      if (await isReadOnly(store)) return;
+      if (await storePieceHashes(store, blob, hashes)) this.#unstored.delete(digest);
+    } catch (error) {
+      this.#warn("cannot store the piece hashes of a blob", digest, error);
+    }
+  }
+
+  async reportDamage(digest: Digest): Promise<void> {
+    const { damage, store } = this.#deps;
+    this.#unstored.delete(digest);
+    await store
+      .transact(async (transaction) => transaction.delete(pieceHashesKey(digest)))
+      .catch((error: unknown) =>
+        this.#warn("cannot delete the piece hashes of a blob", digest, error),
+      );
+    await damage.report(digest, "digest");
+  }
+
+  expectPulls(): void {
+    this.pushed.expectPulls();
+  }
+
+  dequeue(digest: Digest): void {
+    this.pushed.delete(digest);
+  }
+
   /** Returns null if the blob has no hashes, or is missing, damaged or unreadable. Never rejects. */
-  get(digest: Digest, turn: "request" | "background"): Promise<Uint8Array | null> {
+  async get(digest: Digest, turn: Turn): Promise<Uint8Array | null> {
     const { signal } = this.#closing;
-    const options = turn === "background" ? { key: turn, signal } : { signal };
-    return this.#flights.run(digest, () =>
+    const options = turn === "request" ? { signal } : { key: "background", signal };
+    if (turn !== "ahead") this.#urgent++;
+    const hashes = await this.#flights.run(digest, () =>
       this.#reads
         .run(1, () => this.#compute(digest), options)
         .catch((error: unknown) => {
-          const fields = { digest, error: errorMessage(error) };
-          if (!signal.aborted) this.#env.log.warn("cannot hash the pieces of a blob", fields);
+          this.#warn("cannot hash the pieces of a blob", digest, error);
           return null;
         }),
     );
+    if (turn !== "ahead") this.#urgent--;
+    return hashes;
   }
 
-  /** Starts hashing the layers that clients will read in parts. Other images cost nothing. */
+  /** Starts hashing the layers that clients will read in parts, and queues the others. */
   prepare(manifest: Manifest): void {
     if (manifest.type !== "image") return;
     for (const { annotations, digest, size } of manifest.layers) {
+      if (!hasPieceHashes(size)) continue;
       const isLazy = isLazyLayer({ annotations });
       const hasRoom = this.#reads.waiting < queuedMax / 2;
-      if (isLazy && hasRoom && hasPieceHashes(size)) void this.get(digest, "background");
+      if (isLazy && hasRoom) void this.get(digest, "background");
+      else this.pushed.add(digest, size);
     }
   }
 
@@ -112,66 +161,40 @@ export class PieceHashing {
   }
 
   async #compute(digest: Digest): Promise<Uint8Array | null> {
-    const { store } = this.#deps;
+    const { blobs, damage, store } = this.#deps;
     const known = await this.find(digest);
     if (known !== null) return known;
     const blob = await withSnapshot(store, (reader) => locateBlob(reader, digest));
     if (blob === null || !hasPieceHashes(blob.bytes) || blob.isDamaged === true) {
       return null;
     }
-    const hashes = await this.#hash(digest, blob).catch(async (error: unknown) => {
-      if (!this.#closing.signal.aborted) await reportSuspect(this.#env, this.#deps, digest, "size");
+    const { bytes, location } = blob;
+    const { signal } = this.#closing;
+    const beforeStep = async (): Promise<void> => {
+      if (this.#urgent === 0) await this.pushed.yieldToUploads();
+      signal.throwIfAborted();
+    };
+    const pass = {
+      digest,
+      bytes,
+      body: blobs.body(location, { start: 0, end: bytes }),
+      beforeStep,
+    };
+    const hashes = await hashBody(this.#deps.hashes, pass).catch(async (error: unknown) => {
+      if (!signal.aborted) await damage.report(digest, "size");
       throw error;
     });
     if (hashes === null) {
       this.#env.log.error("a blob in the blob store does not match its digest", { digest });
-      await reportSuspect(this.#env, this.#deps, digest);
+      await damage.report(digest, "digest");
       return null;
     }
-    this.#unstored.set(digest, hashes);
-    if (await isReadOnly(store)) return hashes;
-    if (await storePieceHashes(store, { digest, bytes: blob.bytes }, hashes)) {
-      this.#unstored.delete(digest);
-    }
+    await this.add({ digest, bytes }, hashes);
     return hashes;
   }
 
-  /** Hashes the pieces and the whole in one pass. Returns null if the digest does not match. */
-  async #hash(digest: Digest, { bytes, location }: FoundBlob): Promise<Uint8Array | null> {
-    const { blobs, hashes: pool } = this.#deps;
-    const hashes = Buffer.alloc(pieceHashesBytes(bytes));
-    const buffer = newBuffer(stepBytes);
-    const whole = pool.start(digestAlgorithm(digest));
-    let piece = { index: 0, hash: pool.start("sha256") };
-    let filled = 0;
-    try {
-      for await (const chunk of streamBlobBody(blobs.body(location, { start: 0, end: bytes }))) {
-        for (let at = 0; at < chunk.length && whole.bytes < bytes; ) {
-          this.#closing.signal.throwIfAborted();
-          const { end } = pieceRange(bytes, piece.index);
-          const step = Math.min(stepBytes, end - whole.bytes);
-          const part = chunk.subarray(at, at + step - filled);
-          copyInto(buffer.bytes, part, filled);
-          at += part.length;
-          filled += part.length;
-          if (filled < step) break;
-          await Promise.all([whole.update(buffer, step), piece.hash.update(buffer, step)]);
-          filled = 0;
-          if (whole.bytes < end) continue;
-          hashes.write(await finish(piece.hash), piece.index * pieceHashBytes, "hex");
-          piece = { index: piece.index + 1, hash: pool.start("sha256") };
-        }
-      }
-      return (await finish(whole)) === digestHex(digest) ? hashes : null;
-    } finally {
-      whole.abandon();
-      piece.hash.abandon();
-    }
+  #warn(message: string, digest: Digest, error: unknown): void {
+    if (!this.#closing.signal.aborted)
+      this.#env.log.warn(message, { digest, error: errorMessage(error) });
   }
-}
-
-async function finish(hash: StreamHash): Promise<string> {
-  const hex = await hash.finish();
-  if (hex === null) throw new IoError("io", "the hashing worker has exited");
-  return hex;
 }

@@ -4,7 +4,12 @@
 import type { DigestAlgorithm } from "@sampan/oci/model";
 
 export type HashRequest =
-  | { readonly type: "start"; readonly stream: number; readonly algorithm: DigestAlgorithm }
+  | {
+      readonly type: "start";
+      readonly stream: number;
+      readonly algorithm: DigestAlgorithm;
+      readonly pieceBytes: number;
+    }
   /** Hashes the first `bytes` of the memory, which must not change until the worker responds. */
   | {
       readonly type: "update";

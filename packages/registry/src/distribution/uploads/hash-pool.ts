@@ -2,12 +2,12 @@
 // the write. A small one is hashed on the main thread, which is faster than a message round trip.
 // Workers start with the first large body and exit when idle. Hot path.
 
-import { createHash, type Hash } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import type { DigestAlgorithm } from "@sampan/oci/model";
 import type { PooledBuffer } from "../buffer-pool.ts";
 import type { HashAnswer, HashRequest } from "./hash-messages.ts";
+import { HashState } from "./hash-state.mjs";
 
 /**
  * A stream whose first chunk is smaller is hashed on the main thread (a third of a millisecond).
@@ -46,9 +46,10 @@ export class HashPool {
     this.#workersMax = options.workersMax;
   }
 
-  start(algorithm: DigestAlgorithm): StreamHash {
-    return new PooledStreamHash(algorithm, (bodyBytes) =>
-      this.#startInWorker(algorithm, bodyBytes),
+  /** With `pieceBytes`, the result is the concatenated hashes of the pieces of that size. */
+  start(algorithm: DigestAlgorithm, pieceBytes: number = Number.POSITIVE_INFINITY): StreamHash {
+    return new PooledStreamHash(algorithm, pieceBytes, (bodyBytes) =>
+      this.#startInWorker(algorithm, pieceBytes, bodyBytes),
     );
   }
 
@@ -58,7 +59,11 @@ export class HashPool {
     await Promise.all([...this.#workers].map((worker) => worker.close()));
   }
 
-  #startInWorker(algorithm: DigestAlgorithm, bodyBytes: number): WorkerStream | null {
+  #startInWorker(
+    algorithm: DigestAlgorithm,
+    pieceBytes: number,
+    bodyBytes: number,
+  ): WorkerStream | null {
     if (this.#workersMax === 0) return null;
     const nowMs = this.#env.clock.monotonic();
     if (nowMs - this.#recent.sinceMs > idleMs) this.#recent = { sinceMs: nowMs, bytes: 0 };
@@ -66,7 +71,7 @@ export class HashPool {
     if (this.#workers.length === 0 && this.#recent.bytes < workerStartBytes) return null;
     const stream = this.#nextStream;
     this.#nextStream += 1;
-    return this.#leastBusy().open(stream, algorithm);
+    return this.#leastBusy().open(stream, algorithm, pieceBytes);
   }
 
   /** Returns an idle worker, or a new one if the limit allows, or else the least busy one. */
@@ -96,15 +101,18 @@ class PooledStreamHash implements StreamHash {
   readonly algorithm: DigestAlgorithm;
   bytes = 0;
   readonly #startInWorker: (bodyBytes: number) => WorkerStream | null;
-  #here: Hash | null = null;
+  readonly #pieceBytes: number;
+  #here: HashState | null = null;
   #worker: WorkerStream | null = null;
   #lost = false;
 
   constructor(
     algorithm: DigestAlgorithm,
+    pieceBytes: number,
     startInWorker: (bodyBytes: number) => WorkerStream | null,
   ) {
     this.algorithm = algorithm;
+    this.#pieceBytes = pieceBytes;
     this.#startInWorker = startInWorker;
   }
 
@@ -113,7 +121,7 @@ class PooledStreamHash implements StreamHash {
     if (fresh && count >= workerChunkBytesMin) this.#worker = this.#startInWorker(bodyBytes);
     this.bytes += count;
     if (this.#worker === null) {
-      this.#here ??= createHash(this.algorithm);
+      this.#here ??= new HashState(this.algorithm, this.#pieceBytes);
       this.#here.update(buffer.bytes.subarray(0, count));
       return;
     }
@@ -121,7 +129,8 @@ class PooledStreamHash implements StreamHash {
   }
 
   async finish(): Promise<string | null> {
-    if (this.#worker === null) return (this.#here ?? createHash(this.algorithm)).digest("hex");
+    if (this.#worker === null)
+      return (this.#here ?? new HashState(this.algorithm, this.#pieceBytes)).finish();
     const hex = await this.#worker.finish();
     return this.#lost ? null : hex;
   }
@@ -166,10 +175,10 @@ class HashWorker {
     return this.#waiters.size;
   }
 
-  open(stream: number, algorithm: DigestAlgorithm): WorkerStream {
+  open(stream: number, algorithm: DigestAlgorithm, pieceBytes: number): WorkerStream {
     this.#idle?.cancel();
     this.#waiters.set(stream, []);
-    this.#post({ type: "start", stream, algorithm });
+    this.#post({ type: "start", stream, algorithm, pieceBytes });
     return {
       update: async (memory, bytes) =>
         (await this.#ask({ type: "update", stream, memory, bytes })) !== null,

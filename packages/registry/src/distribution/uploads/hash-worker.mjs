@@ -2,8 +2,8 @@
 // JavaScript because Node 20 gives worker threads no loader, so the same file runs from source and
 // when built. hash-pool.ts starts it, and hash-messages.ts defines the messages. Hot path.
 
-import { createHash } from "node:crypto";
 import { parentPort } from "node:worker_threads";
+import { HashState } from "./hash-state.mjs";
 
 /** @typedef {import("./hash-messages.ts").HashRequest} HashRequest */
 /** @typedef {import("./hash-messages.ts").HashAnswer} HashAnswer */
@@ -11,7 +11,7 @@ import { parentPort } from "node:worker_threads";
 if (parentPort === null) throw new TypeError("this file is the body of a worker thread");
 const port = parentPort;
 
-/** @type {Map<number, import("node:crypto").Hash>} */
+/** @type {Map<number, HashState>} */
 const streams = new Map();
 
 /** @param {HashAnswer} message */
@@ -22,7 +22,7 @@ function answer(message) {
 port.on("message", (/** @type {HashRequest} */ request) => {
   const { stream } = request;
   if (request.type === "start") {
-    streams.set(stream, createHash(request.algorithm));
+    streams.set(stream, new HashState(request.algorithm, request.pieceBytes));
     return;
   }
   const hash = streams.get(stream);
@@ -33,5 +33,5 @@ port.on("message", (/** @type {HashRequest} */ request) => {
     return;
   }
   streams.delete(stream);
-  if (request.type === "finish") answer({ type: "finished", stream, hex: hash.digest("hex") });
+  if (request.type === "finish") answer({ type: "finished", stream, hex: hash.finish() });
 });

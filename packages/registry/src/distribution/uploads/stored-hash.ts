@@ -35,22 +35,31 @@ async function hashFile(
   body: BlobBody & { readonly type: "file" },
   algorithm: DigestAlgorithm,
 ): Promise<string | null> {
-  const file = await open(body.path);
   const hash = deps.hashes.start(algorithm);
   const buffer = deps.pool.take(Math.min(body.end - body.start, bufferBytesMax));
   try {
-    for (let position = body.start; position < body.end; ) {
-      const count = Math.min(buffer.bytes.byteLength, body.end - position);
-      const { bytesRead } = await file.read(buffer.bytes, 0, count, position);
-      if (bytesRead === 0)
-        throw new IoError("corrupt", `${body.path} is truncated at byte ${position}`);
-      await hash.update(buffer, bytesRead);
-      position += bytesRead;
-    }
+    for await (const count of readInSteps(body, buffer.bytes)) await hash.update(buffer, count);
     return await hash.finish();
   } finally {
     hash.abandon();
     deps.pool.give(buffer);
+  }
+}
+
+/** Fills the buffer again and again, and yields the number of bytes in it. */
+export async function* readInSteps(
+  { path, start, end }: BlobBody & { readonly type: "file" },
+  into: Buffer,
+): AsyncGenerator<number> {
+  const file = await open(path);
+  try {
+    for (let at = start; at < end; ) {
+      const { bytesRead } = await file.read(into, 0, Math.min(into.length, end - at), at);
+      if (bytesRead === 0) throw new IoError("corrupt", `${path} is truncated at byte ${at}`);
+      yield bytesRead;
+      at += bytesRead;
+    }
+  } finally {
     await file.close();
   }
 }
