@@ -28,7 +28,17 @@ function p2pFolder(folder: string, rules: Omit<Area, "path">): Area {
 }
 
 /** What agents and supernodes are both built from. */
-const p2pParts = ["core", "wire", "identity", "pieces", "source", "files", "exchange", "preheat"];
+const p2pParts = [
+  "core",
+  "wire",
+  "identity",
+  "hashing",
+  "pieces",
+  "source",
+  "files",
+  "exchange",
+  "preheat",
+];
 
 const p2pFolders: readonly Area[] = [
   p2pFolder("wire", {
@@ -37,8 +47,12 @@ const p2pFolders: readonly Area[] = [
     why: "a link carries messages without acting on them",
   }),
   p2pFolder("identity", { values: ["wire"], why: "keys and tickets do not depend on any swarm" }),
+  p2pFolder("hashing", {
+    values: ["pieces/piece-mark.ts", "transfer/addon.ts"],
+    why: "it hashes buffers and files for any caller",
+  }),
   p2pFolder("pieces", {
-    values: ["core", "wire/file-id.ts"],
+    values: ["core", "hashing", "wire/file-id.ts"],
     why: "the cache does not know where pieces come from",
   }),
   p2pFolder("source", {
@@ -57,7 +71,7 @@ const p2pFolders: readonly Area[] = [
     why: "it moves the bytes of pieces in any thread, and the exchange makes the decisions",
   }),
   p2pFolder("exchange", {
-    values: ["core", "wire", "identity", "transfer"],
+    values: ["core", "wire", "identity", "hashing", "transfer"],
     types: ["pieces"],
     why: "its owner decides on authorization and reads the source",
   }),
@@ -67,7 +81,7 @@ const p2pFolders: readonly Area[] = [
     why: "agents and supernodes run the same preheat tasks",
   }),
   p2pFolder("runtime-store", {
-    values: ["pieces", "wire"],
+    values: ["hashing", "pieces", "wire"],
     types: ["core"],
     why: "the agent decides who may read the runtime's layers",
   }),

@@ -48,5 +48,6 @@ void export_function(napi_env env, napi_value exports, const char* name, napi_ca
 }
 
 NAPI_MODULE_INIT() {
+  export_hashing(env, exports);
   return exports;
 }

@@ -31,3 +31,5 @@ void* external_argument(Call* call, size_t at, const napi_type_tag* tag);
 // Throws a JavaScript error, and returns NULL.
 napi_value fail(napi_env env, const char* message);
 void export_function(napi_env env, napi_value exports, const char* name, napi_callback function);
+
+void export_hashing(napi_env env, napi_value exports);

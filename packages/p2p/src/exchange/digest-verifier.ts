@@ -5,7 +5,7 @@
 import { type Clock, withAnySignal } from "@sampan/env";
 import type { PeerNumber, PieceIndex, SwarmNumber } from "../core/index.ts";
 import type { Signer, VerifiedBlob, Verifier } from "../identity/identity.ts";
-import type { HeldBlob, WrittenPiece } from "../pieces/piece-store.ts";
+import type { HeldBlob } from "../pieces/piece-store.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { HashQueue } from "./hash-queue.ts";
 import type { PeerSession } from "./peer-session.ts";
@@ -46,10 +46,10 @@ export class DigestVerifier {
   }
 
   /** Called for each new piece. A node that must compute the digest does so as pieces arrive. */
-  stored(piece: PieceIndex, written?: WrittenPiece): void {
+  stored(piece: PieceIndex): void {
     const { held } = this.#deps;
     if (held.hash(piece) === null) this.#unhashed += 1;
-    if (this.#signers().length === 0) held.advanceDigest(written);
+    if (this.#signers().length === 0) held.advanceDigest();
   }
 
   /** Resolves and throws like `HeldBlob.prove`. */

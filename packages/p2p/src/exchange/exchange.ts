@@ -191,19 +191,27 @@ export interface Membership {
     options?: { readonly isAhead: boolean },
   ): Promise<void>;
   /**
-   * Stores a piece or a run from the source. A supernode signs its hashes on request, and defers hashing
-   * if the blob is already verified and only one node needs it. An agent shares the piece only
+   * Stores a piece or a run from the source. A supernode signs its hashes on request.
+   * An agent shares the piece only
    * after a signed hash or the whole digest confirms it. Throws IoError `corrupt` if a signed hash
    * differs, or the piece store's error. The caller may reuse `content` once this settles.
-   * A copy from another swarm is not counted as traffic again.
+   * A copy from another swarm is not counted as traffic again. A caller that has hashed `content`
+   * passes the result as `hashes`.
    */
-  fromSource(first: PieceIndex, content: Uint8Array, isCopy?: boolean): Promise<void>;
+  fromSource(
+    first: PieceIndex,
+    content: Uint8Array,
+    isCopy?: boolean,
+    hashes?: Uint8Array,
+  ): Promise<void>;
   /** Bytes received, by origin, and bytes sent. */
   readonly traffic: Readonly<Record<PieceOrigin | "sent", number>>;
   /** Adds bytes that have moved outside the exchange. */
   count?(to: PieceOrigin | "sent", bytes: number): void;
   /** Resolves to true once the digest is verified, or to false on a mismatch or on leaving. */
   readonly complete: Promise<boolean>;
+  /** Aborts when the membership ends, which may be long after `complete`. */
+  readonly ended?: AbortSignal;
   /** On a supernode: revokes the signed hashes, deletes the blob and leaves the swarm. */
   revoke(): void;
   /** Leaves the swarm and releases `held`. Idempotent. */

@@ -1,13 +1,13 @@
 // Computes, on request, the hashes of pieces that were stored without one. It hashes one
 // piece at a time, so any number of requests uses the memory of one piece.
 
-import { createHash } from "node:crypto";
 import { type Env, errorMessage } from "@sampan/env";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { hashPieces } from "../hashing/hasher.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 
-type Blob = Pick<HeldBlob, "digest" | "bytes" | "read" | "write">;
+type Blob = Pick<HeldBlob, "digest" | "bytes" | "hasher" | "read" | "write">;
 
 export class HashQueue {
   readonly #env: Env;
@@ -49,7 +49,7 @@ export class HashQueue {
     const { start, end } = pieceRange(bytes, piece);
     try {
       const content = await this.#held.read(start, end, buffer);
-      const hash = createHash("sha256").update(content).digest();
+      const hash = await hashPieces(this.#held, content);
       await this.#held.write(piece, content, hash);
       this.#found(piece);
     } catch (error) {

@@ -11,6 +11,7 @@ import type {
   SwarmNumber,
 } from "../core/index.ts";
 import { piecesOf, runsOf, splitRun } from "../core/runs.ts";
+import { hashPieces, markAt } from "../hashing/hasher.ts";
 import type { Trust } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
@@ -31,6 +32,7 @@ import type { Peer, PeerSession, TransferHost } from "./peer-session.ts";
 import { PieceVerifier } from "./piece-verifier.ts";
 import { PieceWriter } from "./piece-writer.ts";
 import { Readers } from "./readers.ts";
+import { recheckSent } from "./sent-pieces.ts";
 import type { HashBatch } from "./signed-hashes.ts";
 import type { TrafficMetrics } from "./traffic-metrics.ts";
 
@@ -140,6 +142,10 @@ export class Swarm implements Membership, TransferHost {
 
   get traffic(): Readonly<Record<PieceOrigin | "sent", number>> {
     return this.#traffic;
+  }
+
+  get ended(): AbortSignal {
+    return this.#leaving.signal;
   }
 
   *neighbours(): Generator<{ readonly link: Link; readonly have: PieceSet }> {
@@ -263,11 +269,19 @@ export class Swarm implements Membership, TransferHost {
     return stored;
   }
 
-  async fromSource(first: PieceIndex, content: Uint8Array, isCopy = false): Promise<void> {
+  async fromSource(
+    first: PieceIndex,
+    content: Uint8Array,
+    isCopy = false,
+    known?: Uint8Array,
+  ): Promise<void> {
     if (this.#hasLeft) throw leftError();
     const { held, verifier } = this;
+    const hashes = known ?? (await hashPieces(held, content));
+    if (this.#hasLeft) throw leftError();
     const pieces = splitRun(pieceBytes(held.bytes), first, content)
-      .map((one) => ({ ...one, ...verifier.checkSource(one, this.#isHashNeeded) }))
+      .map((one, at) => ({ ...one, hash: markAt(hashes, at) }))
+      .map((one) => ({ ...one, isConfirmed: verifier.checkSource(one.piece, one.hash) }))
       .filter(({ piece }) => !held.have.has(piece));
     for (const { piece, isConfirmed } of pieces) if (!isConfirmed) verifier.withhold(piece);
     // The store joins writes that begin together.
@@ -276,7 +290,7 @@ export class Swarm implements Membership, TransferHost {
     const written = pieces.filter((_, at) => results[at]?.status === "fulfilled");
     for (const one of written) {
       if (!isCopy) this.count("source", one.content.byteLength);
-      this.digestVerifier.stored(one.piece, one);
+      this.digestVerifier.stored(one.piece);
     }
     const indexes = written.map(({ piece }) => piece);
     for (const run of runsOf(indexes)) this.#stored(run, null);
@@ -390,7 +404,7 @@ export class Swarm implements Membership, TransferHost {
   // Used by transfers.
 
   /**
-   * A piece that a supernode sends without a hash is not hashed: TLS authenticates the sender, and
+   * A piece that an older supernode sends without a hash is not hashed: TLS authenticates the sender, and
    * the whole digest is checked at the end. An on-demand download has no such check.
    */
   needsHash(from: Peer, piece: PieceIndex): boolean {
@@ -413,6 +427,10 @@ export class Swarm implements Membership, TransferHost {
     if (this.#wasFull) this.#reportMissing();
   }
 
+  recheckSent(session: PeerSession): void {
+    if (!this.#hasLeft) void recheckSent(this, session);
+  }
+
   async keepOpen<Value>(work: Promise<Value>): Promise<Value> {
     this.#uses += 1;
     try {
@@ -425,11 +443,6 @@ export class Swarm implements Membership, TransferHost {
 
   get #hasLeft(): boolean {
     return this.#leaving.signal.aborted;
-  }
-
-  /** Hashes are needed only between peers, so a supernode skips them for a single downloader. */
-  get #isHashNeeded(): boolean {
-    return this.#deps.signer === null || !this.held.proved || this.sessions.size > 1;
   }
 
   /** Hashes a piece that was stored without a hash. */

@@ -78,6 +78,8 @@ export interface TransferHost {
   count(to: PieceOrigin | "sent", bytes: number): void;
   /** Reports a piece that the store found corrupt. */
   lost(piece: PieceIndex): void;
+  /** Called if the peer may have got wrong pieces, or none. See sent-pieces.ts. */
+  recheckSent(session: PeerSession): void;
   /** Defers the release of the blob until `work` settles. */
   keepOpen<Value>(work: Promise<Value>): Promise<Value>;
 }
@@ -96,11 +98,14 @@ export class PeerSession {
   readonly uploads = new Map<PieceIndex, Upload>();
   /** Pieces whose signed hash the peer already has. */
   readonly knowsHash: PieceSet;
+  /** Pieces whose upload has begun. */
+  readonly sent: PieceSet;
 
   constructor(swarm: TransferHost, peer: Peer) {
     this.swarm = swarm;
     this.peer = peer;
     this.knowsHash = new PieceSet(swarm.held.have.length);
+    this.sent = new PieceSet(swarm.held.have.length);
   }
 
   /** True if the peer may see announcements. A supernode needs no ticket to see shared pieces. */

@@ -234,6 +234,7 @@ export class Peers {
 
   /** Handles a peer that left the swarm or is entering it again. */
   hasLeft(claim: Claim): void {
+    claim.session?.swarm.recheckSent(claim.session);
     this.#claims.forget(claim);
     if (claim.session !== null) this.#endSession(claim.session);
   }

@@ -1,16 +1,13 @@
 // Tracks which stored pieces may be shared, and their signed hashes. An agent withholds a piece
 // from the source until a signed hash or the whole digest confirms it.
 
-import { hash as hashOf } from "node:crypto";
 import { IoError } from "@sampan/env";
 import { pieceCount } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "../core/index.ts";
 import type { Signer, Verifier } from "../identity/identity.ts";
-import type { HeldBlob, PieceContent } from "../pieces/piece-store.ts";
+import type { HeldBlob } from "../pieces/piece-store.ts";
+import { hashesMax } from "../wire/codec.ts";
 import { type HashBatch, hashBytes, SignedHashes } from "./signed-hashes.ts";
-
-/** Maximum piece hashes that a supernode signs in one batch. */
-const signedPiecesMax = 64;
 
 export class PieceVerifier {
   readonly #held: HeldBlob;
@@ -106,14 +103,10 @@ export class PieceVerifier {
     return this.#signed.matches(piece, hash);
   }
 
-  /** Hashes a piece from the source, if needed. Throws IoError `corrupt` if its signed hash differs. */
-  checkSource(
-    { piece, content }: PieceContent,
-    isHashNeeded: boolean,
-  ): { readonly hash: Uint8Array | null; readonly isConfirmed: boolean } {
-    const hash = isHashNeeded ? hashOf("sha256", content, "buffer") : null;
-    const matches = this.#signer !== null || hash === null || this.matches(piece, hash);
-    if (matches !== false) return { hash, isConfirmed: matches === true };
+  /** Returns true if the piece may be shared. Throws IoError `corrupt` if its signed hash differs. */
+  checkSource(piece: PieceIndex, hash: Uint8Array): boolean {
+    const matches = this.#signer !== null || this.matches(piece, hash);
+    if (matches !== false) return matches === true;
     throw new IoError("corrupt", `piece ${piece} from upstream does not match its signed hash`);
   }
 
@@ -124,22 +117,28 @@ export class PieceVerifier {
 
   /**
    * Returns the signed batch that covers a piece, or null. A supernode signs on first use and
-   * includes the stored pieces that follow.
+   * includes the unsigned hashes on both sides, so the order of requests does not matter.
    */
   batch(piece: PieceIndex): HashBatch | null {
     return this.#signed.currentBatch(piece, this.#signer) ?? this.#sign(piece);
   }
 
-  #sign(first: PieceIndex): HashBatch | null {
-    if (this.#signer === null) return null;
+  #unsignedHash(piece: PieceIndex): Uint8Array | null {
+    return this.mayShare(piece) && !this.hasHash(piece) ? this.#held.hash(piece) : null;
+  }
+
+  #sign(wanted: PieceIndex): HashBatch | null {
+    if (this.#signer === null || this.#unsignedHash(wanted) === null) return null;
+    // Batches end at multiples of the limit, so that a long list needs as few as possible.
+    const firstMin = wanted - (wanted % hashesMax);
+    let first = wanted;
+    while (first > firstMin && this.#unsignedHash(first - 1) !== null) first--;
     const run: Uint8Array[] = [];
-    for (let piece = first; run.length < signedPiecesMax; piece++) {
-      const isOurs = this.mayShare(piece) && this.#signed.batch(piece) === null;
-      const hash = isOurs ? this.#held.hash(piece) : null;
+    for (let piece = first; piece < firstMin + hashesMax; piece++) {
+      const hash = this.#unsignedHash(piece);
       if (hash === null) break;
       run.push(hash);
     }
-    if (run.length === 0) return null;
     const hashes = new Uint8Array(run.length * hashBytes);
     run.forEach((hash, index) => {
       hashes.set(hash, index * hashBytes);

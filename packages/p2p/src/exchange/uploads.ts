@@ -26,6 +26,7 @@ export class Uploads {
     const run: Upload[] = [];
     for (let piece = first; piece < first + count; piece++) {
       this.stop(session, piece);
+      session.sent.add(piece);
       const sendHash = () => swarm.sendHash(session, piece);
       if (link === null) this.#abort(session, piece);
       else run.push({ link, blob: swarm, piece, codec, sendHash, stopped: false });
@@ -43,6 +44,7 @@ export class Uploads {
       const what = { digest: swarm.held.digest, piece, error: errorMessage(error) };
       this.#log.warn("cannot read a stored piece", what);
       if (errorCode(error) === "corrupt") swarm.lost(piece);
+      swarm.recheckSent(session);
       if (!upload.stopped) this.#abort(session, piece);
     } finally {
       if (uploads.get(piece) === upload) uploads.delete(piece);

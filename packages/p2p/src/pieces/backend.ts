@@ -1,12 +1,13 @@
 // The storage backend for blob data and piece journals, in memory (memory.ts) or in files
 // (files.ts). piece-cache.ts decides what to store, verify and evict.
 
-import type { Digest } from "@sampan/oci/model";
+import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import type { HasHasher, Payload } from "../hashing/hasher.ts";
 import type { DataFile } from "./piece-store.ts";
 
 /** Methods throw IoError `disk-full` or `io`. */
-export interface Backend {
+export interface Backend extends HasHasher {
   /** Opens or creates a blob's space. Only one space per digest is open at a time. */
   open(digest: Digest, bytes: number): Promise<Space>;
   /** Frees the name immediately. An open space stays usable until it is closed. */
@@ -27,12 +28,14 @@ export interface Disk {
 }
 
 /** The storage of one blob. Unwritten bytes read as zeros. */
-export interface Space {
+export interface Space extends HasHasher {
   /** The marks that an earlier process recorded, by piece. See piece-mark.ts. */
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
   readonly foundNotes?: readonly string[];
   readonly file: DataFile | null;
+  /** Lets `hash` read a range from the file, so that its bytes do not pass through this thread. */
+  scan?<Value>(range: ByteRange, hash: (payload: Payload) => Promise<Value>): Promise<Value>;
   read(into: Uint8Array, position: number): Promise<void>;
   write(content: Uint8Array, position: number): Promise<void>;
   /** Once this resolves, the piece survives a crash of the process. */

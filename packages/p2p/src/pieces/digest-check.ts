@@ -1,45 +1,47 @@
 // Computes a blob's digest from its stored pieces, in order, while or after they arrive.
 
-import { createHash, type Hash } from "node:crypto";
 import { IoError } from "@sampan/env";
 import {
+  type ByteRange,
   type Digest,
   digestAlgorithm,
-  digestHex,
   pieceIndexAt,
   pieceRange,
 } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { type AsyncDigester, type HasHasher, hasherOf, type Payload } from "../hashing/hasher.ts";
 
-/** Bytes hashed per event-loop tick, which takes about a millisecond. */
-const sliceBytes = 1024 * 1024;
+/** Bytes hashed in one call, which delays closing the blob. */
+const sliceBytes = 8 * 1024 * 1024;
 
-export interface DigestSource {
+export interface DigestSource extends HasHasher {
   readonly digest: Digest;
   readonly bytes: number;
   has(piece: PieceIndex): boolean;
   /** Reads bytes that are stored and have been checked. */
   read(into: Uint8Array, position: number): Promise<void>;
+  /** Replaces `read`, for bytes in a file. It must not throw once `hash` has succeeded. */
+  readonly scan?:
+    | ((range: ByteRange, hash: (payload: Payload) => Promise<void>) => Promise<void>)
+    | undefined;
 }
 
 export class DigestCheck {
   readonly #source: DigestSource;
-  readonly #hash: Hash;
+  #digester: AsyncDigester | null = null;
   #hashedBytes = 0;
-  #buffer: Buffer | null = null;
   #queue: Promise<unknown> = Promise.resolve();
+  /** The pass that has yet to start. It will also see the pieces that arrive until then. */
+  #next: Promise<void> | null = null;
   #matches: boolean | null = null;
 
   constructor(source: DigestSource) {
     this.#source = source;
-    this.#hash = createHash(digestAlgorithm(source.digest));
   }
 
-  /** Hashes stored bytes from memory, if they come next. */
-  take(content: Uint8Array, position: number): void {
-    if (position !== this.#hashedBytes) return;
-    this.#hash.update(content);
-    this.#hashedBytes += content.byteLength;
+  /** @deprecated Use `advance`. */
+  take(_content: Uint8Array, _position: number): void {
+    this.advance();
   }
 
   /** Hashes up to the first missing piece. A failed read is repeated by the next call. */
@@ -54,18 +56,22 @@ export class DigestCheck {
     if (this.#hashedBytes < bytes) {
       throw new IoError("corrupt", `cannot verify ${digest}: pieces are missing`);
     }
-    this.#matches ??= this.#hash.digest("hex") === digestHex(digest);
+    this.#matches ??= this.#digester?.finish() === digest;
     return this.#matches;
   }
 
   #enqueue(): Promise<void> {
-    const done = this.#queue.then(() => this.#hashStored());
-    this.#queue = done.catch(() => undefined);
-    return done;
+    if (this.#next === null) {
+      this.#next = this.#queue.then(() => this.#hashStored());
+      this.#queue = this.#next.catch(() => undefined);
+    }
+    return this.#next;
   }
 
   async #hashStored(): Promise<void> {
-    const { bytes } = this.#source;
+    const { bytes, digest } = this.#source;
+    this.#next = null;
+    this.#digester ??= hasherOf(this.#source).digester(digestAlgorithm(digest));
     while (this.#hashedBytes < bytes) {
       const start = this.#hashedBytes;
       let end = start;
@@ -78,11 +84,16 @@ export class DigestCheck {
         end = Math.min(pieceRange(bytes, piece).end, endMax);
       }
       if (end === start) return;
-      this.#buffer ??= Buffer.allocUnsafe(Math.min(sliceBytes, bytes));
-      const slice = this.#buffer.subarray(0, end - start);
-      await this.#source.read(slice, start);
-      this.take(slice, start);
+      await this.#hashRange(this.#digester, { start, end });
+      this.#hashedBytes = end;
     }
-    this.#buffer = null;
+  }
+
+  async #hashRange(digester: AsyncDigester, range: ByteRange): Promise<void> {
+    const source = this.#source;
+    if (source.scan) return await source.scan(range, (payload) => digester.update(payload));
+    const content = Buffer.allocUnsafe(range.end - range.start);
+    await source.read(content, range.start);
+    await digester.update(content);
   }
 }

@@ -15,8 +15,10 @@ import {
 } from "node:fs/promises";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { dropWriteAccess, WriteWatch } from "@sampan/env/write-watch";
-import type { Digest } from "@sampan/oci/model";
+import type { ByteRange, Digest } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { type Hasher, type Payload, readFully } from "../hashing/hasher.ts";
+import { threadHasher } from "../hashing/thread-hasher.ts";
 import type { Space } from "./backend.ts";
 import { type Journal, noteRecords, pieceRecord, verifiedRecord } from "./journal.ts";
 import type { DataFile } from "./piece-store.ts";
@@ -38,6 +40,7 @@ interface QueuedWrite {
 }
 
 export class FileSpace implements Space {
+  readonly hasher: Hasher = threadHasher();
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
   readonly foundNotes: readonly string[];
@@ -49,7 +52,7 @@ export class FileSpace implements Space {
   #watch: WriteWatch | null;
   /** How `freeze` has changed the modification time, which leaves the stamp as it is. */
   #backdated: { readonly fromMs: number; readonly toMs: number } | null = null;
-  readonly #reads = new Set<Promise<void>>();
+  readonly #reads = new Set<Promise<unknown>>();
   /** Earlier data files, whose descriptors may still be in use. */
   readonly #replaced: FileHandle[] = [];
   readonly #journal: FileHandle;
@@ -88,21 +91,19 @@ export class FileSpace implements Space {
   }
 
   async read(into: Uint8Array, position: number): Promise<void> {
+    into.fill(0, await this.#reading((file) => readFully(file, into, position)));
+  }
+
+  scan<Value>(range: ByteRange, hash: (payload: Payload) => Promise<Value>): Promise<Value> {
+    return this.#reading((file) => hash({ ...range, file }));
+  }
+
+  async #reading<Value>(read: (file: FileHandle) => Promise<Value>): Promise<Value> {
     // No check holds for long while a user has the file open for writing.
     if (this.#watch?.hasWriter) await this.thaw();
-    const reading = explained(`read ${this.#digest}`, async () => {
-      for (let done = 0; done < into.byteLength; ) {
-        const left = into.byteLength - done;
-        const { bytesRead } = await this.#data.read(into, done, left, position + done);
-        if (bytesRead === 0) {
-          into.fill(0, done);
-          return;
-        }
-        done += bytesRead;
-      }
-    });
+    const reading = explained(`read ${this.#digest}`, () => read(this.#data));
     this.#reads.add(reading);
-    await reading.finally(() => this.#reads.delete(reading));
+    return await reading.finally(() => this.#reads.delete(reading));
   }
 
   write(content: Uint8Array, position: number): Promise<void> {

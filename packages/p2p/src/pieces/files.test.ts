@@ -229,12 +229,12 @@ for (const code of ["ENOSPC", "EDQUOT"]) {
 test("a read succeeds if its piece is repaired while the others are checked", async (t) => {
   await inDirectory(async (directory) => {
     const { blob, held, store } = await openEdited(directory);
-    const { read } = FileSpace.prototype;
-    async function repairAndRead(this: FileSpace, into: Uint8Array, position: number) {
+    const { scan } = FileSpace.prototype;
+    async function repairAndScan(this: FileSpace, ...call: Parameters<typeof scan>) {
       if (!held.have.has(0)) await writePiece(held, blob, 0);
-      await read.call(this, into, position);
+      return await scan.apply(this, call);
     }
-    t.mock.method(FileSpace.prototype, "read", repairAndRead);
+    t.mock.method(FileSpace.prototype, "scan", repairAndScan);
     assert.ok(blob.content.subarray(0, 100).equals(await held.read(0, 100)));
     await store.close();
   });
@@ -255,7 +255,7 @@ test("a journal record for a piece out of range is ignored", async () => {
   });
 });
 
-test("the digest takes a piece from memory, unless another writer has stored it first", async (t) => {
+test("the digest covers the first writer's piece, which the hasher reads from the file", async (t) => {
   const reads = t.mock.method(FileSpace.prototype, "read").mock;
   await inDirectory(async (directory) => {
     const store = await openFilePieces(env, { directory, bytesMax: 2 ** 30 });
@@ -268,9 +268,9 @@ test("the digest takes a piece from memory, unless another writer has stored it 
         const content = blob.content.subarray(piece * 65_536, (piece + 1) * 65_536);
         const hash = hashOf("sha256", content, "buffer");
         await held.write(piece, content, hash);
-        held.advanceDigest({ piece, content, hash });
+        held.advanceDigest();
       }
-      assert.deepEqual([await held.prove(), reads.callCount() > 0], [!isSecond, isSecond]);
+      assert.deepEqual([await held.prove(), reads.callCount()], [!isSecond, 0]);
     }
     await store.close();
   });

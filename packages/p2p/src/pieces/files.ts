@@ -24,6 +24,7 @@ import {
 import { join } from "node:path";
 import { type Env, earliestTimeMs, errorCode, skewMsMax } from "@sampan/env";
 import { type Digest, pieceCount } from "@sampan/oci/model";
+import { threadHasher } from "../hashing/thread-hasher.ts";
 import { parseSwarmId } from "../wire/file-id.ts";
 import type { Backend, BlobSummary, Disk, Space } from "./backend.ts";
 import { copySuffix, explained, FileSpace, fileMode, isFrozen, writeAll } from "./file-space.ts";
@@ -50,6 +51,7 @@ export async function openFilePieces(env: Env, options: FilePiecesOptions): Prom
 
 function fileBackend(env: Env, directory: string): Backend {
   return {
+    hasher: threadHasher(),
     open: (digest, bytes) =>
       explained(`open ${digest}`, () => openSpace(directory, { digest, bytes })),
 

@@ -3,7 +3,7 @@
 import { IoError } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
-import type { DataFile, HeldBlob, WrittenPiece } from "./piece-store.ts";
+import type { DataFile, HeldBlob } from "./piece-store.ts";
 
 type Target = Omit<HeldBlob, "release" | "forget" | "redirect">;
 
@@ -42,6 +42,10 @@ export class Handle implements HeldBlob {
 
   get file(): DataFile | null {
     return this.#blob.file;
+  }
+
+  get hasher(): HeldBlob["hasher"] {
+    return this.#blob.hasher;
   }
 
   get corruptions(): HeldBlob["corruptions"] {
@@ -99,8 +103,8 @@ export class Handle implements HeldBlob {
     return right;
   }
 
-  advanceDigest(written?: WrittenPiece): void {
-    this.#blob.advanceDigest(written);
+  advanceDigest(): void {
+    this.#blob.advanceDigest();
   }
 
   async markVerified(): Promise<void> {

@@ -1,5 +1,6 @@
 // Public API of the piece stores.
 
+export { BlobFile, type BlobFileDeps } from "./blob-file.ts";
 export { DigestCheck } from "./digest-check.ts";
 export type { DiskReserve } from "./disk-room.ts";
 export { type FilePiecesOptions, openFilePieces } from "./files.ts";

@@ -52,6 +52,7 @@ export function createPieceCache(
 }
 
 class PieceCache implements PieceStore {
+  readonly hasher: PieceStore["hasher"];
   readonly #env: Env;
   readonly #backend: Backend;
   readonly #bytesMax: number;
@@ -67,6 +68,7 @@ class PieceCache implements PieceStore {
   constructor(env: Env, deps: PieceCacheDeps, options: PieceStoreOptions) {
     this.#env = env;
     this.#backend = deps.backend;
+    this.hasher = deps.backend.hasher;
     this.#bytesMax = options.bytesMax;
     const roomDeps = {
       clock: env.clock,

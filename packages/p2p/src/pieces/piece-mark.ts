@@ -5,7 +5,6 @@
 //   SHA-256   32 bytes
 //   CRC-32    u32, big-endian · 28 zero bytes, which in practice no SHA-256 ends in
 
-import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 
 export const markBytes = 32;
@@ -20,9 +19,4 @@ export function checksumMark(content: Uint8Array): Uint8Array {
 
 export function isHash(mark: Uint8Array): boolean {
   return Buffer.compare(mark.subarray(checksumBytes), zeros) !== 0;
-}
-
-export function isMarkOf(mark: Uint8Array, content: Uint8Array): boolean {
-  const expected = isHash(mark) ? createHash("sha256").update(content).digest() : null;
-  return Buffer.compare(expected ?? checksumMark(content), mark) === 0;
 }

@@ -5,9 +5,10 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
+import type { HasHasher } from "../hashing/hasher.ts";
 
 /** Methods throw IoError `disk-full` (nothing is lost), `corrupt`, `io` or `forgotten`. */
-export interface PieceStore {
+export interface PieceStore extends HasHasher {
   /**
    * Opens or creates a blob until `release`, and reserves its full size while it is open. Throws
    * `disk-full` if it would not fit even after evicting every unused blob, and exceeding the
@@ -74,7 +75,7 @@ export interface WrittenPiece extends PieceContent {
 }
 
 /** A handle to a blob. One blob may have many handles. */
-export interface HeldBlob {
+export interface HeldBlob extends HasHasher {
   readonly digest: Digest;
   readonly bytes: number;
   /** The stored pieces, updated by `write`. Callers must not modify it. */
@@ -90,6 +91,11 @@ export interface HeldBlob {
   readonly corruptions?: ReadonlyMap<PieceIndex, number> | undefined;
   /** Checks pieces as `read` does, for a caller that reads `file` itself. */
   check(pieces: PieceRun): Promise<void>;
+  /**
+   * For a blob whose pieces are sent unchecked: compares them with their hashes. Returns false if the
+   * blob is damaged, which its store cannot repair. Never rejects.
+   */
+  recheck?(pieces: Iterable<PieceIndex>): Promise<boolean>;
   /** Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts. */
   writeWith(
     piece: PieceIndex,
@@ -119,10 +125,7 @@ export interface HeldBlob {
    * false. A file has no digest, so it passes once it is complete.
    */
   prove(): Promise<boolean>;
-  /**
-   * Hashes the stored start of the blob in the background, which leaves less for `prove`. If `written`
-   * comes next, it is hashed during the call, and need not be read again.
-   */
+  /** Hashes the stored start of the blob in the background, ahead of `prove`. It ignores `written`. */
   advanceDigest(written?: WrittenPiece): void;
   /** Records that a complete blob's piece hashes are known to be those of its digest. */
   markVerified(): Promise<void>;

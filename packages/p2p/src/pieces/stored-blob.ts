@@ -8,13 +8,28 @@
 
 import { assert, IoError, type Log } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
-import { type Digest, pieceBytes, pieceCount, pieceIndexAt, pieceRange } from "@sampan/oci/model";
+import {
+  type ByteRange,
+  type Digest,
+  pieceBytes,
+  pieceCount,
+  pieceIndexAt,
+  pieceRange,
+} from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
+import {
+  type Hasher,
+  hasherOf,
+  type MarkKind,
+  markAt,
+  type Payload,
+  piecesPerCall,
+} from "../hashing/hasher.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Space } from "./backend.ts";
 import { DigestCheck } from "./digest-check.ts";
-import { checksumMark, isHash, isMarkOf, markBytes } from "./piece-mark.ts";
-import type { DataFile, WrittenPiece } from "./piece-store.ts";
+import { isHash, markBytes } from "./piece-mark.ts";
+import type { DataFile } from "./piece-store.ts";
 
 /** If a linked file changes during this many checks in a row, the store moves to a copy. */
 const passesMax = 8;
@@ -34,8 +49,6 @@ export class StoredBlob {
   #unchecked: PieceSet;
   /** The file's stamp when that set was made. Null while pieces are being written. */
   #stamp: string | null = null;
-  /** A spare buffer for those checks. */
-  #buffer: WeakRef<Buffer> | null = null;
   readonly #writes = new SingleFlight<PieceIndex, void>();
   #digestCheck: DigestCheck | null;
   #working = 0;
@@ -63,6 +76,10 @@ export class StoredBlob {
 
   get file(): DataFile | null {
     return this.#space.file;
+  }
+
+  get hasher(): Hasher {
+    return hasherOf(this.#space);
   }
 
   addNote(note: string): Promise<void> {
@@ -113,9 +130,12 @@ export class StoredBlob {
     const { start, end } = pieceRange(this.bytes, piece);
     assert(content.byteLength === end - start, `piece ${piece} must have ${end - start} bytes`);
     assert(hash === null || hash.byteLength === markBytes, "a piece hash must be a SHA-256");
-    return this.#store(piece, hash ?? checksumMark(content), () =>
-      this.#space.write(content, start),
-    );
+    // A mark of zeros already counts as a checksum, and is filled in before it is recorded.
+    const mark = hash ?? new Uint8Array(markBytes);
+    return this.#store(piece, mark, async () => {
+      await this.#space.write(content, start);
+      if (hash === null) mark.set(await this.hasher.marks(content, content.length, "crc32"));
+    });
   }
 
   writeWith(
@@ -128,14 +148,8 @@ export class StoredBlob {
     return this.#store(piece, mark, () => write(file.fd));
   }
 
-  advanceDigest(written?: WrittenPiece): void {
-    if (this.proved) return;
-    // Another writer may have stored the piece first, with other content.
-    const mark = written && this.#mark(written.piece);
-    if (mark && written.hash !== null && Buffer.compare(mark, written.hash) === 0) {
-      this.#digestCheck?.take(written.content, pieceRange(this.bytes, written.piece).start);
-    }
-    this.#digestCheck?.advance();
+  advanceDigest(): void {
+    if (!this.proved) this.#digestCheck?.advance();
   }
 
   markVerified(): Promise<void> {
@@ -235,33 +249,63 @@ export class StoredBlob {
     }
   }
 
+  async #scanForDigest(range: ByteRange, hash: (payload: Payload) => Promise<void>): Promise<void> {
+    this.#noticeChange();
+    const before = this.#unchecked;
+    const end = pieceIndexAt(this.bytes, range.end - 1) + 1;
+    await this.#checkRun(pieceIndexAt(this.bytes, range.start), end);
+    await this.#scan(range, hash);
+    this.#noticeChange();
+    // The digest cannot give back bytes that may have changed, so it starts again.
+    if (before !== this.#unchecked) this.#digestCheck = this.#newDigestCheck();
+  }
+
+  async #scan<Value>(range: ByteRange, hash: (payload: Payload) => Promise<Value>): Promise<Value> {
+    if (this.#space.scan) return await this.#space.scan(range, hash);
+    const content = Buffer.allocUnsafe(range.end - range.start);
+    await this.#space.read(content, range.start);
+    return await hash(content);
+  }
+
   async #checkRun(first: PieceIndex, end: PieceIndex): Promise<void> {
     this.#refuseWrong();
     const wasFull = this.have.isFull;
     for (let piece = first; piece < end; piece++) {
-      while (this.#unchecked.has(piece)) await this.#check(piece);
+      while (this.#unchecked.has(piece)) await this.#check(piece, end);
     }
     if (this.have.firstMissing(first) >= end) return;
     // Find the other corrupt pieces too, so that one repair replaces them all.
-    if (wasFull) for (const piece of this.#unchecked) await this.#check(piece);
+    for (let piece = 0; wasFull && piece < this.have.length; piece++) {
+      if (this.#unchecked.has(piece)) await this.#check(piece, this.have.length);
+    }
     // The run may have been repaired meanwhile.
     const missing = this.have.firstMissing(first);
     if (missing < end) throw this.#missing(missing);
   }
 
-  async #check(piece: PieceIndex): Promise<void> {
+  /** Checks an unchecked piece, and those up to `endMax` that fit in the same call of the hasher. */
+  async #check(first: PieceIndex, endMax: PieceIndex): Promise<void> {
+    const { bytes, hasher } = this;
     const unchecked = this.#unchecked;
-    const { start, end } = pieceRange(this.bytes, piece);
-    const buffer = this.#buffer?.deref() ?? Buffer.allocUnsafe(pieceBytes(this.bytes));
-    this.#buffer = null;
-    const content = buffer.subarray(0, end - start);
-    await this.#space.read(content, start);
-    // Another reader may have checked the piece meanwhile, and it may have been replaced.
-    const mark = unchecked.has(piece) ? this.#mark(piece) : null;
-    const isIntact = mark === null || isMarkOf(mark, content);
-    this.#buffer = new WeakRef(buffer);
-    if (isIntact) unchecked.delete(piece);
-    else await this.#dropCorrupt(piece);
+    const kind = this.#kindOf(first);
+    const limit = Math.min(endMax, first + piecesPerCall(bytes));
+    let end = first + 1;
+    while (end < limit && unchecked.has(end) && this.#kindOf(end) === kind) end++;
+    const range = { start: pieceRange(bytes, first).start, end: pieceRange(bytes, end - 1).end };
+    const found = await this.#scan(range, (run) => hasher.marks(run, pieceBytes(bytes), kind));
+    for (let piece = first; piece < end; piece++) {
+      // Another reader may have checked the piece meanwhile, and it may have been replaced.
+      const mark = unchecked.has(piece) ? this.#mark(piece) : null;
+      // If the piece has gained a hash, the caller checks it again.
+      if (mark !== null && this.#kindOf(piece) !== kind) continue;
+      const isIntact = mark === null || Buffer.compare(mark, markAt(found, piece - first)) === 0;
+      if (isIntact) unchecked.delete(piece);
+      else await this.#dropCorrupt(piece);
+    }
+  }
+
+  #kindOf(piece: PieceIndex): MarkKind {
+    return this.hash(piece) === null ? "crc32" : "sha256";
   }
 
   async #dropCorrupt(piece: PieceIndex): Promise<void> {
@@ -297,6 +341,9 @@ export class StoredBlob {
       bytes: this.bytes,
       has: (piece) => this.#onIdle === null && this.have.has(piece),
       read: (into, position) => this.#work(() => this.#readChecked(into, position)),
+      hasher: this.hasher,
+      scan:
+        this.#space.scan && ((range, hash) => this.#work(() => this.#scanForDigest(range, hash))),
     });
   }
 }

@@ -68,6 +68,10 @@ export class RuntimeStore implements PieceStore {
     this.#listing = new Listing(env, options.directory);
   }
 
+  get hasher(): PieceStore["hasher"] {
+    return this.#cache.hasher;
+  }
+
   get usage(): CacheUsage {
     return this.#cache.usage;
   }

@@ -1,19 +1,20 @@
 // One blob in the container runtime's content store, opened for reading.
 
-import { createHash } from "node:crypto";
 import { constants, fstatSync, type Stats } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { IoError } from "@sampan/env";
-import { type Digest, digestHex, pieceBytes, pieceCount, pieceRange } from "@sampan/oci/model";
+import { type ByteRange, type Digest, pieceBytes, pieceHashBytes } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
+import { type Hasher, markAt, type Payload, piecesPerCall, readFully } from "../hashing/hasher.ts";
+import { threadHasher } from "../hashing/thread-hasher.ts";
 import type { Space } from "../pieces/backend.ts";
 import { explained } from "../pieces/file-space.ts";
-import { checksumMark } from "../pieces/piece-mark.ts";
 
 /** Without O_NONBLOCK, opening a named pipe would wait for a writer. */
 const openFlags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
 export class StoreFile implements Space {
+  readonly hasher: Hasher = threadHasher();
   readonly found = new Map<PieceIndex, Uint8Array>();
   readonly foundProved = true;
   /** The descriptor is not handed out, so nothing can write to the file or link it. */
@@ -49,20 +50,19 @@ export class StoreFile implements Space {
     return (this.#status()?.nlink ?? 0) === 0;
   }
 
-  async read(into: Uint8Array, position: number): Promise<void> {
+  read(into: Uint8Array, position: number): Promise<void> {
+    return this.#reading(async () => {
+      if ((await readFully(this.#data, into, position)) < into.length) throw this.#damaged();
+    });
+  }
+
+  scan<Value>(range: ByteRange, hash: (payload: Payload) => Promise<Value>): Promise<Value> {
+    return this.#reading(() => hash({ ...range, file: this.#data }));
+  }
+
+  async #reading<Value>(read: () => Promise<Value>): Promise<Value> {
     try {
-      await explained(`read ${this.#digest}`, async () => {
-        for (let done = 0; done < into.length; ) {
-          const { bytesRead } = await this.#data.read(
-            into,
-            done,
-            into.length - done,
-            position + done,
-          );
-          if (bytesRead === 0) throw this.#damaged();
-          done += bytesRead;
-        }
-      });
+      return await explained(`read ${this.#digest}`, read);
     } catch (error) {
       this.isDamaged = true;
       throw error;
@@ -109,17 +109,23 @@ export class StoreFile implements Space {
   async #verify(bytes: number, signal: AbortSignal): Promise<void> {
     const found = await this.#data.stat();
     if (!found.isFile() || found.size !== bytes) throw this.#damaged();
-    const hash = createHash("sha256");
-    const buffer = Buffer.allocUnsafe(pieceBytes(bytes));
-    for (let piece = 0; piece < pieceCount(bytes); piece++) {
+    const digester = this.hasher.digester("sha256");
+    const size = pieceBytes(bytes);
+    // Both use one read, because the file could change between two.
+    const buffer = Buffer.allocUnsafe(Math.min(piecesPerCall(bytes) * size, bytes));
+    for (let start = 0; start < bytes; start += buffer.length) {
       signal.throwIfAborted();
-      const { start, end } = pieceRange(bytes, piece);
-      const content = buffer.subarray(0, end - start);
+      const content = buffer.subarray(0, bytes - start);
       await this.read(content, start);
-      hash.update(content);
-      this.found.set(piece, checksumMark(content));
+      const [marks] = await Promise.all([
+        this.hasher.marks(content, size, "crc32"),
+        digester.update(content),
+      ]);
+      for (let at = 0; at < marks.length / pieceHashBytes; at++) {
+        this.found.set(start / size + at, markAt(marks, at));
+      }
     }
-    if (hash.digest("hex") !== digestHex(this.#digest)) throw this.#damaged();
+    if (digester.finish() !== this.#digest) throw this.#damaged();
   }
 
   /** The code is not `corrupt`, which would start a repair. */

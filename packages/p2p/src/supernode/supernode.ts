@@ -19,6 +19,7 @@ import { createMesh } from "../core/index.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { createExchange } from "../exchange/mesh-exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
+import { hasherOf } from "../hashing/hasher.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
 import { recognizingOwnTickets } from "../identity/signing.ts";
 import { isCacheFull } from "../pieces/disk-room.ts";
@@ -129,7 +130,7 @@ export function createSupernode(
   const evictions = createEvictionNotices(env.clock, links, deps.evicted);
   const holders = new Holders(env, (digest) => exchange.claimants(digest));
   const search = new SeederSearch(env.clock);
-  const heldLayers = new HeldLayers(env, holders, search);
+  const heldLayers = new HeldLayers(env, holders, search, hasherOf(deps.pieces));
   const { signer, verifier } = recognizingOwnTickets(deps);
   const activity = new Activity(env.clock);
   const lostAgents = new LostAgents(env.clock, deps.node, deps.agentPulls);

@@ -215,11 +215,7 @@ export async function runRegistry(
     // The supernode starts last, so that the registry does not wait for its keys and cache.
     const { listen, adminListen } = ports.value;
     const beside = role.withSupernode
-      ? await startSupernode(
-          env,
-          { ...role, local: local.value, blobs, listen, epoch: registry.epoch },
-          closers,
-        )
+      ? await startSupernode(env, { ...role, local: local.value, blobs, listen, registry }, closers)
       : ok(null);
     if (!beside.ok) return beside;
     const supernode = beside.value;

@@ -2,7 +2,7 @@
 // with a token and receives a blob that it may read, and none that it may not.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -11,7 +11,7 @@ import { computeDigest, type Digest, mediaTypes, parseRepositoryName } from "@sa
 import { bytesSource, createRemote } from "@sampan/oci/remote";
 import { buildImage, content as contentOf } from "@sampan/oci/testing";
 import { createMesh } from "@sampan/p2p/core";
-import { createExchange, type Exchange } from "@sampan/p2p/exchange";
+import { createExchange, type Exchange, type Membership } from "@sampan/p2p/exchange";
 import { joinCluster } from "@sampan/p2p/identity";
 import { createMemoryPieces } from "@sampan/p2p/pieces";
 import { createRegistrySource } from "@sampan/p2p/source";
@@ -284,27 +284,100 @@ test("a range of the registry's blob has only its pieces hashed", async (context
   equal(await membership.complete, true);
 });
 
-test("a blob file that was damaged after its push gets no signed digest", async (context) => {
-  const world = await start(context);
-  const content = Buffer.alloc(2_200_000, "layer");
-  const digest = await push(world, content);
-  for (const name of await readdir(world.directory, { recursive: true })) {
-    const path = join(world.directory, name);
-    const bytes = (await stat(path).catch(() => null))?.size;
-    if (bytes !== content.length) continue;
-    await rm(path);
-    await writeFile(path, content.fill(0, 0, 1));
-  }
-  const node = await joinWith(context, world);
+async function download(world: World, node: Node, digest: Digest): Promise<Membership> {
   const registry = world.registry.host;
   const found = await node.find({ registry, repository: "team/app", digest, credential: basic });
   ok(found.type === "found", JSON.stringify(found));
   const held = await node.pieces.open(digest, found.bytes);
-  const membership = node.exchange.enter({ held, ticket: found.ticket, shared: true });
-  // An on-demand download gets signed piece hashes even if it is the only one.
-  membership.wantOnly({ first: 0, count: held.have.length });
-  equal(await membership.complete, false);
+  return node.exchange.enter({ held, ticket: found.ticket, shared: true });
+}
+
+async function statusOf(
+  world: World,
+  path: string,
+  cacheControl = "only-if-cached",
+): Promise<number> {
+  const headers = { authorization: basic, "cache-control": cacheControl };
+  const response = await fetch(new URL(`/v2/team/app/${path}`, world.registry), { headers });
+  await response.body?.cancel();
+  return response.status;
+}
+
+/** By default this only waits, and does not make the registry compute the list. */
+async function awaitList(world: World, digest: Digest, cacheControl?: string): Promise<void> {
+  while ((await statusOf(world, `_sampan/pieces/${digest}`, cacheControl)) !== 200);
+}
+
+/** Overwrites the blob file of this size in place. */
+async function overwrite(world: World, bytes: number, content: Uint8Array): Promise<void> {
+  for (const name of await readdir(world.directory, { recursive: true })) {
+    const path = join(world.directory, name);
+    if ((await stat(path).catch(() => null))?.size !== bytes) continue;
+    await chmod(path, 0o600);
+    await writeFile(path, content);
+  }
+}
+
+test("the first pull of a layer without a list leaves one in the registry", async (context) => {
+  const world = await start(context);
+  const digest = await push(world, Buffer.alloc(2_200_000, "layer"));
+  const { complete, held } = await download(world, await joinWith(context, world), digest);
+  equal(await complete, true);
+  ok([...held.have].every((piece) => held.hash(piece) !== null));
+  await awaitList(world, digest);
 });
+
+test("with an agent connected, a layer is hashed before its pull and signed once", async (context) => {
+  const world = await start(context);
+  const layer = contentOf(mediaTypes.ociLayer, env.random.bytes(5_000_000));
+  const { config, manifest } = buildImage([{ ...layer, diffId: layer.digest }]);
+  for (const { bytes } of [layer, config]) await push(world, bytes);
+  await fetch(new URL("/v2/team/app/manifests/v1", world.registry), {
+    method: "PUT",
+    headers: { authorization: basic, "content-type": mediaTypes.ociManifest },
+    body: manifest.bytes,
+  });
+  const node = await joinWith(context, world);
+  await awaitList(world, layer.digest);
+  const membership = await download(world, node, layer.digest);
+  membership.wantOnly({ first: 70, count: 1 });
+  await membership.wait(70, context.signal);
+  membership.wantAll();
+  equal(await membership.complete, true);
+  equal(membership.signedHashes.length, 1);
+  const status = (await (await fetch(`${world.admin}/swarms`)).json()) as SupernodeStatus;
+  equal(status.swarms[0]?.sourceCopies, 0);
+});
+
+for (const when of ["changed before", "changed after", "truncated after"]) {
+  test(`a blob file that is ${when} its hashing ends the pull, until it is pushed again`, async (context) => {
+    const world = await start(context);
+    const content = Buffer.alloc(2_200_000, "layer");
+    const digest = await push(world, content);
+    const node = await joinWith(context, world);
+    if (when !== "changed before") {
+      await awaitList(world, digest, "no-cache");
+      await node.find({
+        registry: world.registry.host,
+        repository: "team/app",
+        digest,
+        credential: basic,
+      });
+    }
+    const changed = Buffer.from(content).fill(0, 2_000_000, 2_000_001);
+    await overwrite(
+      world,
+      content.length,
+      when === "truncated after" ? content.subarray(0, -1) : changed,
+    );
+    equal(await (await download(world, node, digest)).complete, false);
+    while ((await statusOf(world, `blobs/${digest}`)) === 200);
+    equal(await statusOf(world, `_sampan/pieces/${digest}`), 404);
+
+    await push(world, content);
+    equal(await (await download(world, node, digest)).complete, true);
+  });
+}
 
 test("a preheat policy loads a private image through the built-in supernode", async (context) => {
   const world = await start(context);

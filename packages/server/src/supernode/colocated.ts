@@ -3,11 +3,11 @@
 
 import { hostname, networkInterfaces } from "node:os";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import type { NodeEnv } from "@sampan/env/node";
-import type { Digest } from "@sampan/oci/model";
 import { createRegistrySource, type LoginGrants, withLoginVerdicts } from "@sampan/p2p/source";
+import type { Registry } from "@sampan/registry";
 import type { BlobStore } from "@sampan/registry/blobs";
-import { reportSuspect } from "@sampan/registry/meta";
 import { Closers } from "../closers.ts";
 import { type Address, type Config, localUrl, schemeOf } from "../config/config.ts";
 import type { Records } from "../storage/records.ts";
@@ -22,7 +22,7 @@ export interface ColocatedDeps {
   readonly version: string;
   readonly local: Records;
   readonly blobs: BlobStore;
-  readonly epoch: () => string | null;
+  readonly registry: Pick<Registry, "epoch" | "pieceLists">;
   /** The registry's bound address. */
   readonly listen: Address;
 }
@@ -30,6 +30,8 @@ export interface ColocatedDeps {
 /** Limits for requests to the registry in the same process. */
 const ownStallMs = 15_000;
 const ownConnectionsMax = 256;
+/** The registry is reminded this often that agents are connected. */
+const remindMs = 60_000;
 
 /** Returns null if the supernode is off or was skipped. The error is one line for the operator. */
 export async function openColocatedSupernode(
@@ -42,6 +44,10 @@ export async function openColocatedSupernode(
   const isAuto = config.supernodeListen === "auto" && config.preheatListen === null;
   const own = new Closers(env.log);
   const { directory } = local;
+  const expectPulls = (): void => {
+    // The supernode reads a remote blob store like any other registry, and hashes what arrives.
+    if (parts.blobs.isRemote !== true) parts.registry.pieceLists.expectPulls();
+  };
   try {
     const supernode = await openSupernode(
       env,
@@ -51,11 +57,20 @@ export async function openColocatedSupernode(
         version: parts.version,
         listen: listenAddress(config, listen),
         compose: (outside, grants) => withOwnBlobs(env, { parts, outside, grants }, own),
+        onAgent: expectPulls,
       },
       own,
     );
     closers.add("supernode", () => own.close());
-    return ok(supernode);
+    const remind = async (signal: AbortSignal): Promise<void> => {
+      while (await sleepUnlessAborted(env.clock, remindMs, signal)) {
+        if (supernode.nodes().length > 0) expectPulls();
+      }
+    };
+    const run = async (signal: AbortSignal): Promise<void> => {
+      await Promise.all([supernode.run(signal), remind(signal)]);
+    };
+    return ok({ ...supernode, run });
   } catch (error) {
     await own.close();
     const what = `cannot start the supernode: ${errorMessage(error)}`;
@@ -99,13 +114,13 @@ function withOwnBlobs(
   const deps = {
     store: local.store,
     blobs,
-    report: (digest: Digest) => reportSuspect(env, { store: local.store, blobs }, digest),
+    lists: parts.registry.pieceLists,
     own: withLoginVerdicts(env.clock, own, grants),
     others: outside.source,
     pieces: outside.pieces,
     isOwn: (registry: string) => names.has(registry.toLowerCase()),
   };
-  const epochOf = (registry: string) => (deps.isOwn(registry) ? parts.epoch() : null);
+  const epochOf = (registry: string) => (deps.isOwn(registry) ? parts.registry.epoch() : null);
   return { source: { ...createOwnSource(deps), epochOf }, pieces: createOwnPieces(env, deps) };
 }
 

@@ -49,6 +49,8 @@ export interface SupernodeDeps {
   readonly listen: Address;
   /** Wraps the source and the cache to serve the local registry's blobs. Null if standalone. */
   readonly compose: ((outside: SupernodeStores, grants: LoginGrants) => SupernodeStores) | null;
+  /** Called when an agent connects. */
+  readonly onAgent?: () => void;
 }
 
 export interface SupernodeStores {
@@ -144,6 +146,7 @@ export async function openSupernode(
   const onLink = (link: Link): void => {
     keys.accept(link);
     supernode.accept(link);
+    if (link.role !== "supernode") parts.onAgent?.();
   };
   const server = await createLinkServer(
     env,

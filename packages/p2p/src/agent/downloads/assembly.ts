@@ -4,6 +4,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import { pieceRange } from "@sampan/oci/model";
+import { hashPieces } from "../../hashing/hasher.ts";
 import { cutIntoPieces } from "../../source/piece-cutter.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { Download } from "./download.ts";
@@ -71,10 +72,12 @@ async function copySegments(
     chunks(),
     { bytes, first, count: have.length - first },
     async (piece, content) => {
+      // Hashing comes first, so that no piece arrives between the test below and the write.
+      const hash = await hashPieces(membership.held, content);
       signal.throwIfAborted();
       const { end } = pieceRange(bytes, piece);
       if (have.has(piece)) foreignEnd = end;
-      await membership.fromSource(piece, content, true);
+      await membership.fromSource(piece, content, true, hash);
       for (const [segment, offset] of pending) {
         if (offset + segment.bytes > end) continue;
         pending.delete(segment);

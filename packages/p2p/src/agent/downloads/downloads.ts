@@ -75,7 +75,7 @@ export class Downloads {
     this.#deps = deps;
     this.#denylist = new SourceDenylist(env.clock);
     this.#admissions = new Admissions(env, deps.source);
-    this.lists = new PieceLists(env.clock, deps.source);
+    this.lists = new PieceLists(env.clock, deps.source, deps.store.hasher);
   }
 
   [Symbol.iterator](): IterableIterator<Download> {

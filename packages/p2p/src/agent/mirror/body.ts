@@ -6,24 +6,18 @@
 // wrong content never completes. The client of a closed range cannot check the digest, so it gets
 // verified bytes, or else what its own registry sends for that request (ADR 0048).
 
-import { createHash } from "node:crypto";
 import { assert, type Env, errorCode, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import { type MemoryGrant, memoryBudget } from "@sampan/env/memory";
 import { pacingBytes, sendfileBytesMin } from "@sampan/env/sendfile";
-import {
-  type ByteRange,
-  createDigester,
-  type Digest,
-  digestAlgorithm,
-  pieceRange,
-} from "@sampan/oci/model";
+import { type ByteRange, type Digest, digestAlgorithm, pieceRange } from "@sampan/oci/model";
 import type { Verdict } from "../../core/blob-access.ts";
 import type { PieceIndex } from "../../core/index.ts";
 import { piecesOf } from "../../core/runs.ts";
 import type { Membership } from "../../exchange/exchange.ts";
 import { isListed } from "../../exchange/signed-hashes.ts";
 import { SourceWait, waitOf } from "../../files/waits.ts";
+import { hasherOf, hashPieces } from "../../hashing/hasher.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
 import type { Refusal, Source } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
@@ -44,7 +38,7 @@ export interface BodyDeps {
   >;
   readonly segments: Pick<Segments, "parts" | "reportMismatch">;
   readonly source: Pick<Source, "read">;
-  readonly store: Pick<PieceStore, "find">;
+  readonly store: Pick<PieceStore, "find" | "hasher">;
   readonly hasSupernode: () => boolean;
 }
 
@@ -313,9 +307,7 @@ async function requireListed(
   const { held } = membership;
   const hashOf = async (piece: PieceIndex): Promise<Uint8Array> => {
     const { start, end } = pieceRange(held.bytes, piece);
-    return createHash("sha256")
-      .update(await held.read(start, end))
-      .digest();
+    return await hashPieces(held, await held.read(start, end));
   };
   for (const piece of piecesOf(runOf(held.bytes, range))) {
     if (hashes === null && !membership.isWithheld(piece)) continue;
@@ -359,14 +351,14 @@ async function* verifyRest(
   { sent, onMismatch }: { readonly sent: number; onMismatch?(): void },
   rest: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const digester = createDigester(digestAlgorithm(digest));
+  const digester = hasherOf(store).digester(digestAlgorithm(digest));
   if (sent > 0) {
     const held = await store.find(digest);
     try {
       if (held?.bytes !== range.end) throw new IoError("forgotten", `${digest} left the cache`);
       const buffer = Buffer.allocUnsafe(chunkBytes);
       for (let at = 0; at < sent; at += chunkBytes) {
-        digester.update(await held.read(at, Math.min(at + chunkBytes, sent), buffer));
+        await digester.update(await held.read(at, Math.min(at + chunkBytes, sent), buffer));
       }
     } finally {
       held?.release();
@@ -374,7 +366,7 @@ async function* verifyRest(
   }
   let position = sent;
   for await (const chunk of rest) {
-    digester.update(chunk);
+    await digester.update(chunk);
     position += chunk.length;
     if (position === range.end && digester.finish() !== digest) {
       onMismatch?.();

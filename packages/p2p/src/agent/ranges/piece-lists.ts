@@ -1,19 +1,13 @@
 // Reads ranges of a layer outside its swarm. Their client cannot check the digest, so each piece is checked
 // against a list of hashes: one that this node has, the registry's, or one from a read of the whole layer.
 
-import { createHash } from "node:crypto";
 import { type Clock, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight, unlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import {
-  type ByteRange,
-  createDigester,
-  createPieceHasher,
-  digestAlgorithm,
-  pieceIndexAt,
-  pieceRange,
-} from "@sampan/oci/model";
+import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import { isListed } from "../../exchange/signed-hashes.ts";
+import { type Hasher, hashPieces } from "../../hashing/hasher.ts";
+import { ListHasher } from "../../hashing/list-hasher.ts";
 import { type FoundBlob, pendingMsMax, type Refusal, type Source } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import { callerKey } from "../access/permissions.ts";
@@ -38,6 +32,7 @@ export const verifyingMs = 120_000;
 
 export class PieceLists {
   readonly #clock: Clock;
+  readonly #hasher: Hasher | undefined;
   readonly #source: Pick<Source, "find" | "pieceHashes">;
   readonly #lists: BoundedCache<string, Known>;
   /** When the wait for each pending list ends. A client that hangs up and asks again continues it. */
@@ -47,7 +42,8 @@ export class PieceLists {
   readonly #asking = new SingleFlight<string, Result<Uint8Array | null, Refusal>>();
   readonly #computing = new SingleFlight<string, Uint8Array>();
 
-  constructor(clock: Clock, source: Pick<Source, "find" | "pieceHashes">) {
+  constructor(clock: Clock, source: Pick<Source, "find" | "pieceHashes">, hasher?: Hasher) {
+    this.#hasher = hasher;
     this.#clock = clock;
     this.#source = source;
     this.#deadlines = new BoundedCache<string, number>({ clock, max: listsMax });
@@ -129,17 +125,15 @@ export class PieceLists {
     const { bytes, wanted } = layer;
     const key = keyOf(wanted);
     const stream = async (until: AbortSignal): Promise<Uint8Array> => {
-      const digester = createDigester(digestAlgorithm(wanted.digest));
-      const hasher = createPieceHasher(bytes);
+      const list = new ListHasher({ bytes, digest: wanted.digest, hasher: this.#hasher });
       for await (const chunk of layer.read({ start: 0, end: bytes }, until)) {
-        digester.update(chunk);
-        hasher.update(chunk);
+        await list.update(chunk);
       }
-      if (digester.finish() !== wanted.digest) {
+      const hashes = list.finish();
+      if (hashes === null) {
         this.#lists.set(key, "wrong", rememberMs);
         throw mismatch(wanted);
       }
-      const hashes = hasher.finish();
       this.add(wanted, hashes);
       return hashes;
     };
@@ -169,7 +163,8 @@ export class PieceLists {
         at += part.length;
         filled += part.length;
         if (filled < content.length) break;
-        if (!isListed(hashes, piece.index, createHash("sha256").update(content).digest())) {
+        const hash = await hashPieces({ bytes, hasher: this.#hasher }, content);
+        if (!isListed(hashes, piece.index, hash)) {
           const what = `piece ${piece.index} of ${wanted.digest}`;
           throw new IoError(
             "digest-mismatch",

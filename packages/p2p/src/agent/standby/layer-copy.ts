@@ -4,9 +4,10 @@
 
 import { IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
-import { createDigester, digestAlgorithm, pieceBytes, pieceRange } from "@sampan/oci/model";
+import { digestAlgorithm, pieceBytes, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../../core/index.ts";
 import type { Membership } from "../../exchange/exchange.ts";
+import { hasherOf } from "../../hashing/hasher.ts";
 import type { HeldBlob } from "../../pieces/piece-store.ts";
 import { holderLimits } from "../../wire/holder-messages.ts";
 import type { Link } from "../../wire/link.ts";
@@ -38,7 +39,7 @@ export async function copyLayer(
   const piecesAhead = Math.ceil(readAheadBytes / pieceBytes(bytes));
   const unverified = await deps.downloads.openScratch(bytes);
   try {
-    const digester = createDigester(digestAlgorithm(digest));
+    const digester = hasherOf(unverified).digester(digestAlgorithm(digest));
     const requested = new Map<PieceIndex, Promise<Uint8Array | null>>();
     for (let piece = 0, next = 0; piece < have.length; piece++) {
       for (; next <= piece + piecesAhead && next < have.length; next++) {
@@ -50,7 +51,7 @@ export async function copyLayer(
       );
       if (content === null)
         throw new IoError("interrupted", `the neighbour did not send piece ${piece}`);
-      digester.update(content);
+      await digester.update(content);
       if (requested.delete(piece)) await unverified.write(piece, content, null);
       copy.onProgress(content.length);
     }

@@ -3,10 +3,10 @@
 // content that it lacks. A registry that has the blob can serve any range of it. One that can guess
 // parts, as of a layer that is mostly zeros, must not pass by retrying.
 
-import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
-import { digestAlgorithm, digestHex } from "@sampan/oci/model";
+import { digestAlgorithm } from "@sampan/oci/model";
 import type { Membership } from "../../exchange/exchange.ts";
+import { hasherOf } from "../../hashing/hasher.ts";
 import { givesSameParts } from "../../source/same-parts.ts";
 import type { Source } from "../../source/source.ts";
 import { isFileId } from "../../wire/file-id.ts";
@@ -143,9 +143,9 @@ export class PossessionCheck {
       const { bytes, digest } = this.#deps.membership.held;
       const read = await this.#deps.source.read(caller, { start: 0, end: bytes }, this.#signal);
       if (!read.ok) return false;
-      const hash = createHash(digestAlgorithm(digest));
-      for await (const part of read.value) hash.update(part);
-      return hash.digest("hex") === digestHex(digest);
+      const digester = hasherOf(this.#deps.membership.held).digester(digestAlgorithm(digest));
+      for await (const part of read.value) await digester.update(part);
+      return digester.finish() === digest;
     } finally {
       this.#isReadingWhole = false;
     }

@@ -4,21 +4,20 @@
 // supernode streams the layer once and computes the list itself, so that the digest decides. No wanted
 // piece is stored before there is a list, or before the whole layer is being stored.
 
-import { createHash } from "node:crypto";
 import { type Env, errorMessage, IoError, withAnySignal } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
-import { createDigester, createPieceHasher, digestAlgorithm } from "@sampan/oci/model";
+import { pieceHashBytes } from "@sampan/oci/model";
 import type { PieceIndex } from "../../core/index.ts";
 import { isListed } from "../../exchange/signed-hashes.ts";
+import { hashPieces, markAt } from "../../hashing/hasher.ts";
+import { ListHasher } from "../../hashing/list-hasher.ts";
 import type { HeldBlob } from "../../pieces/piece-store.ts";
 import { pendingMsMax, type Source } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import type { Callers } from "../access/callers.ts";
 import type { ReadSlots } from "./read-slots.ts";
 
-/** The co-located registry's pieces wait this long for its list. */
-const storedListMs = 2_000;
 const askEveryMs = 1_000;
 /** Failed requests in a row, for the list or for the layer, before the attempt ends. */
 const failuresMax = 3;
@@ -51,10 +50,9 @@ export interface PieceCheckDeps {
 
 /** Returns true if every stored piece has the listed hash. */
 function matchesList(held: HeldBlob, hashes: Uint8Array): boolean {
-  // Only a piece of the co-located registry is stored without its hash.
   return [...held.have].every((piece) => {
     const hash = held.hash(piece);
-    return hash === null ? held.proved : isListed(hashes, piece, hash);
+    return hash !== null && isListed(hashes, piece, hash);
   });
 }
 
@@ -113,10 +111,7 @@ export class PieceCheck {
     this.#hasBegun = true;
     this.#isAsking = true;
     const { held, readAll } = this.#deps;
-    // The co-located registry has verified its blobs, so its list only detects a damaged file.
-    const timer = held.proved ? this.#env.clock.timer(storedListMs, this.release) : null;
     void this.#askRegistry().then(async (hashes) => {
-      timer?.cancel();
       this.#isAsking = false;
       if (hashes !== null) this.#take({ hashes, isVerified: false });
       else if (held.proved || this.#signal.aborted || (await readAll())) this.release();
@@ -124,17 +119,22 @@ export class PieceCheck {
     });
   }
 
-  /** Stores the piece, unless the list has another hash for it. Then it throws IoError `corrupt`. */
-  async store(piece: PieceIndex, content: Uint8Array, write: () => Promise<void>): Promise<void> {
+  /** Hashes and writes a run. Throws IoError `corrupt` if the list has another hash for one of its pieces. */
+  async store(
+    first: PieceIndex,
+    run: Uint8Array,
+    write: (hashes: Uint8Array) => Promise<void>,
+  ): Promise<void> {
+    const hashes = await hashPieces(this.#deps.held, run);
     const list = this.#list;
-    const isRight =
-      list === null || isListed(list.hashes, piece, createHash("sha256").update(content).digest());
-    if (!isRight) {
+    for (let at = 0; list !== null && at < hashes.length / pieceHashBytes; at++) {
+      const piece = first + at;
+      if (isListed(list.hashes, piece, markAt(hashes, at))) continue;
       // One mismatch may be a fault in transit.
       if (++this.#mismatches > 1 && !list.isVerified) this.#stream();
       throw new IoError("corrupt", `piece ${piece} does not match the registry's hash`);
     }
-    await write();
+    await write(hashes);
     if (this.#list !== list && this.#list !== null) this.#take(this.#list);
   }
 
@@ -152,7 +152,7 @@ export class PieceCheck {
   async #askRegistry(): Promise<Uint8Array | null> {
     const { callers, held, isOffered, source } = this.#deps;
     const { clock } = this.#env;
-    const request = { bytes: held.bytes, onlyStored: held.proved };
+    const request = { bytes: held.bytes };
     const deadline = clock.monotonic() + pendingMsMax(held.bytes);
     for (let failures = 0; isOffered && failures < failuresMax && clock.monotonic() < deadline; ) {
       const caller = callers.latest;
@@ -191,16 +191,14 @@ export class PieceCheck {
     const { callers, held } = this.#deps;
     const { clock, log, random } = this.#env;
     const { bytes, digest } = held;
-    const digester = createDigester(digestAlgorithm(digest));
-    const hasher = createPieceHasher(bytes);
+    const hasher = new ListHasher(held);
     let position = 0;
     for (let failures = 0; position < bytes; ) {
       const caller = callers.latest;
       if (caller === null || failures === failuresMax || this.#signal.aborted) return "failed";
       try {
-        await this.#readFrom(caller, position, (chunk) => {
-          digester.update(chunk);
-          hasher.update(chunk);
+        await this.#readFrom(caller, position, async (chunk) => {
+          await hasher.update(chunk);
           position += chunk.length;
           failures = 0;
           this.progress++;
@@ -212,14 +210,14 @@ export class PieceCheck {
         await sleepUnlessAborted(clock, pauseMs, this.#signal);
       }
     }
-    return digester.finish() === digest ? hasher.finish() : "wrong";
+    return hasher.finish() ?? "wrong";
   }
 
   /** Reads to the end of the layer, or until the read loses its slot. */
   async #readFrom(
     caller: BlobRequest,
     start: number,
-    take: (chunk: Uint8Array) => void,
+    take: (chunk: Uint8Array) => Promise<void>,
   ): Promise<void> {
     const { held, slots, source } = this.#deps;
     const slot = await slots.acquire(
@@ -238,7 +236,7 @@ export class PieceCheck {
         const read = await source.read(caller, { start, end: held.bytes }, signal);
         if (!read.ok) throw new IoError("refused", read.error.message);
         for await (const chunk of read.value) {
-          take(chunk);
+          await take(chunk);
           if (slot.isTurnOver()) return;
         }
       });

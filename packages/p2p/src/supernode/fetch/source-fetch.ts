@@ -13,6 +13,7 @@ import { longestRun } from "../../core/runs.ts";
 import type { Membership } from "../../exchange/exchange.ts";
 import { isFileCaller, mayExpire } from "../../files/file-caller.ts";
 import { SourceWait } from "../../files/waits.ts";
+import { piecesPerCall } from "../../hashing/hasher.ts";
 import { cutIntoPieces } from "../../source/piece-cutter.ts";
 import type { Source } from "../../source/source.ts";
 import { isFileId } from "../../wire/file-id.ts";
@@ -27,14 +28,6 @@ const backoff = { firstMs: 250, maxMs: 30_000, jitter: 0.5 };
 
 /** A piece that takes this long to store shows that the delay is not the source's. */
 const storingMsMax = 5_000;
-
-/** Limit on bytes hashed but not yet sent, so that they are still in the CPU cache when sent. */
-const aheadBytesMax = 32 * 1024 * 1024;
-/** Past that limit hashing continues slowly, because members also need hashes among themselves. */
-const aheadStepBytes = 4 * 1024 * 1024;
-const aheadPauseMs = 50;
-/** A blob of the co-located registry is read in runs of about this size. */
-const heldRunBytes = 1024 * 1024;
 
 /** If members supply no piece for this long, their pieces are read from the source. */
 const membersMs = 2_000;
@@ -137,16 +130,14 @@ export class SourceFetch {
   /** Bytes received from members at the last check, and the monotonic time they last grew. */
   #given = { bytes: 0, at: Number.NEGATIVE_INFINITY };
   #isRunning = false;
-  /** A spare read buffer for a blob that is already stored locally. */
-  #buffer: Buffer | null = null;
 
   constructor(env: Env, deps: SourceFetchDeps) {
     this.#env = env;
     this.#deps = deps;
     this.#progressAt = env.clock.monotonic();
     this.#readHere = new PieceSet(deps.membership.held.have.length);
-    this.#hasRanges = deps.hasRanges;
-    if (deps.hasRanges) this.#ranges = Promise.resolve(true);
+    this.#hasRanges = deps.hasRanges || deps.membership.held.proved;
+    if (this.#hasRanges) this.#ranges = Promise.resolve(true);
     const wantedDeps = {
       have: deps.membership.held.have,
       mayRead: () => this.#caller !== null && !this.isDelayed,
@@ -228,9 +219,6 @@ export class SourceFetch {
         await this.#env.clock.sleep(pollMs, signal).catch(() => undefined);
         continue;
       }
-      if (membership.held.proved && this.#isAhead) {
-        await this.#env.clock.sleep(aheadPauseMs, signal).catch(() => undefined);
-      }
       const before = have.count;
       const failed = await this.#readInSlot("main", caller, lacking, signal);
       if (have.count > before) this.#failures = 0;
@@ -301,7 +289,6 @@ export class SourceFetch {
 
   /** A source without ranges would send everything before the wanted piece a second time. */
   #supportsRanges(caller: BlobRequest, signal: AbortSignal): Promise<boolean> {
-    if (this.#deps.membership.held.proved) return Promise.resolve(true);
     const unknown = (): boolean => {
       this.#ranges = null;
       return false;
@@ -391,7 +378,7 @@ export class SourceFetch {
         void this.#parallelReads(caller, cursor, turn.closed, ended.signal).run();
       }
       if (!held.proved) return await this.#readUpstream(turn, caller, cursor, signal);
-      await this.#takeHeld(cursor);
+      await this.#takeHeld(turn, cursor, signal);
       return false;
     } catch (error) {
       if (signal.aborted || error === overtaken) return false;
@@ -549,30 +536,19 @@ export class SourceFetch {
     return false;
   }
 
-  /**
-   * Hashes the pieces of a blob from the co-located registry, whose bytes are already here. It
-   * works in steps to leave CPU time for sending, and holds no slot between steps.
-   */
-  async #takeHeld(cursor: Cursor): Promise<void> {
-    const { held, traffic } = this.#deps.membership;
+  /** Hashes the pieces of a blob from the co-located registry, which has no list for it yet. */
+  async #takeHeld({ slot }: Turn, cursor: Cursor, signal: AbortSignal): Promise<void> {
+    const { held } = this.#deps.membership;
     const size = pieceBytes(held.bytes);
-    const countMax = Math.ceil(heldRunBytes / size);
-    const buffer = this.#buffer ?? Buffer.allocUnsafeSlow(countMax * size);
-    this.#buffer = null;
-    const stepEnd = traffic.source + aheadStepBytes;
+    const countMax = Math.min(piecesPerCall(held.bytes), cursor.end - cursor.next);
+    const buffer = Buffer.allocUnsafeSlow(countMax * size);
     while (cursor.next < cursor.end) {
       const lastMax = Math.min(cursor.next + countMax, cursor.end) - 1;
       let last = cursor.next;
       while (last < lastMax && this.#mayJoin(cursor, last + 1)) last++;
       const { end } = pieceRange(held.bytes, last);
       await this.#store(cursor, await held.read(cursor.next * size, end, buffer));
-      if (this.#isAhead && traffic.source >= stepEnd) break;
+      if (signal.aborted || slot.isTurnOver()) return;
     }
-    this.#buffer = held.have.isFull ? null : buffer;
-  }
-
-  get #isAhead(): boolean {
-    const { source, sent } = this.#deps.membership.traffic;
-    return source - sent > aheadBytesMax;
   }
 }

@@ -2,15 +2,16 @@
 // that their registry has the layer, which the supernode must know to serve it during an outage.
 
 import { errorMessage, type Log } from "@sampan/env";
-import { type ByteRange, createDigester, digestAlgorithm } from "@sampan/oci/model";
+import { type ByteRange, digestAlgorithm } from "@sampan/oci/model";
 import type { Membership } from "../../exchange/exchange.ts";
+import { type AsyncDigester, hasherOf } from "../../hashing/hasher.ts";
 import type { Source } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
 import { readSwarm } from "./segment-reads.ts";
 
 /** One attempt to hash the layer from its start. */
 interface Pass {
-  readonly digester: ReturnType<typeof createDigester>;
+  readonly digester: AsyncDigester;
   /** The end of the queued segments. */
   end: number;
   queue: Promise<void>;
@@ -56,7 +57,7 @@ export class WindowDigest {
       return;
     }
     if (start === 0) {
-      const digester = createDigester(digestAlgorithm(caller.digest));
+      const digester = hasherOf(segment.held).digester(digestAlgorithm(caller.digest));
       this.#pass ??= { digester, end: 0, queue: Promise.resolve() };
     }
     const pass = this.#pass;
@@ -66,7 +67,7 @@ export class WindowDigest {
     this.#queued.add(segment);
     const hash = async (): Promise<void> => {
       if (this.#pass !== pass) return;
-      for await (const chunk of readSwarm(segment, rest, signal)) pass.digester.update(chunk);
+      for await (const chunk of readSwarm(segment, rest, signal)) await pass.digester.update(chunk);
       if (end < this.#bytes) return;
       this.#isProved = pass.digester.finish() === caller.digest;
       if (this.#isProved) this.#markProved();

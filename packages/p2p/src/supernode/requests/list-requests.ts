@@ -62,7 +62,7 @@ export class ListRequests {
     const hashes: Uint8Array[] = [];
     for (let piece = 0; piece < held.have.length; piece++) {
       const hash = held.hash(piece);
-      // The co-located registry's pieces are hashed only when they are needed.
+      // Without a stored list, the co-located registry's pieces are hashed only when they are needed.
       if (hash === null) return { hashes: new Uint8Array(), registry: "" };
       hashes.push(hash);
     }

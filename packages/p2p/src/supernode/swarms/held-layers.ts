@@ -5,14 +5,9 @@
 import { type Env, IoError } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
-import {
-  type ByteRange,
-  computeDigest,
-  createDigester,
-  type Digest,
-  digestAlgorithm,
-} from "@sampan/oci/model";
+import { type ByteRange, type Digest, digestAlgorithm } from "@sampan/oci/model";
 import { segmentAt } from "../../files/segments.ts";
+import type { Hasher } from "../../hashing/hasher.ts";
 import { orDuringOutage } from "../../source/outage.ts";
 import type { Source } from "../../source/source.ts";
 import { holderLimits } from "../../wire/holder-messages.ts";
@@ -25,6 +20,7 @@ const hashesMax = 1024 ** 4 / blockBytes;
 
 export class HeldLayers {
   readonly #env: Env;
+  readonly #hasher: Hasher;
   readonly #holders: Pick<Holders, "fromAny">;
   readonly #search: Pick<SeederSearch, "find">;
   readonly #verifying = new SingleFlight<string, Digest[] | null>();
@@ -33,7 +29,13 @@ export class HeldLayers {
     sizeOf: ({ length }) => length,
   });
 
-  constructor(env: Env, holders: Pick<Holders, "fromAny">, search: Pick<SeederSearch, "find">) {
+  constructor(
+    env: Env,
+    holders: Pick<Holders, "fromAny">,
+    search: Pick<SeederSearch, "find">,
+    hasher: Hasher,
+  ) {
+    this.#hasher = hasher;
     this.#env = env;
     this.#holders = holders;
     this.#search = search;
@@ -55,7 +57,11 @@ export class HeldLayers {
   async #hashesOf(layer: Layer, signal: AbortSignal): Promise<Digest[] | null> {
     const key = `${layer.digest} ${layer.bytes}`;
     const verify = async (until: AbortSignal): Promise<Digest[] | null> => {
-      const hashes = await this.#holders.fromAny(layer, (read) => verified(layer, read), until);
+      const hashes = await this.#holders.fromAny(
+        layer,
+        (read) => verified(this.#hasher, layer, read),
+        until,
+      );
       if (hashes === null) return null;
       this.#env.log.info("a node supplies a layer while its registry is down", { ...layer });
       this.#hashes.set(key, hashes);
@@ -74,7 +80,8 @@ export class HeldLayers {
       const block = segmentAt(at, blockBytes, layer.bytes);
       const readBlock = async (read: ReadHeld): Promise<Uint8Array> => {
         const content = await read(block);
-        if (computeDigest(content) !== hashes[block.start / blockBytes]) throw mismatch();
+        if ((await digestOf(this.#hasher, content)) !== hashes[block.start / blockBytes])
+          throw mismatch();
         return content;
       };
       await this.#search.find(layer.digest);
@@ -87,16 +94,26 @@ export class HeldLayers {
 }
 
 /** Returns the hashes of the blocks. */
-async function verified({ bytes, digest }: Layer, read: ReadHeld): Promise<Digest[]> {
-  const digester = createDigester(digestAlgorithm(digest));
+async function verified(
+  hasher: Hasher,
+  { bytes, digest }: Layer,
+  read: ReadHeld,
+): Promise<Digest[]> {
+  const digester = hasher.digester(digestAlgorithm(digest));
   const hashes: Digest[] = [];
   for (let at = 0; at < bytes; at += blockBytes) {
     const content = await read(segmentAt(at, blockBytes, bytes));
-    digester.update(content);
-    hashes.push(computeDigest(content));
+    const [hash] = await Promise.all([digestOf(hasher, content), digester.update(content)]);
+    hashes.push(hash);
   }
   if (digester.finish() !== digest) throw mismatch();
   return hashes;
+}
+
+async function digestOf(hasher: Hasher, block: Uint8Array): Promise<Digest> {
+  const digester = hasher.digester("sha256");
+  await digester.update(block);
+  return digester.finish();
 }
 
 function mismatch(): IoError {

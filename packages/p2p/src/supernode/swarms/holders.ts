@@ -8,6 +8,7 @@ import { BoundedCache } from "@sampan/env/cache";
 import { type ByteRange, type Digest, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../../core/index.ts";
 import type { Membership } from "../../exchange/exchange.ts";
+import { hashPieces } from "../../hashing/hasher.ts";
 import type { HeldBlob } from "../../pieces/piece-store.ts";
 import { holderLimits } from "../../wire/holder-messages.ts";
 import type { Link } from "../../wire/link.ts";
@@ -236,11 +237,11 @@ export class Holders {
       if (this.#env.clock.monotonic() > deadline) throw new IoError("slow", "the node is slow");
     };
     const range = pieceRange(held.bytes, piece);
-    await held.write(
-      piece,
-      await this.#read(holder, held, range, { waitMs: partMs, signal: { throwIfAborted } }),
-      null,
-    );
+    const content = await this.#read(holder, held, range, {
+      waitMs: partMs,
+      signal: { throwIfAborted },
+    });
+    await held.write(piece, content, await hashPieces(held, content));
     held.advanceDigest();
   }
 

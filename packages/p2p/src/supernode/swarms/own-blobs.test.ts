@@ -1,5 +1,4 @@
-// Blobs of the co-located registry. Their bytes are already stored, and piece hashes are computed
-// at the pace of sending or on request.
+// Blobs of the co-located registry that have no list. Their bytes are already stored, and are only hashed.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -98,26 +97,25 @@ test("a node that has most of a blob already gets the rest", async () => {
   await world.drive(play());
 });
 
-test("one node alone needs no hashes, and a second one gets those that it asks for", async () => {
+test("one node alone gets hashes, and can supply a second one", async () => {
   const registry = new Registry();
   const { world, cluster } = registry;
   const play = async () => {
     const first = await cluster.node("first");
     const { digest, content } = registry.put(4 * MiB);
     assert.equal(await registry.fetches(first, digest), true);
-    assert.equal(registry.hashes.size, 0);
+    assert.equal(registry.hashes.size, 64);
     const second = await cluster.node("second");
     const { complete, traffic } = await second.enter(wantedAs("client", digest));
     assert.equal(await complete, true);
     assert.ok(traffic.peer > 0 && traffic.peer + traffic.supernode === content.length);
-    assert.equal(registry.hashes.size > 0, true);
     await cluster.stop(first);
     await cluster.stop(second);
   };
   await world.drive(play());
 });
 
-test("a node that was interrupted goes on with what it got alone, and needs no hashes for it", async () => {
+test("a node that was interrupted goes on with an older supernode's unhashed pieces", async () => {
   const registry = new Registry();
   const { world, cluster } = registry;
   const play = async () => {
@@ -129,7 +127,6 @@ test("a node that was interrupted goes on with what it got alone, and needs no h
       await held.write(piece, content.subarray(start, end), null);
     }
     assert.equal(await registry.goesOn(node, held), true);
-    assert.equal(registry.hashes.size, 0);
     await cluster.stop(node);
   };
   await world.drive(play());
@@ -148,7 +145,6 @@ test("hashes that one node alone asks for before their pieces are read come all 
       await held.write(piece, part, createHash("sha256").update(part).digest());
     }
     assert.equal(await registry.goesOn(node, held), true);
-    assert.equal(registry.hashes.size, 8);
     await cluster.stop(node);
   };
   await world.drive(play());

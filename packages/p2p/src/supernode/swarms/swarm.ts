@@ -31,7 +31,7 @@ export interface PartDeps {
   readonly hasRanges: boolean;
   /** See `PossessionCheckDeps`. */
   readonly soleSource: string | undefined;
-  /** Null if the whole layer is read as soon as any piece is wanted. */
+  /** Null if the layer is verified, or is read whole as soon as any piece is wanted. */
   readonly check: CheckDeps | null;
   /** Null if the cache has room for the whole layer. */
   readonly sparse: {
@@ -171,7 +171,8 @@ export class Swarm {
 
   /** True while wanted pieces are all that this swarm will read. */
   get isPartial(): boolean {
-    return this.#check !== null && !this.#sourceFetch.isWhole && !this.membership.held.have.isFull;
+    const { have, proved } = this.membership.held;
+    return (this.#check !== null || proved) && !this.#sourceFetch.isWhole && !have.isFull;
   }
 
   /** True while the source is being read to verify ranges, whose clients may ask again. */
@@ -275,12 +276,11 @@ export class Swarm {
     if (this.#check === null || (isWhole && membership.held.proved)) {
       return membership.fromSource(first, run);
     }
-    for (const { piece, content } of splitRun(pieceBytes(membership.held.bytes), first, run)) {
-      await this.#check.store(piece, content, async () => {
-        if (!isWhole) await part?.sparse?.reserve(piece);
-        await membership.fromSource(piece, content);
-      });
-    }
+    await this.#check.store(first, run, async (hashes) => {
+      const pieces = isWhole ? [] : splitRun(pieceBytes(membership.held.bytes), first, run);
+      for (const { piece } of pieces) await part?.sparse?.reserve(piece);
+      await membership.fromSource(first, run, false, hashes);
+    });
   }
 
   handleMessage(link: Link, trackerMessage: TrackerMessage): void {
@@ -324,7 +324,9 @@ export class Swarm {
 
   #beginCheck(): void {
     this.#hasPartReaders = true;
-    if (this.membership.held.have.isFull) return;
+    const { have, proved } = this.membership.held;
+    // A verified blob that lacks pieces is one of the co-located registry, whose check of the push stands.
+    if (have.isFull || proved) return;
     if (this.#check === null) void this.readAll();
     else this.#check.begin();
   }

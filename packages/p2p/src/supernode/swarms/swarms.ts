@@ -333,6 +333,8 @@ export class Swarms {
     });
     this.#open.set(digest, swarm);
     void membership.complete.then((isProved) => {
+      // The file of a complete blob may still turn out to be damaged.
+      if (isProved) membership.ended?.addEventListener("abort", () => this.close(swarm));
       if (isProved || this.#open.get(digest) !== swarm) return;
       if (held.have.isFull) {
         this.#denySources(swarm.readFrom, digest);
@@ -361,12 +363,10 @@ export class Swarms {
       reserve: (piece) => this.#reservePiece(swarm(), found, piece),
       reserveAll: () => this.#reserveAll(held),
     };
-    // A verified blob that lacks pieces is one of the co-located registry.
-    const isChecked = isSparse || (held.proved && !held.have.isFull);
     return {
       hasRanges: found.ranges,
       soleSource: isSoleSource ? caller.registry : undefined,
-      check: isChecked ? this.#checkOf(reader, swarm) : null,
+      check: isSparse ? this.#checkOf(reader, swarm) : null,
       sparse: isSparse ? sparse : null,
     };
   }
