@@ -33,16 +33,22 @@ test("an agent of release 0.3.0 keeps its identity and serves from its cache", a
   await checkAgent(await openFixture(context, "agent-0.3.0"));
 });
 
-test("an agent of release 0.4.0 also serves the cached ranges of a partly read layer", async (context) => {
-  const fixture = await openFixture(context, "agent-0.4.0");
-  const origin = await checkAgent(fixture);
-  const { partialLayer } = await fixture.read<{ partialLayer: PartialLayer }>("expected.json");
-  const get = (range: string) => fetch(origin + partialLayer.path, { headers: { range } });
-  assert.equal(partialLayer.ranges.length, 3);
-  for (const [range, digest] of partialLayer.ranges)
-    assert.equal(computeDigest(Buffer.from(await (await get(range)).arrayBuffer())), digest, range);
-  assert.ok((await get(partialLayer.unread)).status >= 500);
-});
+for (const version of ["0.4.0", "0.5.0"]) {
+  test(`an agent of release ${version} also serves ranges of a partly read layer`, async (context) => {
+    const fixture = await openFixture(context, `agent-${version}`);
+    const origin = await checkAgent(fixture);
+    const { partialLayer } = await fixture.read<{ partialLayer: PartialLayer }>("expected.json");
+    const get = (range: string) => fetch(origin + partialLayer.path, { headers: { range } });
+    assert.equal(partialLayer.ranges.length, 3);
+    for (const [range, digest] of partialLayer.ranges)
+      assert.equal(
+        computeDigest(Buffer.from(await (await get(range)).arrayBuffer())),
+        digest,
+        range,
+      );
+    assert.ok((await get(partialLayer.unread)).status >= 500);
+  });
+}
 
 /** Returns the origin of the agent, which runs until the test ends. */
 async function checkAgent({ sandbox, path, createEnv, read }: Fixture): Promise<string> {

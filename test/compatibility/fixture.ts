@@ -18,6 +18,8 @@ export interface Fixture {
   read<T>(file: string, reviver?: Reviver): Promise<T>;
   /** Each server needs its own. They share one clock. */
   createEnv(): NodeEnv;
+  /** Gives the servers' time to a command, which creates its own clock. */
+  withClock<T>(command: () => Promise<T>): Promise<T>;
 }
 
 /** The data has schedules and expiry times, so the clock starts `downtimeMs` after it was written. */
@@ -37,5 +39,9 @@ export async function openFixture(
   context.after(() => stopped.abort());
   const startMs = Date.parse(madeAt) + downtimeMs;
   const clock = createPatientClock(createQuietEnv().clock, startMs, stopped.signal);
-  return { sandbox, path, read, createEnv: () => ({ ...createQuietEnv(), clock }) };
+  const withClock: Fixture["withClock"] = (command) => {
+    const now = context.mock.method(Date, "now", clock.now);
+    return command().finally(() => now.mock.restore());
+  };
+  return { sandbox, path, read, withClock, createEnv: () => ({ ...createQuietEnv(), clock }) };
 }

@@ -16,10 +16,9 @@ for (const { version, check, downtimeMs } of registryReleases) {
     const [backup, data] = [join(fixture.path, "backup"), join(fixture.path, "restored")];
     const environment = { SAMPAN_BACKUP_PASSPHRASE: "backup-passphrase" };
     await sampan(["backup", "verify", backup], environment);
-    // The command has its own clock.
-    const now = context.mock.method(Date, "now", fixture.createEnv().clock.now);
-    await sampan(["backup", "restore", backup, "--data", data], environment);
-    now.mock.restore();
+    await fixture.withClock(() =>
+      sampan(["backup", "restore", backup, "--data", data], environment),
+    );
     await check(context, fixture, "restored");
   });
 }

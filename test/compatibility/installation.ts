@@ -1,5 +1,5 @@
 // Starts the registry of an archive beside its recorded upstream. Also has the checks that the archives
-// since release 0.3.0 share.
+// of releases 0.3.0 and 0.4.0 share.
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -80,7 +80,10 @@ export async function startInstallation(
     ...flags,
   };
   const { listen } = await sandbox.start(registryRole(createEnv(), join(path, data), settings));
-  const url = `http://${formatAddress(listen)}`;
+  return connectTo(`http://${formatAddress(listen)}`);
+}
+
+export function connectTo(url: string): Installation {
   const environment = {
     SAMPAN_URL: url,
     SAMPAN_PASSWORD: adminPassword,

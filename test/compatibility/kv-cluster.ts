@@ -32,6 +32,7 @@ export async function startCluster(
   fixture: Fixture,
   firstPort: number,
   shared: Flags,
+  storeNodes: readonly number[] = nodes,
 ): Promise<Cluster> {
   const { sandbox, path, createEnv } = fixture;
   const addressAt = (offset: number): string => `127.0.0.1:${firstPort + offset}`;
@@ -49,7 +50,7 @@ export async function startCluster(
       runPd(createEnv(), { config, version, data, showReady }, signal),
     );
   });
-  const stores = nodes.map((node) => {
+  const stores = storeNodes.map((node) => {
     const own = { storeListen: addressAt(3 + node), labels: `zone=z${node}` };
     const flags = { ...shared, ...own, pd: endpoints.join() };
     return sandbox.start(kvRole(join(path, `store-${node}`), flags, createEnv()));
@@ -58,11 +59,17 @@ export async function startCluster(
   return clusterAt(fixture, endpoints);
 }
 
-export async function restoreCluster(fixture: Fixture, flags: Flags): Promise<Cluster> {
+/** `source` is a directory of the archive, and `args` are further arguments of `sampan kv restore`. */
+export async function restoreCluster(
+  fixture: Fixture,
+  flags: Flags,
+  source = "backup",
+  args: readonly string[] = [],
+): Promise<Cluster> {
   const { sandbox, path, createEnv } = fixture;
   const { pd } = await sandbox.start(kvRole(join(path, "restored"), flags, createEnv()));
   const environment = { SAMPAN_BACKUP_PASSPHRASE: "backup-passphrase" };
-  await sampanKv(pd, ["restore", join(path, "backup")], environment);
+  await sampanKv(pd, ["restore", join(path, source), ...args], environment);
   return clusterAt(fixture, [pd]);
 }
 

@@ -28,6 +28,7 @@ interface RequestOptions {
   readonly login?: string | null;
   readonly body?: object;
   readonly type?: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export function createClient(
@@ -36,7 +37,8 @@ export function createClient(
 ) {
   return async (method: string, path: string, options: RequestOptions = {}) => {
     const { login = administrator, body, type = "application/json" } = options;
-    const headers = new Headers(body === undefined ? {} : { "content-type": type });
+    const headers = new Headers(options.headers);
+    if (body !== undefined) headers.set("content-type", type);
     if (login !== null) headers.set("authorization", `Basic ${btoa(login)}`);
     const response = await fetch(new URL(path, `${origin}/api/v2.0/`), {
       method,
@@ -81,13 +83,14 @@ export async function assertLogins(send: Send, logins: readonly RecordedLogin[])
 }
 
 /** A restored recycle bin counts its period from the restore, so entries may expire later, never earlier. */
-function withLaterExpiries(view: unknown, actual: readonly { expiry_time?: string }[]): unknown {
+function withLaterExpiries(view: unknown, actual: readonly Record<string, string>[]): unknown {
   if (!Array.isArray(view)) return view;
   return view.map((entry, at) => {
-    const expiry_time = actual[at]?.expiry_time ?? "";
-    return entry?.deletion_time && expiry_time > entry.expiry_time
-      ? { ...entry, expiry_time }
-      : entry;
+    if (!entry?.deletion_time) return entry;
+    const later = ["expiry_time", "guaranteed_time"]
+      .map((field) => [field, actual[at]?.[field] ?? ""] as const)
+      .filter(([field, time]) => time > entry[field]);
+    return { ...entry, ...Object.fromEntries(later) };
   });
 }
 
@@ -122,7 +125,9 @@ export async function assertAudit(send: Send, audit: readonly unknown[]): Promis
 
 export async function assertContent(send: Send, content: RecordedContent): Promise<void> {
   for (const [path, digest] of content) {
-    assert.equal(computeDigest((await send("GET", path)).bytes), digest, path);
+    const { status, bytes } = await send("GET", path);
+    if (status !== 200) assert.fail(`GET ${path} returned ${status}: ${bytes}`);
+    assert.equal(computeDigest(bytes), digest, path);
   }
 }
 
