@@ -66,12 +66,12 @@ const p2pFolders: readonly Area[] = [
     why: "a file source must work without a swarm",
   }),
   p2pFolder("transfer", {
-    values: ["wire", "pieces/file-space.ts", "pieces/piece-mark.ts"],
+    values: ["wire", "hashing"],
     types: ["core", "pieces"],
-    why: "it moves the bytes of pieces in any thread, and the exchange makes the decisions",
+    why: "it moves the bytes of pieces, and the exchange makes the decisions",
   }),
   p2pFolder("exchange", {
-    values: ["core", "wire", "identity", "hashing", "transfer"],
+    values: ["core", "wire", "identity", "hashing", "transfer", "pieces/piece-store.ts"],
     types: ["pieces"],
     why: "its owner decides on authorization and reads the source",
   }),

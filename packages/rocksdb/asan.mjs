@@ -14,7 +14,7 @@ import { buildAddon as buildTransferAddon } from "../p2p/build.mjs";
 import { buildAddon } from "./build.mjs";
 
 const runner = fileURLToPath(new URL("../../tools/dist/test.js", import.meta.url));
-const parts = ["packages/rocksdb/", "sendfile", "p2p/src/transfer/", "data-links", "hashing"];
+const parts = ["packages/rocksdb/", "sendfile", "p2p/src/transfer/", "data-streams", "hashing"];
 // Node leaves at its end what it needs no more, and V8 keeps tagged pointers that no leak checker
 // follows. A leak of ours has a frame of ours.
 const leaksOfOthers = ["leak:node::", "leak:v8::", "leak:uv_", "leak:napi_", "leak:libc.so"];

@@ -10,7 +10,6 @@ export const entryPoints = {
   "worker-process": "server/dist/workers/worker-process.js",
   "sibling-process": "server/dist/kv/host/sibling-process.js",
   "coprocessor-worker": "kv/dist/store/coprocessor/worker.js",
-  "transfer-worker": "p2p/dist/transfer/worker.js",
   "scan-worker": "scanner/dist/layers/worker.js",
   "feed-worker": "scanner/dist/feed/convert-worker.js",
   // For tools/test-runner/cheap-hashes.cjs.

@@ -49,5 +49,6 @@ void export_function(napi_env env, napi_value exports, const char* name, napi_ca
 
 NAPI_MODULE_INIT() {
   export_hashing(env, exports);
+  export_streams(env, exports);
   return exports;
 }

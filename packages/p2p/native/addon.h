@@ -33,3 +33,4 @@ napi_value fail(napi_env env, const char* message);
 void export_function(napi_env env, napi_value exports, const char* name, napi_callback function);
 
 void export_hashing(napi_env env, napi_value exports);
+void export_streams(napi_env env, napi_value exports);

@@ -64,6 +64,7 @@ export interface Agent {
   readonly filesFromSwarm: SwarmFiles;
   /** Accepts an inbound link from a peer. */
   accept(link: Link): void;
+  readonly acceptStream?: Exchange["attachStream"];
   /** Runs until the signal aborts, then stores the pieces received and closes every link. */
   run(signal: AbortSignal): Promise<void>;
   readonly supernodes: readonly SupernodeConnection[];
@@ -241,6 +242,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     handle: createFileRoute(env, { files, filesFromSwarm }, mirror),
     files,
     filesFromSwarm,
+    acceptStream: exchange.attachStream,
     accept: (link) => exchange.attach(link),
     async run(signal) {
       await Promise.all([

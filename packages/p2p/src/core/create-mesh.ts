@@ -18,17 +18,10 @@ import {
   resetBackoff,
 } from "./offers.ts";
 import { noPiece } from "./picker.ts";
-import type { PieceIndex } from "./piece-set.ts";
 import { SeededRandom } from "./random.ts";
-import {
-  endRequest,
-  expireRequests,
-  isRunContinued,
-  onStored,
-  onUnverified,
-  snub,
-} from "./requests.ts";
-import { RecentRate } from "./runs.ts";
+import { expireRequests, onFailed, onStored, onUnverified, snub } from "./requests.ts";
+import { LinkSpeed } from "./run-length.ts";
+import { piecesOf } from "./runs.ts";
 import { measureSpread } from "./seeding.ts";
 import { askSource, onSourceFailed, readSource } from "./source-reads.ts";
 import { type Neighbour, SwarmState } from "./swarm-state.ts";
@@ -84,7 +77,7 @@ function newState(options: MeshOptions): NodeState {
     credits: new Map(),
     up: {
       fanOut: new FanOut(),
-      rate: new RecentRate(),
+      speed: new LinkSpeed(),
       outgoing: [],
       sending: 0,
       offers: 0,
@@ -92,9 +85,10 @@ function newState(options: MeshOptions): NodeState {
       turn: 0,
     },
     down: {
-      rate: new RecentRate(),
+      speed: new LinkSpeed(),
       expected: 0,
-      byteMs: 0,
+      expectedBytes: 0,
+      usual: { bytes: 0, ms: 0 },
     },
     actions: [],
     now: 0,
@@ -143,9 +137,7 @@ function handleSwarm(state: NodeState, swarm: SwarmState, event: OfSwarm): void 
       state.up.backoffUntil = 0;
       return;
     case "stored":
-      for (let at = 0; at < (event.count ?? 1); at++) {
-        stored(state, swarm, { piece: event.piece + at, from: event.from });
-      }
+      stored(state, swarm, event);
       return;
     case "lost":
       // The announcement is not withdrawn. A neighbour that takes the piece gets an abort.
@@ -181,20 +173,18 @@ function handleSwarm(state: NodeState, swarm: SwarmState, event: OfSwarm): void 
 function stored(
   state: NodeState,
   swarm: SwarmState,
-  { piece, from }: { readonly piece: PieceIndex; readonly from: PeerNumber | null },
+  { piece: first, count = 1, from, waitedMs }: Extract<MeshEvent, { readonly type: "stored" }>,
 ): void {
-  if (from === null) swarm.source.reading = Math.max(0, swarm.source.reading - 1);
-  const sender = from === null ? null : swarm.neighbour(from);
-  const isWithinRun = isRunContinued(swarm, piece, sender);
-  if (!onStored(state, swarm, piece, sender)) return;
-  if (piece === swarm.urgent) {
-    const next = swarm.have.firstMissing(piece);
+  if (from === null) swarm.source.reading = Math.max(0, swarm.source.reading - count);
+  const pieces = piecesOf({ first, count }).filter((piece) => swarm.acquire(piece, state.now));
+  if (pieces.length === 0) return;
+  onStored(state, swarm, pieces, { from: from === null ? null : swarm.neighbour(from), waitedMs });
+  if (pieces.includes(swarm.urgent)) {
+    const next = swarm.have.firstMissing(swarm.urgent);
     swarm.urgent = next === swarm.have.length ? -1 : next;
   }
-  offerToAsking(state, swarm, piece);
+  if (swarm.asking.size > 0) for (const piece of pieces) offerToAsking(state, swarm, piece);
   if (swarm.isOnDemand && !state.options.superSeeds) announceToAll(state, swarm);
-  // The rest of the run is stored in a moment. An offer now would pass on only its start.
-  if (isWithinRun) return;
   state.up.backoffUntil = 0;
   respondToAll(state, swarm);
   if (swarm.have.isFull) act(state, { type: "complete", swarm: swarm.number });
@@ -231,19 +221,18 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       onPass(state, from);
       return;
     case "got":
-      onGot(state, from, event.piece);
+      onGot(state, from, { first: event.piece, count: event.count ?? 1 }, event.waitedMs);
       return;
     case "cancel":
       onCancel(state, from, event.piece);
       return;
     case "abort":
-      if (endRequest(state, from.swarm, event.piece, from) !== null) snub(from, state.now);
+      if (onFailed(state, from, event.piece)) snub(from, state.now);
       return;
     case "unproved":
       onUnverified(state, from, event.piece);
       return;
     case "corrupt":
-      endRequest(state, from.swarm, event.piece, from);
       ban(state, from, `sent piece ${event.piece}, which does not match its signed hash`);
       return;
     default:

@@ -90,8 +90,9 @@ export function piecesUnderWay(
       }
     }
   }
-  for (const { piece, sentAt, to } of up.outgoing) {
-    if (to.swarm === swarm && to.isOnDemand && sentAt > since) receivers.set(piece, to);
+  for (const { pieces, sentAt, to } of up.outgoing) {
+    if (to.swarm !== swarm || !to.isOnDemand || sentAt <= since) continue;
+    for (const piece of pieces) receivers.set(piece, to);
   }
   return receivers;
 }

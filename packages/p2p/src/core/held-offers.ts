@@ -9,7 +9,7 @@ import { act, hasManyNeighbours, type NodeState, pieceMs } from "./node-state.ts
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import { hasFreeSlot, pickOnDemand, pickToRequest, request, runAround } from "./requests.ts";
-import { exceedsWindow, namedPieces } from "./runs.ts";
+import { namedPieces } from "./runs.ts";
 import {
   type Neighbour,
   type Offer,
@@ -38,7 +38,7 @@ export function onOffer(state: NodeState, from: Neighbour, offer: Offer): void {
 /** Responds to as many held offers as possible, in order: the sender matches them by order. */
 export function respond(state: NodeState, from: Neighbour): void {
   for (let offer = from.held[0]; offer !== undefined; offer = from.held[0]) {
-    const piece = exceedsWindow(from, offer) ? noPiece : pickToRequest(state, from, offer.piece);
+    const piece = pickToRequest(state, from, offer.piece);
     if (piece === noPiece && !isUseless(state, from, offer.piece)) return;
     releaseOldest(from);
     if (piece === noPiece) pass(state, from);

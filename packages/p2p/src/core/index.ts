@@ -16,4 +16,5 @@ export type {
 export { Neighbourhood, type NeighbourhoodAction, neighboursMax } from "./neighbourhood.ts";
 export { type PieceIndex, PieceSet } from "./piece-set.ts";
 export { rankByRendezvous } from "./rendezvous.ts";
+export { piecesOf, runsOf } from "./runs.ts";
 export { SourceBudget } from "./source-budget.ts";

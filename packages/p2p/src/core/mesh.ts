@@ -31,7 +31,7 @@ export interface MeshOptions {
   readonly seed: number;
   /** True on a supernode, which names the pieces it offers and has thousands of neighbours. */
   readonly superSeeds: boolean;
-  /** Maximum pieces in flight to all neighbours together. */
+  /** Maximum pieces or runs in flight to all neighbours together. */
   readonly sendingMax: number;
   /** A swarm with this many neighbours is scheduled as a large one. With 0, none are sought. */
   readonly neighboursAim: number;
@@ -66,18 +66,24 @@ interface OfRun {
   readonly count?: number;
 }
 
+interface OfTransfer {
+  /** How long the receiver waited for the network while the run arrived, if it has measured that. */
+  readonly waitedMs?: Ms | undefined;
+}
+
 export type MeshEvent =
   /** This node joins the swarm. `have` holds the stored pieces that may be shared. */
   | (About & { readonly type: "open"; readonly have: PieceSet; readonly pieceBytes: number })
   | (About & { readonly type: "close" })
   /** A piece was verified and stored. `from` is null if it came from the source. */
-  | (About & {
-      readonly type: "stored";
-      readonly piece: PieceIndex;
-      /** The length of a run that was stored at once, and can therefore be offered as one. */
-      readonly count?: number;
-      readonly from: PeerNumber | null;
-    })
+  | (About &
+      OfTransfer & {
+        readonly type: "stored";
+        readonly piece: PieceIndex;
+        /** The length of a run that was stored at once, and can therefore be offered as one. */
+        readonly count?: number;
+        readonly from: PeerNumber | null;
+      })
   /** A stored piece turned out to be corrupt and must be downloaded again. */
   | (About & { readonly type: "lost"; readonly piece: PieceIndex })
   /**
@@ -113,6 +119,8 @@ export type MeshEvent =
       readonly distance: number;
       /** True if the peer understands an offer of several pieces. */
       readonly takesRuns?: boolean;
+      /** True if a run may have more than `shortRunPiecesMax` pieces. */
+      readonly takesLongRuns?: boolean;
     })
   /** The peer's ticket expired or was renewed. */
   | (With & { readonly type: "may-receive"; readonly mayReceive: boolean })
@@ -125,10 +133,10 @@ export type MeshEvent =
   | (OfPiece & OfRun & { readonly type: "take" })
   | (With & { readonly type: "pass" })
   /**
-   * The peer received a whole piece. Its exchange sends this as soon as the last byte arrives,
+   * The peer received a piece or a run. Its exchange sends this as soon as the last byte arrives,
    * before verifying and storing the piece.
    */
-  | (OfPiece & { readonly type: "got" })
+  | (OfPiece & OfRun & OfTransfer & { readonly type: "got" })
   /** The peer no longer wants this piece from this node. */
   | (OfPiece & { readonly type: "cancel" })
   /** The peer cannot send the requested piece. */

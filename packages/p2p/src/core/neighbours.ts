@@ -22,7 +22,7 @@ export function addNeighbour(
   swarm: SwarmState,
   joined: Extract<MeshEvent, { readonly type: "joined" }>,
 ): void {
-  const credit = credits.get(joined.peer) ?? { delivered: 0, swarms: 0 };
+  const credit = credits.get(joined.peer) ?? { delivered: 0, pathBytes: Infinity, swarms: 0 };
   credit.swarms += 1;
   credits.set(joined.peer, credit);
   swarm.join(joined.peer, joined, credit);

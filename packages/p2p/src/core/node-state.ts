@@ -5,21 +5,21 @@ import type { FanOut } from "./fan-out.ts";
 import type { MeshAction, MeshOptions, Ms, PeerNumber, SwarmNumber } from "./mesh.ts";
 import type { PieceIndex } from "./piece-set.ts";
 import type { SeededRandom } from "./random.ts";
-import type { RecentRate } from "./runs.ts";
+import type { LinkSpeed } from "./run-length.ts";
 import type { Credit, Neighbour, SwarmState } from "./swarm-state.ts";
 
-/** A piece that a neighbour has requested but not yet acknowledged. */
+/** A piece or run that a neighbour has requested. */
 export interface Upload {
-  readonly piece: PieceIndex;
+  /** The pieces that it has yet to acknowledge. */
+  readonly pieces: Set<PieceIndex>;
   readonly to: Neighbour;
   readonly sentAt: Ms;
   /** Bytes that the uplink had delivered at `sentAt`. */
   readonly finishedBefore: number;
-  /** The size of the run that this piece ends, or 0 if more pieces follow. */
-  readonly runBytes: number;
-  /** True while it occupies an upload slot. In a run, only the last piece does. */
+  readonly bytes: number;
+  /** True while it occupies an upload slot. */
   hasSlot: boolean;
-  /** How many pieces sent later have already been acknowledged. */
+  /** How many later uploads have already been acknowledged. */
   overtaken: number;
 }
 
@@ -38,7 +38,7 @@ export interface NodeState {
 
 export interface Uplink {
   readonly fanOut: FanOut;
-  readonly rate: RecentRate;
+  readonly speed: LinkSpeed;
   readonly outgoing: Upload[];
   /** How many of `outgoing` occupy a slot. */
   sending: number;
@@ -51,11 +51,13 @@ export interface Uplink {
 }
 
 export interface Downlink {
-  readonly rate: RecentRate;
-  /** Inbound pieces that occupy a slot, across all swarms. */
+  readonly speed: LinkSpeed;
+  /** Requests that occupy a slot, across all swarms. */
   expected: number;
-  /** Recent time from `take` to stored, in milliseconds per byte. 0 if unknown. */
-  byteMs: number;
+  /** The size of those requests. */
+  expectedBytes: number;
+  /** Recent averages of a request's size, and of its time from `take` to stored. 0 if unknown. */
+  readonly usual: { bytes: number; ms: Ms };
 }
 
 export function act(state: NodeState, action: MeshAction): void {
@@ -69,9 +71,17 @@ export function activate({ active }: NodeState, swarm: SwarmState): void {
   swarm.isActive = true;
 }
 
-/** Returns how long a piece of this swarm has recently taken to arrive, or 0 if that is unknown. */
-export function pieceMs({ down }: NodeState, { pieceBytes }: SwarmState): Ms {
-  return down.byteMs * pieceBytes;
+/**
+ * Returns how long a request of this size should take, or 0 if that is unknown. A small one gets the usual
+ * time too, because it may wait behind larger ones.
+ */
+export function requestMs({ down: { usual } }: NodeState, bytes: number): Ms {
+  return usual.ms === 0 ? 0 : usual.ms * Math.max(bytes / usual.bytes, 1);
+}
+
+/** The same for a piece of this swarm. */
+export function pieceMs(state: NodeState, { pieceBytes }: SwarmState): Ms {
+  return requestMs(state, pieceBytes);
 }
 
 export function hasManyNeighbours({ options }: NodeState, { neighbours }: SwarmState): boolean {

@@ -16,7 +16,8 @@ import {
 } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { countField, namedPieces, piecesOf } from "./runs.ts";
+import { pathBytes, runPieces, smallSwarmMax } from "./run-length.ts";
+import { countField, namedPieces, piecesOf, restOfBlock } from "./runs.ts";
 import { chokedUntil, extendSeed, pauseEnd, pickToSeed, sampleHeadStart } from "./seeding.ts";
 import {
   type Neighbour,
@@ -43,8 +44,6 @@ const candidatesMax = 4;
 const inFlightPerZone = 4;
 /** Maximum outstanding offers per neighbour. */
 const offersEachMax = 4;
-/** In a larger swarm a piece makes many hops, and a run would lengthen each of them. */
-const smallSwarmMax = 24;
 const passBackoff = { firstMs: 5, maxMs: 160 };
 /** The limit on the wait for a busy neighbour, however slow pieces are. */
 const busyMsMax = 1_000;
@@ -182,19 +181,14 @@ function offer(state: NodeState, to: Neighbour): void {
   const { swarm, peer } = to;
   const named = state.options.superSeeds ? pickToSeed(state, to) : noPiece;
   const piece = named === noPiece ? null : named;
-  const countMax = runPiecesFor(state, to);
-  const count = piece === null ? countMax : extendSeed(to, piece, countMax);
+  const countMax = to.takesRuns && !to.isOnDemand ? runPieces(state.up.speed, to, state.now) : 1;
+  const count = piece === null ? countMax : extendSeed(to, piece, restOfBlock(piece, countMax));
   if (piece === null) announce(state, to);
   act(state, { type: "offer", swarm: swarm.number, peer, piece, ...countField(count) });
   if (to.offered.length === 0) to.offeredAt = state.now;
   to.offered = withOffer(to.offered, { piece: named, count });
   swarm.uploadSlots += 1;
   state.up.offers += 1;
-}
-
-function runPiecesFor(state: NodeState, { takesRuns, isOnDemand, swarm }: Neighbour): number {
-  if (!takesRuns || isOnDemand || swarm.neighbours.length > smallSwarmMax) return 1;
-  return state.up.rate.runPieces(swarm, state.now);
 }
 
 export function onRequest(state: NodeState, from: Neighbour, { first, count }: PieceRun): void {
@@ -213,16 +207,19 @@ export function onRequest(state: NodeState, from: Neighbour, { first, count }: P
   from.passes = 0;
   swarm.uploadSlots += 1;
   state.up.sending += 1;
-  const { fanOut, outgoing } = state.up;
-  const finishedBefore = fanOut.finishedBytes;
-  const sentAt = state.now;
-  for (const piece of pieces) {
-    // If the peers are stuck, the spread of a second copy must not choke the next one.
-    if (!isNamed && from.suppliedUntil <= state.now) swarm.seeded.delete(piece);
-    const hasSlot = piece === pieces.at(-1);
-    const runBytes = hasSlot ? count * swarm.pieceBytes : 0;
-    outgoing.push({ piece, to: from, sentAt, finishedBefore, runBytes, hasSlot, overtaken: 0 });
+  // If the peers are stuck, the spread of a second copy must not choke the next one.
+  if (!isNamed && from.suppliedUntil <= state.now) {
+    for (const piece of pieces) swarm.seeded.delete(piece);
   }
+  state.up.outgoing.push({
+    pieces: new Set(pieces),
+    bytes: count * swarm.pieceBytes,
+    to: from,
+    sentAt: state.now,
+    finishedBefore: state.up.fanOut.finishedBytes,
+    hasSlot: true,
+    overtaken: 0,
+  });
   act(state, { type: "send", ...about, piece: first, ...countField(count) });
 }
 
@@ -270,41 +267,47 @@ function releaseOffers({ up }: NodeState, swarm: SwarmState, offers: number): vo
   up.backoffUntil = 0;
 }
 
-export function onGot(state: NodeState, from: Neighbour, piece: PieceIndex): void {
+export function onGot(
+  state: NodeState,
+  from: Neighbour,
+  run: PieceRun,
+  waitedMs: Ms | undefined,
+): void {
   const { swarm } = from;
-  swarm.addHave(from, piece);
+  const pieces = piecesOf(run);
+  for (const piece of pieces) swarm.addHave(from, piece);
   const { up } = state;
   // This may have been the last piece that no neighbour had.
   up.backoffUntil = 0;
-  const sent = endUpload(state, (one) => one.to === from && one.piece === piece);
-  if (sent === null) return;
-  up.rate.add(swarm.pieceBytes, state.now);
-  if (sent.runBytes === 0) return;
+  const sent = findUpload(up, from, pieces);
+  if (sent === undefined) return;
+  endUpload(up, sent, pieces);
+  const sample = { bytes: run.count * swarm.pieceBytes, waitedMs };
+  up.speed.add(sample, state.now);
+  from.credit.pathBytes = pathBytes(sample);
+  if (sent.pieces.size > 0) return;
   for (const one of up.outgoing) {
     if (one.sentAt >= sent.sentAt) break;
     one.overtaken += 1;
     if (one.overtaken === overtakenMax) freeSlot(up, one);
   }
   // The last piece may be tiny, so its time is not a useful sample.
-  if (!state.options.superSeeds || piece === swarm.have.length - 1) return;
-  up.fanOut.finished({ ...sent, bytes: sent.runBytes }, state.now);
+  if (!state.options.superSeeds || run.first + run.count === swarm.have.length) return;
+  up.fanOut.finished(sent, state.now);
 }
 
 export function onCancel(state: NodeState, from: Neighbour, piece: PieceIndex): void {
-  if (endUpload(state, (one) => one.to === from && one.piece === piece) === null) return;
+  const sent = findUpload(state.up, from, [piece]);
+  if (sent === undefined) return;
+  endUpload(state.up, sent, [piece]);
   if (from.swarm.seeded.delete(piece)) from.swarm.unseeded.unshift(piece);
   act(state, { type: "stop", swarm: from.swarm.number, peer: from.peer, piece });
 }
 
 /** Releases the offers and transfers to a neighbour that has left. */
 export function releaseUploads(state: NodeState, gone: Neighbour): void {
-  const { swarm, peer, offered } = gone;
-  for (;;) {
-    const stopped = endUpload(state, (one) => one.to === gone);
-    if (stopped === null) break;
-    swarm.unseeded.push(stopped.piece);
-    act(state, { type: "stop", swarm: swarm.number, peer, piece: stopped.piece });
-  }
+  const { swarm, offered } = gone;
+  for (const one of state.up.outgoing.filter(({ to }) => to === gone)) stopUpload(state, one);
   // A supernode seeds again the pieces that only this neighbour had.
   for (const piece of swarm.unavailable > 0 ? swarm.seeded : []) {
     if (!gone.have.has(piece) || swarm.availability[piece] !== 0) continue;
@@ -316,16 +319,33 @@ export function releaseUploads(state: NodeState, gone: Neighbour): void {
   gone.offered = noOffers;
 }
 
-function endUpload({ up }: NodeState, matches: (one: Upload) => boolean): Upload | null {
-  const at = up.outgoing.findIndex(matches);
-  const [found] = at < 0 ? [] : up.outgoing.splice(at, 1);
-  if (found === undefined) return null;
-  found.to.outgoing -= 1;
-  found.to.swarm.offerAt = 0;
+function findUpload(
+  { outgoing }: Uplink,
+  to: Neighbour,
+  pieces: readonly PieceIndex[],
+): Upload | undefined {
+  return outgoing.find((one) => one.to === to && pieces.some((piece) => one.pieces.has(piece)));
+}
+
+/** Removes pieces from an upload, which ends with its last one. */
+function endUpload(up: Uplink, one: Upload, pieces: readonly PieceIndex[]): void {
+  for (const piece of pieces) if (one.pieces.delete(piece)) one.to.outgoing -= 1;
+  one.to.swarm.offerAt = 0;
   // Even if the slot was already free, the neighbour may now need another offer.
   up.backoffUntil = 0;
-  freeSlot(up, found);
-  return found;
+  if (one.pieces.size > 0) return;
+  up.outgoing.splice(up.outgoing.indexOf(one), 1);
+  freeSlot(up, one);
+}
+
+/** Returns the pieces that were not acknowledged. */
+function stopUpload(state: NodeState, one: Upload): PieceIndex[] {
+  const { peer, swarm } = one.to;
+  const pieces = [...one.pieces];
+  endUpload(state.up, one, pieces);
+  swarm.unseeded.push(...pieces);
+  for (const piece of pieces) act(state, { type: "stop", swarm: swarm.number, peer, piece });
+  return pieces;
 }
 
 function freeSlot(up: Uplink, one: Upload): void {
@@ -349,13 +369,11 @@ export function expireUploads(state: NodeState): void {
     }
   }
   for (const one of up.outgoing.filter((sent) => now - sent.sentAt > sendTimeoutMs(sent))) {
-    const { piece, to } = one;
-    endUpload(state, (other) => other === one);
-    to.swarm.unseeded.push(piece);
+    const { to } = one;
     to.backoffUntil = now + outgoingMsMax;
-    const about = { swarm: to.swarm.number, peer: to.peer, piece };
-    act(state, { type: "stop", ...about });
-    act(state, { type: "abort", ...about });
+    for (const piece of stopUpload(state, one)) {
+      act(state, { type: "abort", swarm: to.swarm.number, peer: to.peer, piece });
+    }
   }
 }
 

@@ -6,10 +6,11 @@ import { announce } from "./announcements.ts";
 import { patienceMs, pickDemanded } from "./demand.ts";
 import { flowsFor, flowsFull } from "./fan-out.ts";
 import type { Ms, PieceRun } from "./mesh.ts";
-import { act, type NodeState, pieceMs } from "./node-state.ts";
+import { act, type NodeState, pieceMs, requestMs } from "./node-state.ts";
 import { noPiece, pickPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { countField } from "./runs.ts";
+import { pathBytes, runPieces, type Sample } from "./run-length.ts";
+import { countField, piecesOf, restOfBlock, runBytesMax } from "./runs.ts";
 import type { Neighbour, Offer, PieceRequest, SwarmState } from "./swarm-state.ts";
 
 /** A piece is late if it takes this many times the recent average. */
@@ -17,8 +18,8 @@ const lateFactor = 4;
 const lateMsMin = 250;
 /** Before the first sample, a piece is late if it is slower than 64 kB/s. */
 const byteMsFirst = 1 / 64;
-/** Extra pieces in flight per piece delivered. A new peer starts with one, a supernode with two. */
-const trustPerPiece = 2;
+/** Extra open requests for each one served. A new peer starts with one, a supernode with two. */
+const trustPerRequest = 2;
 /** A peer that has delivered nothing holds a slot only this long, since a node starts with two. */
 const newPeerSlotMs = 250;
 /** A piece is cancelled after this multiple of the time that made it late. */
@@ -33,13 +34,28 @@ const firstCopiesMin = 2;
 const duplicateFactor = 2;
 /** This many flows nearly fill a link. */
 const busyFlows = 4;
+/**
+ * Slots count requests, so this limits the memory of long runs while the disk lags behind. A smaller
+ * window leaves a fast or distant link idle.
+ */
+const windowBytes = 8 * runBytesMax;
 
 export function request(state: NodeState, from: Neighbour, { first, count }: PieceRun): void {
   const { swarm, peer } = from;
-  const last = first + count - 1;
-  for (let piece = first; piece <= last; piece++) {
-    swarm.addRequest(piece, from, state.now, piece === last);
-  }
+  const pieces = new Set(piecesOf({ first, count }));
+  const bytes = count * swarm.pieceBytes;
+  for (const piece of pieces) swarm.wanted.delete(piece);
+  swarm.incoming.push({
+    pieces,
+    bytes,
+    from,
+    requestedAt: state.now,
+    hasSlot: true,
+    isLate: false,
+    isUnverified: false,
+  });
+  from.incoming += 1;
+  state.down.expectedBytes += bytes;
   swarm.downloadSlots += 1;
   state.down.expected += 1;
   if (!from.isSupernode) announce(state, from);
@@ -47,8 +63,8 @@ export function request(state: NodeState, from: Neighbour, { first, count }: Pie
 }
 
 /**
- * Extends the picked piece by adjacent ones that are needed, as far as the offer, the download rate
- * and the trust in the neighbour allow. A named run is only shortened at its end.
+ * Extends the picked piece by adjacent ones that are needed, as far as the offer and the link's speed
+ * allow. A named run is only shortened at its end.
  */
 export function runAround(
   state: NodeState,
@@ -59,35 +75,28 @@ export function runAround(
   const { wanted } = from.swarm;
   // A sender aborts a whole run if it has lost one of its pieces.
   if (offer.count === 1 || from.failures > 0) return { first: piece, count: 1 };
-  const trusted = earnedBy(from) + 1 - from.incoming;
-  const countMax = Math.min(offer.count, trusted, state.down.rate.runPieces(from.swarm, state.now));
-  const fits = (at: PieceIndex) =>
-    at >= 0 && at < wanted.length && wanted.has(at) && from.have.has(at);
+  const isNamed = offer.piece !== noPiece;
+  const block = Math.min(
+    runPieces(state.down.speed, from, state.now),
+    isNamed ? Infinity : offer.count,
+  );
+  const endMax = piece + Math.min(restOfBlock(piece, block), offer.count);
+  const fits = (at: PieceIndex): boolean => wanted.has(at) && from.have.has(at);
   let first = piece;
-  let count = 1;
-  for (; count < countMax && offer.piece === noPiece && fits(first - 1); count++) first -= 1;
-  while (count < countMax && fits(first + count)) count++;
-  return { first, count };
-}
-
-/** Returns true if the piece was requested in a run whose next piece is still expected. */
-export function isRunContinued(
-  swarm: SwarmState,
-  piece: PieceIndex,
-  from: Neighbour | null,
-): boolean {
-  const find = (at: PieceIndex) =>
-    swarm.incoming.find((one) => one.piece === at && one.from === from);
-  return find(piece)?.endsRun === false && find(piece + 1) !== undefined;
+  let end = piece + 1;
+  while (!isNamed && first % block > 0 && fits(first - 1)) first--;
+  while (end < endMax && fits(end)) end++;
+  return { first, count: end - first };
 }
 
 function earnedBy({ credit, isSupernode }: Neighbour): number {
-  return credit.delivered * trustPerPiece + (isSupernode ? 1 : 0);
+  return credit.delivered * trustPerRequest + (isSupernode ? 1 : 0);
 }
 
 /** Returns true if a download slot is free. */
 export function hasFreeSlot({ down }: NodeState, { downloadSlots, have }: SwarmState): boolean {
-  return !have.isFull && downloadSlots < flowsFor(have.count) && down.expected < flowsFull;
+  if (have.isFull || down.expectedBytes >= windowBytes) return false;
+  return downloadSlots < flowsFor(have.count) && down.expected < flowsFull;
 }
 
 /**
@@ -115,29 +124,31 @@ export function pickOnDemand(state: NodeState, from: Neighbour, named: PieceInde
   const since = state.now - Math.max(patienceMs(swarm), lateFactor * usualMs);
   const isComing = (sought: PieceIndex): boolean =>
     swarm.incoming.some(
-      (one) => one.piece === sought && (one.from === from || one.requestedAt > since),
+      (one) => one.pieces.has(sought) && (one.from === from || one.requestedAt > since),
     );
-  const overdue = swarm.incoming.find((one) => from.have.has(one.piece) && !isComing(one.piece));
-  return overdue?.piece ?? noPiece;
+  const expected = swarm.incoming.flatMap(({ pieces }) => [...pieces]);
+  return expected.find((one) => from.have.has(one) && !isComing(one)) ?? noPiece;
 }
 
 /**
  * Endgame mode: every missing piece is in flight, so the oldest is also requested from this
- * neighbour. There is no wait if its current sender has never delivered.
+ * neighbour. There is no wait if its current sender has never delivered. A run costs too much to
+ * request twice before it is late.
  */
 function pickDuplicate(state: NodeState, from: Neighbour): PieceIndex {
   const { down, now } = state;
   const { incoming } = from.swarm;
   // While other layers keep the link busy, a duplicate would only take bandwidth from them.
   if (down.expected - from.swarm.downloadSlots >= busyFlows) return noPiece;
-  const duplicateAfterMs = duplicateFactor * down.byteMs * from.swarm.pieceBytes;
+  const duplicateAfterMs = duplicateFactor * pieceMs(state, from.swarm);
   let best = noPiece;
   let oldest = now;
-  for (const { piece, requestedAt } of incoming) {
-    if (requestedAt >= oldest || !from.have.has(piece)) continue;
+  for (const { pieces, requestedAt } of incoming) {
+    const [piece = noPiece] = pieces;
+    if (pieces.size > 1 || requestedAt >= oldest || !from.have.has(piece)) continue;
     const isComing = incoming.some(
       (one) =>
-        one.piece === piece &&
+        one.pieces.has(piece) &&
         (one.from === from ||
           (one.from.credit.delivered > 0 && now - one.requestedAt < duplicateAfterMs)),
     );
@@ -148,31 +159,42 @@ function pickDuplicate(state: NodeState, from: Neighbour): PieceIndex {
   return best;
 }
 
-/**
- * Records a stored piece and cancels duplicate requests. Returns false if it was already stored.
- */
+/** Ends the requests for pieces that have been stored, and cancels duplicate ones. */
 export function onStored(
   state: NodeState,
   swarm: SwarmState,
-  piece: PieceIndex,
-  from: Neighbour | null,
-): boolean {
-  const { down, now } = state;
-  if (!swarm.acquire(piece, now)) return false;
-  const fromPeer = from === null ? null : endRequest(state, swarm, piece, from);
-  if (fromPeer !== null) {
-    const byteMs = (now - fromPeer.requestedAt) / swarm.pieceBytes;
-    down.rate.add(swarm.pieceBytes, now);
-    if (fromPeer.endsRun) down.byteMs += (byteMs - down.byteMs) / (down.byteMs === 0 ? 1 : 8);
-    fromPeer.from.credit.delivered += 1;
-    fromPeer.from.failures = 0;
-    fromPeer.from.snubbedUntil = 0;
+  pieces: readonly PieceIndex[],
+  { from, waitedMs }: { readonly from: Neighbour | null; readonly waitedMs: Ms | undefined },
+): void {
+  for (const one of [...swarm.incoming]) {
+    const stored = pieces.filter((piece) => one.pieces.delete(piece));
+    if (stored.length === 0) continue;
+    if (one.pieces.size === 0) closeRequest(state, one);
+    if (one.from === from)
+      measure(state, one, { bytes: stored.length * swarm.pieceBytes, waitedMs });
+    else cancel(state, one.from, stored);
   }
-  for (const { from: other } of swarm.incoming.filter((one) => one.piece === piece)) {
-    endRequest(state, swarm, piece, other);
-    act(state, { type: "cancel", swarm: swarm.number, peer: other.peer, piece });
-  }
-  return true;
+}
+
+function measure(
+  { down: { speed, usual }, now }: NodeState,
+  served: PieceRequest,
+  sample: Sample,
+): void {
+  const { bytes, from, pieces, requestedAt } = served;
+  speed.add(sample, now);
+  from.credit.pathBytes = pathBytes(sample);
+  from.failures = 0;
+  from.snubbedUntil = 0;
+  if (pieces.size > 0) return;
+  from.credit.delivered += 1;
+  const share = usual.ms === 0 ? 1 : 1 / 8;
+  usual.ms += (now - requestedAt - usual.ms) * share;
+  usual.bytes += (bytes - usual.bytes) * share;
+}
+
+function cancel(state: NodeState, { peer, swarm }: Neighbour, pieces: Iterable<PieceIndex>): void {
+  for (const piece of pieces) act(state, { type: "cancel", swarm: swarm.number, peer, piece });
 }
 
 function isLate(from: Neighbour): boolean {
@@ -186,16 +208,27 @@ export function snub(from: Neighbour, now: Ms): void {
   from.failures += 1;
 }
 
-/** Removes an in-flight piece and frees its slot, whatever the outcome. */
-export function endRequest(
-  state: NodeState,
-  swarm: SwarmState,
-  piece: PieceIndex,
-  from: Neighbour,
-): PieceRequest | null {
-  const found = swarm.removeRequest(piece, from);
-  if (found !== null) freeSlot(state, found);
-  return found;
+function findRequest(from: Neighbour, piece: PieceIndex): PieceRequest | undefined {
+  return from.swarm.incoming.find((one) => one.from === from && one.pieces.has(piece));
+}
+
+/** Handles a piece that the neighbour will not deliver. Returns false if it was not expected. */
+export function onFailed(state: NodeState, from: Neighbour, piece: PieceIndex): boolean {
+  const found = findRequest(from, piece);
+  if (found === undefined) return false;
+  found.pieces.delete(piece);
+  from.swarm.wantAgain(piece);
+  if (found.pieces.size === 0) closeRequest(state, found);
+  return true;
+}
+
+/** Its remaining pieces are needed again, unless another peer is sending them. */
+function closeRequest(state: NodeState, one: PieceRequest): void {
+  const { swarm } = one.from;
+  swarm.incoming.splice(swarm.incoming.indexOf(one), 1);
+  one.from.incoming -= 1;
+  freeSlot(state, one);
+  for (const piece of one.pieces) swarm.wantAgain(piece);
 }
 
 function freeSlot({ down }: NodeState, one: PieceRequest): void {
@@ -203,11 +236,12 @@ function freeSlot({ down }: NodeState, one: PieceRequest): void {
   one.hasSlot = false;
   one.from.swarm.downloadSlots -= 1;
   down.expected -= 1;
+  down.expectedBytes -= one.bytes;
 }
 
 /** Handles a piece that has arrived but cannot be verified yet. */
 export function onUnverified(state: NodeState, from: Neighbour, piece: PieceIndex): void {
-  const found = from.swarm.incoming.find((one) => one.piece === piece && one.from === from);
+  const found = findRequest(from, piece);
   if (found === undefined) return;
   found.isUnverified = true;
   freeSlot(state, found);
@@ -216,33 +250,32 @@ export function onUnverified(state: NodeState, from: Neighbour, piece: PieceInde
 /** Marks the pieces expected from a departed neighbour as needed again. */
 export function releaseRequests(state: NodeState, gone: Neighbour): void {
   const { incoming } = gone.swarm;
-  for (const { piece } of incoming.filter(({ from }) => from === gone)) {
-    endRequest(state, gone.swarm, piece, gone);
-  }
+  for (const one of incoming.filter(({ from }) => from === gone)) closeRequest(state, one);
 }
 
 /** Marks late pieces, so that other peers may send them, and cancels very late ones. */
 export function expireRequests(state: NodeState, swarm: SwarmState): void {
-  const { down, now } = state;
-  const typicalMs = (down.byteMs === 0 ? byteMsFirst / lateFactor : down.byteMs) * swarm.pieceBytes;
-  const lateMs = Math.max(lateMsMin, lateFactor * typicalMs);
-  const giveUpMs = Math.max(giveUpMsMin, giveUpFactor * lateMs);
+  const { now } = state;
   const givenUp: PieceRequest[] = [];
   for (const one of swarm.incoming) {
     if (one.isUnverified) continue;
     const waitedMs = now - one.requestedAt;
     if (waitedMs > newPeerSlotMs && one.from.credit.delivered === 0) freeSlot(state, one);
+    const lateMs = Math.max(
+      lateMsMin,
+      lateFactor * requestMs(state, one.bytes) || byteMsFirst * one.bytes,
+    );
     if (waitedMs < lateMs) continue;
     if (!one.isLate) {
       one.isLate = true;
       freeSlot(state, one);
-      swarm.wantAgain(one.piece);
+      for (const piece of one.pieces) swarm.wantAgain(piece);
     }
-    if (waitedMs >= giveUpMs) givenUp.push(one);
+    if (waitedMs >= Math.max(giveUpMsMin, giveUpFactor * lateMs)) givenUp.push(one);
   }
-  for (const { piece, from } of givenUp) {
-    endRequest(state, swarm, piece, from);
-    snub(from, now);
-    act(state, { type: "cancel", swarm: swarm.number, peer: from.peer, piece });
+  for (const one of givenUp) {
+    closeRequest(state, one);
+    snub(one.from, now);
+    cancel(state, one.from, one.pieces);
   }
 }

@@ -1,42 +1,29 @@
 // Runs: on fast links, one offer and one slot carry several consecutive pieces. A small piece costs
 // more CPU time in messages, reads and writes than in bytes, and an image has thousands of them.
 //
-// The sender limits a run by its upload rate, and the receiver by its download rate. Each piece is
-// still verified, acknowledged and cancelled on its own.
+// A run lies within an aligned block whose length is a power of two. Nodes therefore pass on the same
+// blocks, and leave no odd gaps between them. Each piece still has its own hash, and can be cancelled on
+// its own. run-length.ts chooses the length.
 
-import type { Ms, PieceRun } from "./mesh.ts";
+import type { PieceRun } from "./mesh.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import type { Neighbour, Offer, SwarmState } from "./swarm-state.ts";
+import type { Offer } from "./swarm-state.ts";
 
-/** This limit is part of the protocol. */
-export const runPiecesMax = 16;
-/** A node buffers a run for each neighbour, so they divide this size among them, down to a half. */
-const runBytesMax = 2 * 1024 * 1024;
-const sharesMax = 2;
-/**
- * Slots count runs, so this limits the memory of long ones while the disk lags behind. A smaller window
- * leaves a fast or distant link idle.
- */
-const windowBytes = 8 * runBytesMax;
+/** These limits are part of the protocol. The last applies to peers without the feature `long-runs`. */
+export const runBytesMax = 4 * 1024 * 1024;
+export const runPiecesMax = 64;
+export const shortRunPiecesMax = 16;
 
-/** A run is at most what the node transfers in this time, so slow links keep single pieces. */
-const runMs = 50;
-/** Older transfers count less by a factor of e for each such period. */
-const periodMs = 500;
-
-/** Returns the number of pieces that a run may have on the fastest link, which is at least 1. */
-export function longestRun(pieceBytes: number, neighbours = 1): number {
-  const bytes = runBytesMax / Math.min(neighbours, sharesMax);
-  return Math.min(Math.max(Math.floor(bytes / pieceBytes), 1), runPiecesMax);
+/** Returns the number of pieces in the longest block that fits in `bytes`, which is at least 1. */
+export function longestRun(pieceBytes: number, bytes = runBytesMax): number {
+  const pieces = Math.min(Math.min(bytes, runBytesMax) / pieceBytes, runPiecesMax);
+  return pieces < 1 ? 1 : 1 << (31 - Math.clz32(pieces));
 }
 
-/** Returns true if the offer is of a long run, and must wait until earlier ones are stored. */
-export function exceedsWindow(
-  { incoming, swarm: { pieceBytes } }: Neighbour,
-  { count }: Offer,
-): boolean {
-  return count > longestRun(pieceBytes, sharesMax) && incoming * pieceBytes >= windowBytes;
+/** Returns the number of pieces from this one to the end of its block. */
+export function restOfBlock(piece: PieceIndex, blockPieces: number): number {
+  return blockPieces - (piece % blockPieces);
 }
 
 /** Returns the pieces that an offer names, which are none if the receiver may choose. */
@@ -70,27 +57,6 @@ export function runsOf(pieces: Iterable<PieceIndex>): PieceRun[] {
     else runs.push({ first: piece, count: 1 });
   }
   return runs;
-}
-
-/** A node's recent rate in one direction, over all swarms. */
-export class RecentRate {
-  #bytes = 0;
-  #at: Ms = 0;
-
-  add(bytes: number, now: Ms): void {
-    this.#bytes = this.#bytesAt(now) + bytes;
-    this.#at = now;
-  }
-
-  /** Returns the number of pieces that a run may have at this rate, which is at least 1. */
-  runPieces({ pieceBytes, neighbours }: SwarmState, now: Ms): number {
-    const pieces = Math.floor((this.#bytesAt(now) * runMs) / periodMs / pieceBytes);
-    return Math.min(Math.max(pieces, 1), longestRun(pieceBytes, neighbours.length));
-  }
-
-  #bytesAt(now: Ms): number {
-    return this.#bytes * Math.exp((this.#at - now) / periodMs);
-  }
 }
 
 /** Returns the `count` field of an action, which a single piece omits. */

@@ -23,7 +23,10 @@ export function withoutOldest(offers: readonly Offer[]): readonly Offer[] {
 
 /** What a peer has earned in all swarms together, so that each layer need not test it again. */
 export interface Credit {
+  /** The number of requests that it has served. */
   delivered: number;
+  /** The longest run that suits the path to it, by the latest one. */
+  pathBytes: number;
   /** The number of swarms in which the peer is a neighbour. */
   swarms: number;
 }
@@ -37,6 +40,7 @@ export interface Neighbour {
   mayReceive: boolean;
   readonly isSupernode: boolean;
   readonly takesRuns: boolean;
+  readonly takesLongRuns: boolean;
   /** Index in the swarm's `neighbours`. */
   position: number;
   /** How many entries of the swarm's `acquired` were announced to it. */
@@ -65,7 +69,7 @@ export interface Neighbour {
   /** Its offers that await a response, oldest first. */
   held: readonly Offer[];
   heldSince: Ms;
-  /** Pieces in flight from it. */
+  /** The number of open requests to it. */
   incoming: number;
   readonly credit: Credit;
   /** True if it was left a piece and made no offer in time. Its next offer ends that. */
@@ -76,14 +80,14 @@ export interface Neighbour {
   snubbedUntil: Ms;
 }
 
-/** A piece requested from a neighbour. */
+/** A piece or run requested from a neighbour. */
 export interface PieceRequest {
-  readonly piece: PieceIndex;
+  /** The pieces that are still expected. */
+  readonly pieces: Set<PieceIndex>;
+  readonly bytes: number;
   readonly from: Neighbour;
   requestedAt: Ms;
-  /** False if the next piece belongs to the same run. */
-  readonly endsRun: boolean;
-  /** True while it occupies a download slot. In a run, only the last piece does. */
+  /** True while it occupies a download slot. */
   hasSlot: boolean;
   /** True if it is overdue and may also be requested from other neighbours. */
   isLate: boolean;
@@ -181,6 +185,7 @@ export class SwarmState {
     peer: PeerNumber,
     has: Pick<Neighbour, "have" | "mayReceive" | "isSupernode" | "distance"> & {
       readonly takesRuns?: boolean;
+      readonly takesLongRuns?: boolean;
     },
     credit: Credit,
   ): Neighbour {
@@ -192,6 +197,7 @@ export class SwarmState {
       mayReceive: has.mayReceive,
       isSupernode: has.isSupernode,
       takesRuns: has.takesRuns === true,
+      takesLongRuns: has.takesLongRuns === true,
       position: this.neighbours.length,
       announced: this.acquired.length,
       announcedAt: 0,
@@ -253,41 +259,10 @@ export class SwarmState {
     return true;
   }
 
-  addRequest(piece: PieceIndex, from: Neighbour, now: Ms, endsRun: boolean): void {
-    this.incoming.push({
-      piece,
-      from,
-      requestedAt: now,
-      endsRun,
-      hasSlot: endsRun,
-      isLate: false,
-      isUnverified: false,
-    });
-    this.wanted.delete(piece);
-    from.incoming += 1;
-  }
-
-  /** Removes an expected piece. Returns null if it was not expected from this neighbour. */
-  removeRequest(piece: PieceIndex, from: Neighbour): PieceRequest | null {
-    const at = this.incoming.findIndex((one) => one.piece === piece && one.from === from);
-    return at < 0 ? null : this.removeRequestAt(at);
-  }
-
-  /** Like `removeRequest`, by index. The piece is needed again unless another peer is sending it. */
-  removeRequestAt(at: number): PieceRequest | null {
-    const found = this.incoming[at];
-    const last = this.incoming.pop();
-    if (found === undefined || last === undefined) return null;
-    if (last !== found) this.incoming[at] = last;
-    found.from.incoming -= 1;
-    this.wantAgain(found.piece);
-    return found;
-  }
-
   wantAgain(piece: PieceIndex): void {
     if (this.have.has(piece) || (this.isOnDemand && !this.demanded.has(piece))) return;
     if (this.atSource.has(piece)) return;
-    if (this.incoming.some((one) => one.piece === piece && !one.isLate)) return;
+    if (this.incoming.some((one) => one.pieces.has(piece) && !one.isLate)) return;
     this.wanted.add(piece);
   }
 

@@ -45,10 +45,10 @@ export class DigestVerifier {
     this.#unhashed = this.#unhashedPieces().length;
   }
 
-  /** Called for each new piece. A node that must compute the digest does so as pieces arrive. */
-  stored(piece: PieceIndex): void {
+  /** Called for new pieces. A node that must compute the digest does so as pieces arrive. */
+  stored(pieces: readonly PieceIndex[]): void {
     const { held } = this.#deps;
-    if (held.hash(piece) === null) this.#unhashed += 1;
+    for (const piece of pieces) if (held.hash(piece) === null) this.#unhashed += 1;
     if (this.#signers().length === 0) held.advanceDigest();
   }
 

@@ -7,8 +7,8 @@ import type { Mesh, PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
 import type { Signer, Trust, Verifier } from "../identity/identity.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
 import type { Dialer, Link } from "../wire/link.ts";
+import type { StreamHandler } from "../wire/link-server.ts";
 import type { Message, MessageOf, NodeId, PeerAddress } from "../wire/messages.ts";
-import type { TlsIdentity } from "../wire/tls-peer.ts";
 import type { HashBatch } from "./signed-hashes.ts";
 
 export interface Exchange {
@@ -26,6 +26,8 @@ export interface Exchange {
    * If there are two links to one node, one is closed with the reason `linkedTwice`.
    */
   attach(link: Link): void;
+  /** Takes over an inbound connection for a data stream, or closes it. */
+  readonly attachStream?: StreamHandler;
   /** Joins the blob's swarm. Entering the same digest twice is a bug. */
   enter(blob: SwarmBlob): Membership;
   /** Returns true if a peer has entered the blob's swarm, even if this node has not. */
@@ -80,15 +82,8 @@ export interface ExchangeOptions {
   /** Bytes per second across all links, or null for no limit. */
   readonly uploadRate: number | null;
   readonly downloadRate: number | null;
-  /** Lets worker threads receive large downloads. It requires TLS links and a store on disk. */
-  readonly threads?: ThreadOptions;
-}
-
-export interface ThreadOptions {
-  /** Called for each data link, because certificates are renewed. */
-  readonly identity: () => TlsIdentity;
-  /** The speed, the size of the download and the bytes from one peer that a data link requires. */
-  readonly thresholds?: Readonly<Record<"bytesPerMs" | "downloadBytes" | "peerBytes", number>>;
+  /** @deprecated It has no effect. Links with the feature `data-streams` use threads. */
+  readonly threads?: unknown;
 }
 
 /**

@@ -1,5 +1,6 @@
 // Public API of the piece exchange between nodes.
 
+export { hasDataStreams } from "../transfer/stream-addon.ts";
 export type {
   Exchange,
   ExchangeDeps,

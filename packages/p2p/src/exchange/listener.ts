@@ -1,11 +1,12 @@
 // Turns peer messages into mesh events. A protocol violation affects only the offending peer.
 
 import type { MeshEvent } from "../core/index.ts";
-import { piecesOf, runPiecesMax } from "../core/runs.ts";
-import { codecs } from "../wire/features.ts";
+import { piecesOf, runPiecesMax, shortRunPiecesMax } from "../core/runs.ts";
+import { type Codec, codecs } from "../wire/features.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
 import type { ExchangeDeps } from "./exchange.ts";
 import type { Swarm } from "./membership.ts";
+import type { OutboundStreams } from "./outbound-streams.ts";
 import { type Claim, type Peer, type PeerSession, plainDelivery } from "./peer-session.ts";
 import type { Peers } from "./peers.ts";
 import type { PieceRequests } from "./piece-requests.ts";
@@ -13,6 +14,7 @@ import type { PieceRequests } from "./piece-requests.ts";
 export interface ListenerDeps extends Pick<ExchangeDeps, "word" | "others"> {
   readonly dispatch: (event: MeshEvent) => void;
   readonly requests: PieceRequests;
+  readonly outbound: OutboundStreams;
   readonly peers: Peers;
 }
 
@@ -20,7 +22,7 @@ const noSuchPiece = "sent a piece index that is out of range";
 
 type SwarmMessage = Exclude<
   Extract<Message, { readonly channel: number }>,
-  { type: "enter" | "piece" | "data" }
+  { type: "enter" | "piece" | "data" | "stream-data" }
 >;
 
 export class Listener {
@@ -36,7 +38,9 @@ export class Listener {
     if (message.type === "who-has") this.#deps.peers.announcer.asked(peer.link, message.digest);
     if (message.type === "data" || message.type === "piece")
       requests.receiverOf(peer).handle(message);
-    else if (message.type === "data-link-accepted") requests.dataLinks?.onAccepted(peer);
+    else if (message.type === "stream-data")
+      requests.streams.find(peer, message.stream)?.handle(message);
+    else if (message.type === "stream-closed") this.#streamClosed(peer, message);
     else if (message.type === "enter") this.#deps.peers.entered(peer, message);
     else if (message.type === "neighbours" && peer.link.role === "supernode")
       this.#deps.peers.addPeers(null, message.peers);
@@ -45,6 +49,12 @@ export class Listener {
       this.#deps.peers.links?.heard(peer);
       this.#deps.others(peer.link, message);
     }
+  }
+
+  #streamClosed(peer: Peer, { byReceiver, stream }: MessageOf<"stream-closed">): void {
+    const { outbound, requests } = this.#deps;
+    if (byReceiver) outbound.closed(peer, stream);
+    else requests.streams.find(peer, stream)?.stream.close("the sender closed it");
   }
 
   #aboutSwarm(peer: Peer, message: SwarmMessage): void {
@@ -103,10 +113,26 @@ export class Listener {
       }
       case "request":
       case "request-run": {
-        const { peer } = session;
-        const codec = codecs.find((name) => name === message.codec && peer.link.supports(name));
-        peer.lastRequest = { codec: codec ?? null, onDataLink: message.onDataLink };
+        const route = message.onDataLink ? "data-link" : "control-link";
+        session.peer.lastRequest = { codec: codecOf(session.peer, message), route };
         this.#take(swarm, session, message);
+        break;
+      }
+      case "stream-request":
+        for (let at = 0; message.hasHashes && at < message.count; at++)
+          session.knowsHash.add(message.piece + at);
+        session.peer.lastRequest = { codec: codecOf(session.peer, message), route: message.stream };
+        this.#take(swarm, session, message);
+        break;
+      case "got-run": {
+        const { piece, count, waitedMicros } = message;
+        this.#deps.dispatch({
+          type: "got",
+          ...about,
+          piece,
+          count,
+          waitedMs: waitedMicros / 1000 || undefined,
+        });
         break;
       }
       case "take":
@@ -155,7 +181,7 @@ export class Listener {
   #take(
     swarm: Swarm,
     { peer, mayReceive }: PeerSession,
-    message: MessageOf<"take" | "request" | "request-run">,
+    message: MessageOf<"take" | "request" | "request-run" | "stream-request">,
   ): void {
     const about = { swarm: swarm.number, peer: peer.number };
     const count = countOf(message);
@@ -183,7 +209,7 @@ export class Listener {
   }
 
   #abort(session: PeerSession, { piece }: MessageOf<"abort">): void {
-    this.#deps.requests.cancel(session, piece);
+    this.#deps.requests.cancel(session, [piece]);
     const { swarm, peer } = session;
     this.#deps.dispatch({ type: "abort", swarm: swarm.number, peer: peer.number, piece });
   }
@@ -195,6 +221,15 @@ interface PieceMessage {
   readonly count?: number;
 }
 
+function codecOf({ link }: Peer, { codec }: { readonly codec: string }): Codec | null {
+  return codecs.find((name) => name === codec && link.supports(name)) ?? null;
+}
+
+function runPiecesOf({ link }: Peer): number {
+  if (link.supports("long-runs")) return runPiecesMax;
+  return link.supports("runs") ? shortRunPiecesMax : 1;
+}
+
 function countOf({ count = 1 }: PieceMessage): number {
   return count;
 }
@@ -203,6 +238,6 @@ function countOf({ count = 1 }: PieceMessage): number {
 function isPiece({ have, peer }: Claim, message: PieceMessage): boolean {
   const { type, piece } = message;
   const count = countOf(message);
-  if (count < 1 || count > (peer.link.supports("runs") ? runPiecesMax : 1)) return false;
+  if (count < 1 || count > runPiecesOf(peer)) return false;
   return piece < 0 ? type === "offer" || type === "offer-run" : piece + count <= have.length;
 }

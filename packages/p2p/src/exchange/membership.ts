@@ -13,7 +13,7 @@ import type {
 import { piecesOf, runsOf, splitRun } from "../core/runs.ts";
 import { hashPieces, markAt } from "../hashing/hasher.ts";
 import type { Trust } from "../identity/identity.ts";
-import type { HeldBlob } from "../pieces/piece-store.ts";
+import { type HeldBlob, writeAll } from "../pieces/piece-store.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
 import type { Link } from "../wire/link.ts";
 import type { MessageOf, PeerAddress } from "../wire/messages.ts";
@@ -130,10 +130,10 @@ export class Swarm implements Membership, TransferHost {
       compressed: deps.compressed,
       reenter: (session) => deps.reenter(this, [session]),
       failed: (error) => this.#close(error),
-      stored: (piece, from) => {
-        this.#confirming.wake(piece);
-        this.digestVerifier.stored(piece);
-        this.#stored({ first: piece, count: 1 }, from);
+      stored: (pieces, from, waitedMs) => {
+        for (const piece of pieces) this.#confirming.wake(piece);
+        this.digestVerifier.stored(pieces);
+        for (const run of runsOf(pieces)) this.#stored(run, from, waitedMs);
       },
     });
   }
@@ -284,22 +284,20 @@ export class Swarm implements Membership, TransferHost {
       .map((one) => ({ ...one, isConfirmed: verifier.checkSource(one.piece, one.hash) }))
       .filter(({ piece }) => !held.have.has(piece));
     for (const { piece, isConfirmed } of pieces) if (!isConfirmed) verifier.withhold(piece);
-    // The store joins writes that begin together.
-    const writes = pieces.map((one) => held.write(one.piece, one.content, one.hash));
-    const results = await this.keepOpen(Promise.allSettled(writes));
-    const written = pieces.filter((_, at) => results[at]?.status === "fulfilled");
-    for (const one of written) {
-      if (!isCopy) this.count("source", one.content.byteLength);
-      this.digestVerifier.stored(one.piece);
-    }
-    const indexes = written.map(({ piece }) => piece);
+    await this.keepOpen(writeAll(held, pieces));
+    if (!isCopy)
+      this.count(
+        "source",
+        pieces.reduce((sum, one) => sum + one.content.length, 0),
+      );
+    const indexes = pieces.map(({ piece }) => piece);
+    this.digestVerifier.stored(indexes);
     for (const run of runsOf(indexes)) this.#stored(run, null);
     // Signed hashes may have arrived during the write.
-    if (written.some(({ isConfirmed }) => !isConfirmed)) this.#shareConfirmed();
+    if (pieces.some(({ isConfirmed }) => !isConfirmed)) this.#shareConfirmed();
     const withheld = indexes.filter((piece) => verifier.withheld.has(piece));
     if (withheld.length > 0) this.hashes.ask(withheld);
     for (const piece of indexes) this.hashes.answer(piece);
-    for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
   leave(): void {
@@ -471,11 +469,18 @@ export class Swarm implements Membership, TransferHost {
     }
   }
 
-  #stored(run: PieceRun, from: PeerNumber | null): void {
+  #stored(run: PieceRun, from: PeerNumber | null, waitedMs?: number): void {
     const pieces = piecesOf(run);
     for (const piece of pieces) if (this.verifier.mayShare(piece)) this.#demands.finish(piece);
     const { first, count } = run;
-    this.#deps.dispatch({ type: "stored", swarm: this.number, piece: first, count, from });
+    this.#deps.dispatch({
+      type: "stored",
+      swarm: this.number,
+      piece: first,
+      count,
+      from,
+      waitedMs,
+    });
     const urgent = this.#readers.oldest;
     for (const piece of pieces) this.#readers.wake(piece);
     const next = this.#readers.oldest;

@@ -7,13 +7,17 @@ import { type Digest, pieceBytes } from "@sampan/oci/model";
 import type { MeshAction, MeshEvent, SwarmNumber } from "../core/index.ts";
 import { BufferPool } from "../transfer/buffer-pool.ts";
 import { CompressedPieces } from "../transfer/compressed-pieces.ts";
+import { Compression } from "../transfer/compression.ts";
 import { Sender } from "../transfer/sender.ts";
+import { StreamSender } from "../transfer/stream-sender.ts";
 import type { Link } from "../wire/link.ts";
+import type { StreamHandler } from "../wire/link-server.ts";
 import type { NodeId } from "../wire/messages.ts";
 import { noPieces } from "./demands.ts";
 import type { Exchange, ExchangeDeps, ExchangeOptions, Membership, SwarmBlob } from "./exchange.ts";
 import { Listener } from "./listener.ts";
 import { Swarm } from "./membership.ts";
+import { OutboundStreams } from "./outbound-streams.ts";
 import type { PeerSession } from "./peer-session.ts";
 import { Peers } from "./peers.ts";
 import { PieceRequests } from "./piece-requests.ts";
@@ -35,6 +39,7 @@ class MeshExchange implements Exchange {
   readonly #compressed: CompressedPieces;
   readonly #requests: PieceRequests;
   readonly #uploads: Uploads;
+  readonly #outbound: OutboundStreams;
   readonly #peers: Peers;
   readonly #swarms = new Map<SwarmNumber, Swarm>();
   readonly #byDigest = new Map<Digest, Swarm>();
@@ -54,18 +59,24 @@ class MeshExchange implements Exchange {
     this.#compressed = new CompressedPieces(clock);
     this.#requests = new PieceRequests(env, {
       buffers: this.#buffers,
-      limit: new RateLimiter(clock, options.downloadRate),
-      threads: options.threads,
+      node: deps.node,
+      rate: options.downloadRate,
       controlLinks: () => this.#peers.dialedCount,
       dispatch,
       ban: (peer, reason) => this.#peers.ban(peer, reason),
     });
-    const sender = new Sender(env, {
+    const senderDeps = {
       buffers: this.#buffers,
-      compressed: this.#compressed,
+      compression: new Compression(env.metrics, this.#compressed),
       limit: options.uploadRate === null ? null : new RateLimiter(clock, options.uploadRate),
+    };
+    this.#outbound = new OutboundStreams(env);
+    this.#uploads = new Uploads(env.log, {
+      sender: new Sender(clock, senderDeps),
+      streamSender: new StreamSender(clock, senderDeps, options.uploadRate),
+      streams: this.#outbound,
+      dispatch,
     });
-    this.#uploads = new Uploads(env.log, { sender, dispatch });
     this.#peers = new Peers(env, {
       ...deps,
       dispatch,
@@ -74,10 +85,15 @@ class MeshExchange implements Exchange {
       swarmsByNumber: this.#swarms,
       handle: (peer, message) => listener.handleMessage(peer, message),
       onSessionEnd: (session) => this.#onSessionEnd(session),
+      onGone: (peer) => {
+        this.#requests.streams.gone(peer);
+        this.#outbound.gone(peer);
+      },
     });
     const listener = new Listener({
       dispatch,
       requests: this.#requests,
+      outbound: this.#outbound,
       peers: this.#peers,
       word: deps.word,
       others: deps.others,
@@ -88,6 +104,12 @@ class MeshExchange implements Exchange {
     if (link.isDataLink) this.#peers.attachDataLink(link);
     else this.#peers.attach(link);
   }
+
+  readonly attachStream: StreamHandler = (socket, greeting) => {
+    const peer = this.#peers.find(greeting.node);
+    if (peer === undefined) socket.destroy();
+    else this.#outbound.accept(peer, socket, greeting);
+  };
 
   enter(blob: SwarmBlob): Membership {
     const { held } = blob;
@@ -157,7 +179,6 @@ class MeshExchange implements Exchange {
       for (const swarm of [...this.#swarms.values()]) swarm.leave();
       this.#peers.close();
       this.#buffers.clear();
-      await this.#requests.dataLinks?.close();
     }
   }
 
@@ -187,7 +208,8 @@ class MeshExchange implements Exchange {
   #sweep(): void {
     this.#peers.sweep();
     for (const swarm of this.#swarms.values()) swarm.writer.retry();
-    this.#requests.dataLinks?.sweep();
+    this.#requests.streams.sweep();
+    this.#outbound.sweep();
     this.#compressed.evict();
     if (this.#requests.bytes === 0) this.#buffers.clear();
   }
@@ -276,7 +298,7 @@ class MeshExchange implements Exchange {
         this.#uploads.stop(session, action.piece);
         break;
       case "cancel":
-        this.#requests.cancel(session, action.piece);
+        this.#requests.cancel(session, [action.piece]);
         link.send({ type: "cancel", channel, piece: action.piece });
         break;
       case "abort":

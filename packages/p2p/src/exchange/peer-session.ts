@@ -10,14 +10,15 @@ import type { Upload } from "../transfer/sender.ts";
 import type { Codec } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import type { Channel } from "../wire/messages.ts";
+import type { StreamNumber } from "../wire/stream-messages.ts";
 import type { PieceOrigin } from "./exchange.ts";
 
 interface Delivery {
   readonly codec: Codec | null;
-  readonly onDataLink: boolean;
+  readonly route: "control-link" | "data-link" | StreamNumber;
 }
 
-export const plainDelivery: Delivery = { codec: null, onDataLink: false };
+export const plainDelivery: Delivery = { codec: null, route: "control-link" };
 
 export class Peer {
   readonly number: PeerNumber;
@@ -29,7 +30,7 @@ export class Peer {
   receivedBytes = 0;
   /** Receives the pieces that arrive on `link`. It is created with the first one. */
   receiver: LinkReceiver | null = null;
-  /** The link that the peer has opened to receive pieces in a worker thread. */
+  /** The second link that a peer before 0.6.0 has opened to receive pieces. */
   dataLink: Link | null = null;
   /** How the peer wants the piece that it requested last. The mesh decides before the next request. */
   lastRequest: Delivery = plainDelivery;
@@ -65,13 +66,18 @@ export interface Right extends Trust {
 /** The part of a swarm that transfers need. It gives no access to other peers. */
 export interface TransferHost {
   readonly number: SwarmNumber;
-  readonly held: Pick<HeldBlob, "digest" | "bytes" | "have" | "read">;
+  readonly held: Pick<HeldBlob, "digest" | "bytes" | "have" | "read" | "check" | "file">;
   readonly isOnDemand: boolean;
   readonly isProvisional: boolean;
   /** The swarm's `PieceWriter`. */
   readonly writer: {
-    fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void>;
+    fromPeer(
+      peer: Peer,
+      pieces: readonly ReceivedPiece[],
+      waitedMs: number | undefined,
+    ): Promise<void>;
   };
+  readonly verifier: { hasHash(piece: PieceIndex): boolean };
   needsHash(from: Peer, piece: PieceIndex): boolean;
   /** Sends the piece's signed hash, unless the peer has it. Returns false if there is none. */
   sendHash(session: PeerSession, piece: PieceIndex): boolean;

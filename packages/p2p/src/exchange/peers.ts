@@ -37,6 +37,8 @@ export interface PeersDeps
   readonly handle: (peer: Peer, message: Message) => void;
   /** Cancels the session's transfers. */
   readonly onSessionEnd: (session: PeerSession) => void;
+  /** Called when the link has closed, after the end of its sessions. */
+  readonly onGone: (peer: Peer) => void;
 }
 
 export class Peers {
@@ -126,6 +128,10 @@ export class Peers {
 
   agentLinks(): Link[] {
     return [...this.#byNode.values()].flatMap(({ link }) => (link.role === "agent" ? link : []));
+  }
+
+  find(node: NodeId): Peer | undefined {
+    return this.#byNode.get(node);
   }
 
   numberOf(link: Link): PeerNumber | null {
@@ -372,6 +378,7 @@ export class Peers {
       mayReceive: session.mayReceive,
       isSupernode: peer.link.role === "supernode",
       takesRuns: peer.link.supports("runs"),
+      takesLongRuns: peer.link.supports("long-runs"),
       distance: distance(this.#deps.zone, peer.link.hello.zone),
     });
     if (session.mayReceive) this.seeders?.downloaderJoined(swarm, peer);
@@ -468,6 +475,7 @@ export class Peers {
       this.#endSession(session);
       if (other !== undefined) this.#enter(swarm, other);
     }
+    this.#deps.onGone(peer);
     this.links?.disconnected(node);
     for (const claim of [...peer.claims.values()]) this.#claims.forget(claim);
   }

@@ -1,15 +1,15 @@
-// Requests pieces from peers, within the memory and rate limits. Each request names the link on which
-// the piece should arrive, and asks for compression if the network is slow.
+// Requests pieces from peers, within the memory and rate limits. Each request names the connection on
+// which they should arrive, and asks for compression if the network is slow.
 //
 // Memory bound: the mesh gets an offer only while less than `arrivingBytesMax` is requested or
-// waiting to be stored, and an offer yields one piece or run. This covers the buffers of all threads.
+// waiting to be stored, and an offer yields one piece or run.
 
-import { assert, type Clock, type Env, type Timer } from "@sampan/env";
-import type { RateLimiter } from "@sampan/env/async";
+import { assert, type Clock, type Counter, type Env, type Timer } from "@sampan/env";
+import { RateLimiter } from "@sampan/env/async";
 import { type MemoryBudget, type MemoryGrant, memoryBudget } from "@sampan/env/memory";
-import { pieceRange } from "@sampan/oci/model";
+import { pieceBytes } from "@sampan/oci/model";
 import type { MeshEvent, PieceIndex, PieceRun } from "../core/index.ts";
-import type { BufferPool } from "../transfer/buffer-pool.ts";
+import { piecesOf, runsOf } from "../core/runs.ts";
 import { DownloadSpeed } from "../transfer/download-speed.ts";
 import {
   LinkReceiver,
@@ -18,8 +18,7 @@ import {
   type Receiver,
 } from "../transfer/receiver.ts";
 import { codecs } from "../wire/features.ts";
-import { DataLinks } from "./data-links.ts";
-import type { ThreadOptions } from "./exchange.ts";
+import { InboundStreams, type InboundStreamsDeps } from "./inbound-streams.ts";
 import type { Peer, PeerSession } from "./peer-session.ts";
 
 /** It is at most half of the memory budget. */
@@ -29,56 +28,52 @@ export const arrivingBytesMax = 64 * 1024 * 1024;
 const waitingMax = 1_000;
 /** Above this speed, 320 Mbit/s, the network delivers a piece sooner than a CPU compresses it. */
 const compressedBytesPerMsMax = 40_000;
-/** A node that has received no piece for this long counts as idle. */
-const idleMs = 2_000;
+/** A smaller request costs the main thread little, so it does not wait for a data stream's handshake. */
+const waitsForStreamBytesMin = 256 * 1024;
 
-export interface PieceRequestsDeps {
-  readonly buffers: BufferPool;
-  readonly limit: RateLimiter;
-  readonly threads: ThreadOptions | undefined;
+export interface PieceRequestsDeps extends Omit<InboundStreamsDeps, "onClosed"> {
+  /** Bytes per second, or null for no limit. */
+  readonly rate: number | null;
   readonly dispatch: (event: MeshEvent) => void;
-  /** See `DataLinksDeps`. */
-  readonly controlLinks: () => number;
-  readonly ban: (peer: Peer, reason: string) => void;
-}
-
-interface OpenRequest extends PieceRequest {
-  readonly session: PeerSession;
-  readonly receiver: Receiver;
-  readonly run: OpenRun;
-  readonly memory: MemoryGrant;
 }
 
 /** The pieces of a run wait for each other, so that they are acknowledged and written together. */
 interface OpenRun {
-  /** The number of pieces that have neither arrived nor been cancelled. */
-  expected: number;
-  readonly arrived: { readonly request: OpenRequest; readonly received: ReceivedPiece }[];
+  readonly session: PeerSession;
+  readonly receiver: Receiver;
+  readonly bytes: number;
+  readonly memory: MemoryGrant;
+  /** The pieces that have neither arrived nor been cancelled. */
+  readonly expected: Map<PieceIndex, PieceRequest>;
+  readonly arrived: ReceivedPiece[];
 }
 
 export class PieceRequests {
-  /** Null if the node uses no threads. */
-  readonly dataLinks: DataLinks | null;
+  readonly streams: InboundStreams;
   readonly #clock: Clock;
   readonly #deps: PieceRequestsDeps;
+  readonly #limit: RateLimiter;
   readonly #budget: MemoryBudget;
-  readonly #open = new Set<OpenRequest>();
+  readonly #arrivedBytes: Counter;
+  readonly #open = new Set<OpenRun>();
   readonly #waiting: (() => void)[] = [];
   readonly #speed = new DownloadSpeed();
-  #sinceIdle = { bytes: 0, lastMs: 0 };
   #bytes = 0;
   #timer: Timer | null = null;
 
   constructor(env: Env, deps: PieceRequestsDeps) {
-    const { threads, ban } = deps;
     this.#clock = env.clock;
     this.#deps = deps;
+    this.#limit = new RateLimiter(env.clock, deps.rate);
     this.#budget = memoryBudget(env);
-    const onClosed = (link: Receiver) => this.#abortAll(link);
-    this.dataLinks =
-      threads === undefined
-        ? null
-        : new DataLinks(env, { threads, ban, onClosed, controlLinks: deps.controlLinks });
+    this.#arrivedBytes = env.metrics.counter("sampan_pieces_arrived_bytes_total", {
+      help: "Piece bytes that arrived from other nodes, by connection: data_stream, or control_link, which uses the main thread.",
+      labels: ["connection"],
+    });
+    this.streams = new InboundStreams(env, {
+      ...deps,
+      onClosed: (receiver) => this.#abortAll(receiver),
+    });
   }
 
   /** Bytes requested but not yet stored. */
@@ -96,49 +91,62 @@ export class PieceRequests {
     const { peer, swarm, claim } = session;
     const { link } = peer;
     assert(claim !== null, "only a peer that has entered the swarm makes offers");
-    const dataLink = this.dataLinks?.forRequest(peer) ?? null;
-    const run: OpenRun = { expected: count, arrived: [] };
-    for (let piece = first; piece < first + count; piece++) {
-      this.cancel(session, piece);
-      const { start, end } = pieceRange(swarm.held.bytes, piece);
-      const request: OpenRequest = {
-        session,
-        receiver: dataLink ?? this.receiverOf(peer),
-        run,
-        memory: this.#budget.charge("download", end - start),
+    const each = pieceBytes(swarm.held.bytes);
+    const bytesFrom = (piece: PieceIndex): number => swarm.held.bytes - piece * each;
+    const bytes = Math.min(count * each, bytesFrom(first));
+    // A new peer counts as slow: on a fast link, that wastes only a few milliseconds.
+    const isFast =
+      (peer.receivedBytes > 0 || count > 1) && this.#speed.bytesPerMs >= compressedBytesPerMsMax;
+    const mayWait = bytes >= waitsForStreamBytesMin && !swarm.isOnDemand;
+    const inbound = this.streams.forRequest(peer, { isFast, mayWait });
+    const receiver = inbound ?? this.receiverOf(peer);
+    const memory = this.#budget.charge("download", bytes);
+    const run: OpenRun = { session, receiver, bytes, memory, expected: new Map(), arrived: [] };
+    const received = (piece: ReceivedPiece): void => this.#onReceived(run, piece);
+    const pieces = piecesOf({ first, count });
+    this.cancel(session, pieces);
+    this.#open.add(run);
+    this.#bytes += bytes;
+    for (const piece of pieces) {
+      const request: PieceRequest = {
         channel: claim.channel,
         piece,
-        bytes: end - start,
+        bytes: Math.min(each, bytesFrom(piece)),
+        pieceBytes: each,
         needsHash: () => swarm.needsHash(peer, piece),
-        received: (received) => this.#onReceived(request, received),
+        received,
       };
-      this.#open.add(request);
-      this.#bytes += request.bytes;
-      request.receiver.expect(request);
+      run.expected.set(piece, request);
+      receiver.expect(request);
     }
 
-    // A new peer counts as slow: on a fast link, that wastes only a few milliseconds.
-    const isSlow = peer.receivedBytes === 0 || this.#speed.bytesPerMs < compressedBytesPerMsMax;
-    const codec = codecs.find((name) => isSlow && link.supports(name)) ?? "";
+    const codec = codecs.find((name) => !isFast && link.supports(name)) ?? "";
     const about = { channel: swarm.number, piece: first };
-    const onDataLink = dataLink !== null;
-    if (count > 1) link.send({ type: "request-run", ...about, count, codec, onDataLink });
-    else if (codec === "" && !onDataLink) link.send({ type: "take", ...about });
-    else link.send({ type: "request", ...about, codec, onDataLink });
+    if (inbound !== null) {
+      const hasHashes = pieces.every((piece) => swarm.verifier.hasHash(piece));
+      link.send({
+        type: "stream-request",
+        ...about,
+        count,
+        codec,
+        stream: inbound.stream.number,
+        hasHashes,
+      });
+    } else if (count > 1)
+      link.send({ type: "request-run", ...about, count, codec, onDataLink: false });
+    else if (codec === "") link.send({ type: "take", ...about });
+    else link.send({ type: "request", ...about, codec, onDataLink: false });
   }
 
-  /** Stops expecting one piece from the session, or all of them. */
-  cancel(session: PeerSession, piece?: PieceIndex): void {
-    const cancelled: OpenRequest[] = [];
-    for (const request of this.#open) {
-      if (request.session === session && request.piece === (piece ?? request.piece))
-        cancelled.push(request);
-    }
-    for (const request of cancelled) {
-      if (!this.#open.delete(request)) continue;
-      request.receiver.cancel(request);
-      this.#settle(request.run);
-      this.#free(request);
+  /** Stops expecting these pieces from the session, or all of them. */
+  cancel(session: PeerSession, pieces?: readonly PieceIndex[]): void {
+    for (const run of [...this.#open].filter((one) => one.session === session)) {
+      for (const piece of pieces ?? run.expected.keys()) {
+        const request = run.expected.get(piece);
+        if (request === undefined) continue;
+        run.receiver.cancel(request);
+        this.#settle(run, piece);
+      }
     }
   }
 
@@ -152,55 +160,69 @@ export class PieceRequests {
     return peer.receiver;
   }
 
-  #onReceived(request: OpenRequest, received: ReceivedPiece): void {
-    this.#open.delete(request);
-    this.#deps.limit.spend(request.bytes);
-    this.#measure(request, received);
-    request.run.arrived.push({ request, received });
-    this.#settle(request.run);
+  #onReceived(run: OpenRun, received: ReceivedPiece): void {
+    this.#limit.spend(received.content.length);
+    run.arrived.push(received);
+    this.#settle(run, received.piece);
   }
 
   /** Counts one piece of the run as arrived or cancelled. */
-  #settle(run: OpenRun): void {
-    run.expected -= 1;
-    if (run.expected > 0) return;
-    for (const { request, received } of run.arrived) void this.#store(request, received);
+  #settle(run: OpenRun, piece: PieceIndex): void {
+    run.expected.delete(piece);
+    if (run.expected.size > 0) return;
+    this.#open.delete(run);
+    if (run.arrived.length === 0) this.#free(run);
+    else void this.#store(run);
   }
 
-  async #store(request: OpenRequest, received: ReceivedPiece): Promise<void> {
-    const { piece } = request;
-    const { peer, swarm } = request.session;
-    peer.link.send({ type: "got", channel: swarm.number, piece });
-    await swarm.writer.fromPeer(peer, piece, received);
-    received.release();
-    this.#free(request);
+  async #store(run: OpenRun): Promise<void> {
+    const { arrived, session } = run;
+    const waitedMs = this.#measure(run);
+    acknowledge(
+      session,
+      arrived.map(({ piece }) => piece),
+      waitedMs,
+    );
+    await session.swarm.writer.fromPeer(session.peer, arrived, waitedMs);
+    for (const piece of arrived) piece.release();
+    this.#free(run);
   }
 
-  #measure({ session: { peer, swarm }, bytes }: OpenRequest, received: ReceivedPiece): void {
+  /** Returns the run's wait for the network, if that shows how long runs may be. */
+  #measure({ arrived, receiver, session: { peer } }: OpenRun): number | undefined {
+    let bytes = 0;
+    let wireBytes = 0;
+    let transferMs = 0;
+    for (const piece of arrived) {
+      bytes += piece.content.length;
+      wireBytes += (piece.compressed ?? piece).content.length;
+      transferMs += piece.transferMs;
+    }
     const endMs = this.#clock.monotonic();
-    const wireBytes = received.compressed?.content.length ?? bytes;
-    this.#speed.add({ bytes: wireBytes, startMs: endMs - received.transferMs, endMs });
-    const earlierBytes = endMs - this.#sinceIdle.lastMs > idleMs ? 0 : this.#sinceIdle.bytes;
-    this.#sinceIdle = { bytes: earlierBytes + bytes, lastMs: endMs };
+    const isStream = receiver !== peer.receiver;
+    this.#speed.add({ bytes: wireBytes, startMs: endMs - transferMs, endMs });
+    this.#arrivedBytes.add(bytes, { connection: isStream ? "data_stream" : "control_link" });
     peer.receivedBytes += bytes;
-    const { have } = swarm.held;
-    const missingBytes = swarm.isOnDemand ? 0 : (have.length - have.count) * bytes;
-    const { bytesPerMs } = this.#speed;
-    this.dataLinks?.onPiece(peer, { bytesPerMs, downloadBytes: earlierBytes + missingBytes });
+    if (isStream) this.streams.delivered(peer);
+    // A small compressed piece fits in the burst of a slow link, and a rate limit is not the network's.
+    return isStream && wireBytes === bytes && this.#deps.rate === null ? transferMs : undefined;
   }
 
-  /** Makes the mesh request again what a closed data link has not delivered. */
-  #abortAll(link: Receiver): void {
-    for (const { session, piece, receiver } of this.#open) {
-      if (receiver !== link) continue;
+  /** Makes the mesh request again what a closed data stream has not delivered. */
+  #abortAll(receiver: Receiver): void {
+    for (const { session, expected } of [...this.#open].filter(
+      (run) => run.receiver === receiver,
+    )) {
       const { peer, swarm } = session;
-      peer.link.send({ type: "cancel", channel: swarm.number, piece });
-      this.cancel(session, piece);
-      this.#deps.dispatch({ type: "abort", swarm: swarm.number, peer: peer.number, piece });
+      for (const piece of expected.keys()) {
+        peer.link.send({ type: "cancel", channel: swarm.number, piece });
+        this.cancel(session, [piece]);
+        this.#deps.dispatch({ type: "abort", swarm: swarm.number, peer: peer.number, piece });
+      }
     }
   }
 
-  #free({ bytes, memory }: OpenRequest): void {
+  #free({ bytes, memory }: OpenRun): void {
     memory.release();
     this.#bytes -= bytes;
     this.#admit();
@@ -209,7 +231,7 @@ export class PieceRequests {
   #admit(): void {
     const bytesMax = Math.min(arrivingBytesMax, this.#budget.bytes / 2);
     while (this.#waiting.length > 0 && this.#bytes < bytesMax) {
-      const debtMs = this.#deps.limit.debtMs();
+      const debtMs = this.#limit.debtMs();
       if (debtMs > 0) {
         this.#timer ??= this.#clock.timer(debtMs, () => {
           this.#timer = null;
@@ -220,4 +242,20 @@ export class PieceRequests {
       this.#waiting.shift()?.();
     }
   }
+}
+
+function acknowledge(
+  { peer: { link }, swarm }: PeerSession,
+  pieces: readonly PieceIndex[],
+  waitedMs: number | undefined,
+): void {
+  const channel = swarm.number;
+  if (!link.supports("long-runs") || (pieces.length === 1 && waitedMs === undefined)) {
+    for (const piece of pieces) link.send({ type: "got", channel, piece });
+    return;
+  }
+  const waitedMicros =
+    waitedMs === undefined ? 0 : Math.min(Math.floor(waitedMs * 1000) + 1, 2 ** 31);
+  for (const { first: piece, count } of runsOf(pieces))
+    link.send({ type: "got-run", channel, piece, count, waitedMicros });
 }

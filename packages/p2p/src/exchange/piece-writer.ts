@@ -1,10 +1,9 @@
-// Stores a piece from a peer if its hash matches the signed one, and reports the result to the mesh.
+// Stores pieces from a peer if their hashes match the signed ones, and reports the result to the mesh.
 // A piece whose signed hash has not arrived waits for it; PieceRequests accounts for its memory.
 
-import { type Clock, errorCode } from "@sampan/env";
-import { pieceRange } from "@sampan/oci/model";
+import type { Clock } from "@sampan/env";
 import type { MeshEvent, PeerNumber, PieceIndex } from "../core/index.ts";
-import type { HeldBlob } from "../pieces/piece-store.ts";
+import { type HeldBlob, writeAll } from "../pieces/piece-store.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
 import type { ReceivedPiece } from "../transfer/receiver.ts";
 import type { HashExchange } from "./hash-exchange.ts";
@@ -13,9 +12,6 @@ import type { PieceVerifier } from "./piece-verifier.ts";
 
 /** A piece whose signed hash takes longer than this is discarded and requested again. */
 const hashWaitMs = 10_000;
-
-/** After `abort`, the piece is needed again, and its sender is not at fault. */
-type WriteResult = "stored" | "unneeded" | "corrupt" | "abort";
 
 interface WriterSwarm extends Pick<TransferHost, "number" | "count" | "keepOpen"> {
   readonly held: HeldBlob;
@@ -28,7 +24,11 @@ interface WriterDeps {
   readonly dispatch: (event: MeshEvent) => void;
   readonly compressed: CompressedPieces;
   readonly reenter: (session: PeerSession) => void;
-  readonly stored: (piece: PieceIndex, from: PeerNumber) => void;
+  readonly stored: (
+    pieces: readonly PieceIndex[],
+    from: PeerNumber,
+    waitedMs: number | undefined,
+  ) => void;
   readonly failed: (error: unknown) => void;
 }
 
@@ -37,7 +37,7 @@ export class PieceWriter {
   readonly #swarm: WriterSwarm;
   readonly #deps: WriterDeps;
   readonly #writing = new Set<PieceIndex>();
-  readonly #waiting: { readonly piece: PieceIndex; readonly wake: () => void }[] = [];
+  readonly #waiting: { readonly pieces: readonly PieceIndex[]; readonly wake: () => void }[] = [];
   #isClosed = false;
 
   constructor(clock: Clock, swarm: WriterSwarm, deps: WriterDeps) {
@@ -47,30 +47,19 @@ export class PieceWriter {
   }
 
   /** Never rejects: an error of the store goes to `failed`. */
-  async fromPeer(peer: Peer, piece: PieceIndex, received: ReceivedPiece): Promise<void> {
-    const swarm = this.#swarm;
-    const deps = this.#deps;
-    const about = { swarm: swarm.number, peer: peer.number, piece };
-    const written = this.#verifyAndWrite(piece, received, () => {
-      deps.dispatch({ type: "unproved", ...about });
-      swarm.hashes.ask([piece]);
-    });
-    const result = await swarm.keepOpen(written).catch(deps.failed);
-    if (result === "corrupt" || result === "abort") deps.dispatch({ type: result, ...about });
-    // The piece was acknowledged, so its sender would not offer it again.
-    const session = result === "abort" ? swarm.sessions.get(peer.number) : undefined;
-    if (session !== undefined) deps.reenter(session);
-    if (result !== "stored") return;
-    if (received.compressed !== null) deps.compressed.add(swarm, piece, received.compressed);
-    swarm.verifier.release(piece);
-    const { start, end } = pieceRange(swarm.held.bytes, piece);
-    swarm.count(peer.link.role === "supernode" ? "supernode" : "peer", end - start);
-    deps.stored(piece, peer.number);
+  fromPeer(
+    peer: Peer,
+    pieces: readonly ReceivedPiece[],
+    waitedMs: number | undefined,
+  ): Promise<void> {
+    return this.#swarm
+      .keepOpen(this.#verifyAndWrite(peer, pieces, waitedMs))
+      .catch(this.#deps.failed);
   }
 
   /** The pieces that are waiting for their hashes. */
   get waiting(): readonly PieceIndex[] {
-    return this.#waiting.map(({ piece }) => piece);
+    return this.#waiting.flatMap(({ pieces }) => pieces);
   }
 
   /** Checks the waiting pieces again. Call it when hashes arrive, and periodically. */
@@ -83,37 +72,67 @@ export class PieceWriter {
     this.retry();
   }
 
-  /** Calls `onWait` if the signed hash is missing. Throws the store's errors. */
+  /** Throws the store's errors. */
   async #verifyAndWrite(
-    piece: PieceIndex,
-    received: ReceivedPiece,
-    onWait: () => void,
-  ): Promise<WriteResult> {
-    const { hash } = received;
+    peer: Peer,
+    pieces: readonly ReceivedPiece[],
+    waitedMs: number | undefined,
+  ): Promise<void> {
+    const { hashes, held, number, sessions, verifier } = this.#swarm;
+    const report = (type: "abort" | "corrupt" | "unproved", piece: PieceIndex): void =>
+      this.#deps.dispatch({ type, swarm: number, peer: peer.number, piece });
     let deadlineMs: number | null = null;
-    while (!this.#isClosed && !this.#swarm.held.have.has(piece)) {
-      const matches = hash === null || this.#swarm.verifier.matches(piece, hash);
-      if (matches !== null) return matches ? await this.#write(piece, received) : "corrupt";
-      if (deadlineMs === null) onWait();
-      deadlineMs ??= this.#clock.monotonic() + hashWaitMs;
-      if (this.#clock.monotonic() > deadlineMs) return "abort";
-      await new Promise<void>((wake) => this.#waiting.push({ piece, wake }));
+    for (let left = pieces; left.length > 0 && !this.#isClosed; ) {
+      const verified: ReceivedPiece[] = [];
+      const unknown: ReceivedPiece[] = [];
+      for (const one of left) {
+        if (held.have.has(one.piece)) continue;
+        const matches = one.hash === null || verifier.matches(one.piece, one.hash);
+        if (matches === false) return report("corrupt", one.piece);
+        (matches ? verified : unknown).push(one);
+      }
+      left = unknown;
+      if (verified.length > 0) await this.#write(peer, verified, waitedMs);
+      // Hashes may have arrived during the write.
+      if (verified.length > 0 || left.length === 0) continue;
+      const waiting = left.map(({ piece }) => piece);
+      if (deadlineMs === null) {
+        deadlineMs = this.#clock.monotonic() + hashWaitMs;
+        for (const piece of waiting) report("unproved", piece);
+        hashes.ask(waiting);
+      } else if (this.#clock.monotonic() > deadlineMs) {
+        for (const piece of waiting) report("abort", piece);
+        // The pieces were acknowledged, so their sender would not offer them again.
+        const session = sessions.get(peer.number);
+        if (session !== undefined) this.#deps.reenter(session);
+        return;
+      }
+      await new Promise<void>((wake) => this.#waiting.push({ pieces: waiting, wake }));
     }
-    return "unneeded";
   }
 
-  /** In the store, a second copy of a piece shares the result of the first one's write. */
-  async #write(piece: PieceIndex, received: ReceivedPiece): Promise<WriteResult> {
-    const isFirst = !this.#writing.has(piece);
-    this.#writing.add(piece);
+  /** A second copy of a piece is dropped. If the first one's write fails, the node leaves the swarm. */
+  async #write(
+    peer: Peer,
+    verified: readonly ReceivedPiece[],
+    waitedMs: number | undefined,
+  ): Promise<void> {
+    const swarm = this.#swarm;
+    const fresh = verified.filter(({ piece }) => !this.#writing.has(piece));
+    const pieces = fresh.map(({ piece }) => piece);
+    for (const piece of pieces) this.#writing.add(piece);
     try {
-      await received.write(this.#swarm.held);
-      return isFirst ? "stored" : "unneeded";
-    } catch (error) {
-      if (errorCode(error) === "thread") return "abort";
-      throw error;
+      await writeAll(swarm.held, fresh);
     } finally {
-      this.#writing.delete(piece);
+      for (const piece of pieces) this.#writing.delete(piece);
     }
+    let bytes = 0;
+    for (const { compressed, content, piece } of fresh) {
+      if (compressed !== null) this.#deps.compressed.add(swarm, piece, compressed);
+      swarm.verifier.release(piece);
+      bytes += content.length;
+    }
+    swarm.count(peer.link.role === "supernode" ? "supernode" : "peer", bytes);
+    this.#deps.stored(pieces, peer.number, waitedMs);
   }
 }

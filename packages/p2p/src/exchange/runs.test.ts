@@ -94,7 +94,7 @@ function busySeeder(takesRuns: boolean): { mesh: Mesh; offer: MeshAction | undef
 
 test("only a peer that understands runs is offered one", () => {
   const offer = { type: "offer", swarm: 1, peer: 1, piece: null };
-  assert.deepEqual(busySeeder(true).offer, { ...offer, count: 5 });
+  assert.deepEqual(busySeeder(true).offer, { ...offer, count: 4 });
   assert.deepEqual(busySeeder(false).offer, offer);
 });
 
@@ -117,13 +117,13 @@ test("a node whose disk lags stops requesting long runs, and continues once they
     mesh.step(event, 0).filter(({ type }) => type === "take").length;
   const offer = (piece: number, count: number) => takes({ type: "offer", ...about, piece, count });
   const store = (piece: number, count: number) =>
-    takes({ type: "stored", swarm: 1, from: 1, piece, count });
+    takes({ type: "stored", swarm: 1, from: 1, piece, count, waitedMs: 0 });
   mesh.step({ type: "open", swarm: 1, have: new PieceSet(400), pieceBytes: MiB }, 0);
   mesh.step({ type: "joined", ...about, ...peer, takesRuns: true }, 0);
   for (let piece = 0; piece < 60; piece++) {
     offer(piece, 1);
     store(piece, 1);
   }
-  for (let piece = 60; piece < 76; piece += 2) assert.equal(offer(piece, 2), 1);
-  assert.deepEqual([offer(76, 2), store(60, 2)], [0, 1]);
+  for (let piece = 60; piece < 92; piece += 4) assert.equal(offer(piece, 4), 1);
+  assert.deepEqual([offer(92, 4), store(60, 4)], [0, 1]);
 });

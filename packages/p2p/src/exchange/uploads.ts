@@ -2,11 +2,16 @@
 
 import { errorCode, errorMessage, type Log } from "@sampan/env";
 import type { MeshEvent, PieceIndex, PieceRun } from "../core/index.ts";
+import { piecesOf } from "../core/runs.ts";
 import type { Sender, Upload } from "../transfer/sender.ts";
+import type { StreamSender } from "../transfer/stream-sender.ts";
+import type { OutboundStreams } from "./outbound-streams.ts";
 import type { PeerSession } from "./peer-session.ts";
 
 export interface UploadsDeps {
   readonly sender: Sender;
+  readonly streamSender: StreamSender;
+  readonly streams: OutboundStreams;
   readonly dispatch: (event: MeshEvent) => void;
 }
 
@@ -19,35 +24,55 @@ export class Uploads {
     this.#deps = deps;
   }
 
-  start(session: PeerSession, { first, count }: PieceRun): void {
+  start(session: PeerSession, run: PieceRun): void {
+    const { sender, streams, streamSender } = this.#deps;
     const { swarm, peer } = session;
-    const { codec, onDataLink } = peer.lastRequest;
-    const link = onDataLink ? peer.dataLink : peer.link;
-    const run: Upload[] = [];
-    for (let piece = first; piece < first + count; piece++) {
-      this.stop(session, piece);
-      session.sent.add(piece);
-      const sendHash = () => swarm.sendHash(session, piece);
-      if (link === null) this.#abort(session, piece);
-      else run.push({ link, blob: swarm, piece, codec, sendHash, stopped: false });
+    const { codec, route } = peer.lastRequest;
+    const link = route === "data-link" ? peer.dataLink : peer.link;
+    const stream = typeof route === "number" ? streams.get(peer, route) : undefined;
+    const pieces = piecesOf(run);
+    for (const piece of pieces) this.stop(session, piece);
+    if (link === null || stream === null) {
+      for (const piece of pieces) this.#abort(session, piece);
+      return;
     }
-    this.#deps.sender.send(run, (upload, sent) => void this.#follow(session, upload, sent));
+    for (const piece of pieces) session.sent.add(piece);
+    const uploads = pieces.map((piece): Upload => {
+      const sendHash = (): boolean => swarm.sendHash(session, piece);
+      return { link, blob: swarm, piece, codec, sendHash, stopped: false };
+    });
+    const onSent = (bytes: number): void => swarm.count("sent", bytes);
+    if (stream === undefined) {
+      sender.send(
+        uploads,
+        (upload, sent) => void this.#follow(session, [upload], sent.then(onSent)),
+      );
+    } else {
+      void this.#follow(
+        session,
+        uploads,
+        streamSender.send({ stream, held: swarm.held, uploads, onSent }),
+      );
+    }
   }
 
-  async #follow(session: PeerSession, upload: Upload, sent: Promise<number>): Promise<void> {
+  async #follow(session: PeerSession, run: readonly Upload[], sent: Promise<void>): Promise<void> {
     const { swarm, uploads } = session;
-    const { piece } = upload;
-    uploads.set(piece, upload);
+    for (const upload of run) uploads.set(upload.piece, upload);
     try {
-      swarm.count("sent", await swarm.keepOpen(sent));
+      await swarm.keepOpen(sent);
     } catch (error) {
-      const what = { digest: swarm.held.digest, piece, error: errorMessage(error) };
+      const what = { digest: swarm.held.digest, piece: run[0]?.piece, error: errorMessage(error) };
       this.#log.warn("cannot read a stored piece", what);
-      if (errorCode(error) === "corrupt") swarm.lost(piece);
       swarm.recheckSent(session);
-      if (!upload.stopped) this.#abort(session, piece);
+      for (const upload of run) {
+        const { piece } = upload;
+        if (errorCode(error) === "corrupt" && !swarm.held.have.has(piece)) swarm.lost(piece);
+        if (!upload.stopped) this.#abort(session, piece);
+      }
     } finally {
-      if (uploads.get(piece) === upload) uploads.delete(piece);
+      for (const upload of run)
+        if (uploads.get(upload.piece) === upload) uploads.delete(upload.piece);
     }
   }
 

@@ -3,7 +3,7 @@
 import { IoError } from "@sampan/env";
 import type { Digest } from "@sampan/oci/model";
 import type { PieceIndex, PieceRun, PieceSet } from "../core/index.ts";
-import type { DataFile, HeldBlob } from "./piece-store.ts";
+import { type DataFile, type HeldBlob, type WrittenPiece, writeAll } from "./piece-store.ts";
 
 type Target = Omit<HeldBlob, "release" | "forget" | "redirect">;
 
@@ -41,7 +41,7 @@ export class Handle implements HeldBlob {
   }
 
   get file(): DataFile | null {
-    return this.#blob.file;
+    return this.#released ? null : this.#blob.file;
   }
 
   get hasher(): HeldBlob["hasher"] {
@@ -62,6 +62,7 @@ export class Handle implements HeldBlob {
   }
 
   async check(pieces: PieceRun): Promise<void> {
+    if (this.#redirected !== null) return;
     this.#requireOpen();
     await this.#blob.check(pieces);
   }
@@ -93,6 +94,11 @@ export class Handle implements HeldBlob {
   async write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void> {
     this.#requireOpen();
     await this.#blob.write(piece, content, hash);
+  }
+
+  async writeAll(pieces: readonly WrittenPiece[]): Promise<void> {
+    this.#requireOpen();
+    await writeAll(this.#blob, pieces);
   }
 
   async prove(): Promise<boolean> {

@@ -69,7 +69,7 @@ export interface PieceContent {
   readonly content: Uint8Array;
 }
 
-/** The arguments of a `write` that has succeeded. */
+/** The arguments of a `write`. */
 export interface WrittenPiece extends PieceContent {
   readonly hash: Uint8Array | null;
 }
@@ -120,6 +120,8 @@ export interface HeldBlob extends HasHasher {
    * nothing, except to add a missing hash.
    */
   write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void>;
+  /** Like `write`. Consecutive pieces share one write, and all share one append to the journal. */
+  writeAll?(pieces: readonly WrittenPiece[]): Promise<void>;
   /**
    * Verifies the digest once every piece is stored. On a mismatch, deletes the blob and returns
    * false. A file has no digest, so it passes once it is complete.
@@ -139,4 +141,15 @@ export interface HeldBlob extends HasHasher {
   release(): void;
   /** Deletes the blob. Open handles keep working until they are released. */
   forget(): void;
+}
+
+/** Stores the pieces, also in a blob that lacks `writeAll`. */
+export function writeAll(
+  held: Pick<HeldBlob, "write" | "writeAll">,
+  pieces: readonly WrittenPiece[],
+): Promise<unknown> {
+  return (
+    held.writeAll?.(pieces) ??
+    Promise.all(pieces.map((one) => held.write(one.piece, one.content, one.hash)))
+  );
 }

@@ -7,7 +7,6 @@
 // blob has changed, for example through a hard link.
 
 import { assert, IoError, type Log } from "@sampan/env";
-import { SingleFlight } from "@sampan/env/async";
 import {
   type ByteRange,
   type Digest,
@@ -29,10 +28,16 @@ import { isFileId } from "../wire/file-id.ts";
 import type { Space } from "./backend.ts";
 import { DigestCheck } from "./digest-check.ts";
 import { isHash, markBytes } from "./piece-mark.ts";
-import type { DataFile } from "./piece-store.ts";
+import type { DataFile, WrittenPiece } from "./piece-store.ts";
 
 /** If a linked file changes during this many checks in a row, the store moves to a copy. */
 const passesMax = 8;
+
+interface PieceWrite {
+  readonly piece: PieceIndex;
+  readonly mark: Uint8Array;
+  write(): Promise<void>;
+}
 
 export class StoredBlob {
   readonly digest: Digest;
@@ -49,7 +54,8 @@ export class StoredBlob {
   #unchecked: PieceSet;
   /** The file's stamp when that set was made. Null while pieces are being written. */
   #stamp: string | null = null;
-  readonly #writes = new SingleFlight<PieceIndex, void>();
+  /** The writes in flight. A second writer of a piece shares the result of the first. */
+  readonly #writes = new Map<PieceIndex, Promise<void>>();
   #digestCheck: DigestCheck | null;
   #working = 0;
   #closed = false;
@@ -127,15 +133,23 @@ export class StoredBlob {
   }
 
   write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void> {
-    const { start, end } = pieceRange(this.bytes, piece);
-    assert(content.byteLength === end - start, `piece ${piece} must have ${end - start} bytes`);
-    assert(hash === null || hash.byteLength === markBytes, "a piece hash must be a SHA-256");
-    // A mark of zeros already counts as a checksum, and is filled in before it is recorded.
-    const mark = hash ?? new Uint8Array(markBytes);
-    return this.#store(piece, mark, async () => {
-      await this.#space.write(content, start);
-      if (hash === null) mark.set(await this.hasher.marks(content, content.length, "crc32"));
+    return this.writeAll([{ piece, content, hash }]);
+  }
+
+  writeAll(pieces: readonly WrittenPiece[]): Promise<void> {
+    const writes = pieces.map(({ piece, content, hash }): PieceWrite => {
+      const { start, end } = pieceRange(this.bytes, piece);
+      assert(content.byteLength === end - start, "a piece must have its exact size");
+      assert(hash === null || hash.byteLength === markBytes, "a piece hash must be a SHA-256");
+      const write = (): Promise<void> => this.#space.write(content, start);
+      if (hash !== null) return { piece, mark: hash, write };
+      // A mark of zeros already counts as a checksum, and is filled in before it is recorded.
+      const mark = new Uint8Array(markBytes);
+      const fillMark = async (): Promise<void> =>
+        mark.set(await this.hasher.marks(content, content.length, "crc32"));
+      return { piece, mark, write: () => write().then(fillMark) };
     });
+    return this.#store(writes);
   }
 
   writeWith(
@@ -145,7 +159,7 @@ export class StoredBlob {
   ): Promise<void> {
     const { file } = this;
     assert(file !== null, "the blob must be in a file");
-    return this.#store(piece, mark, () => write(file.fd));
+    return this.#store([{ piece, mark, write: () => write(file.fd) }]);
   }
 
   advanceDigest(): void {
@@ -190,19 +204,30 @@ export class StoredBlob {
     await this.#space.close();
   }
 
-  #store(piece: PieceIndex, mark: Uint8Array, write: () => Promise<void>): Promise<void> {
-    const addsHash = isHash(mark) && this.hash(piece) === null;
-    if (this.have.has(piece) && !addsHash) return Promise.resolve();
-    const store = async (): Promise<void> => {
-      if (!this.have.has(piece)) await write();
-      await this.#space.recordPiece(piece, mark);
-      // A verified blob only gains hashes, so it stays verified.
-      if (this.proved) await this.#space.recordVerified();
+  async #store(writes: readonly PieceWrite[]): Promise<void> {
+    const needed = writes.filter(
+      ({ piece, mark }) => !this.have.has(piece) || (isHash(mark) && this.hash(piece) === null),
+    );
+    const own = needed.filter(({ piece }) => !this.#writes.has(piece));
+    if (own.length > 0) {
+      const done = this.#work(() => this.#writeAndRecord(own)).finally(() => {
+        for (const { piece } of own) this.#writes.delete(piece);
+      });
+      for (const { piece } of own) this.#writes.set(piece, done);
+    }
+    await allEnded(needed.map(({ piece }) => this.#writes.get(piece)));
+  }
+
+  async #writeAndRecord(writes: readonly PieceWrite[]): Promise<void> {
+    await allEnded(writes.filter(({ piece }) => !this.have.has(piece)).map(({ write }) => write()));
+    await allEnded(writes.map(({ piece, mark }) => this.#space.recordPiece(piece, mark)));
+    // A verified blob only gains hashes, so it stays verified.
+    if (this.proved) await this.#space.recordVerified();
+    for (const { piece, mark } of writes) {
       this.#marks.set(mark, piece * markBytes);
       this.have.add(piece);
-      if (this.have.isFull) this.#stamp ??= this.#space.stamp();
-    };
-    return this.#writes.run(piece, () => this.#work(store));
+    }
+    if (this.have.isFull) this.#stamp ??= this.#space.stamp();
   }
 
   async #work<T>(body: () => Promise<T>): Promise<T> {
@@ -345,5 +370,15 @@ export class StoredBlob {
       scan:
         this.#space.scan && ((range, hash) => this.#work(() => this.#scanForDigest(range, hash))),
     });
+  }
+}
+
+/**
+ * Rejects only after all have settled, because the caller then reuses their buffers. Writes that were
+ * joined share a promise.
+ */
+async function allEnded(operations: readonly (Promise<void> | undefined)[]): Promise<void> {
+  for (const result of await Promise.allSettled(new Set(operations))) {
+    if (result.status === "rejected") throw result.reason;
   }
 }

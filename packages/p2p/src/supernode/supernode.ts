@@ -57,6 +57,7 @@ import { Swarms } from "./swarms/swarms.ts";
 export interface Supernode {
   /** Takes over an inbound link. */
   accept(link: Link): void;
+  readonly acceptStream?: Exchange["attachStream"];
   /** Runs until the signal aborts, then closes every link. */
   run(signal: AbortSignal): Promise<void>;
   status(): SupernodeStatus;
@@ -212,11 +213,9 @@ export function createSupernode(
 
   return {
     preheat,
+    acceptStream: exchange.attachStream,
     accept(link) {
-      if (link.isDataLink) {
-        exchange.attach(link);
-        return;
-      }
+      if (link.isDataLink) return exchange.attach(link);
       if (link.role === "supernode") {
         roster.accept(link, (message) => images.take(link, message) || worker.take(link, message));
         return;

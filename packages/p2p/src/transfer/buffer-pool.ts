@@ -1,7 +1,7 @@
 // A pool of large buffers. A fresh buffer costs a page fault for every 4 KiB. This is a hot path.
 
 /** Limit on idle buffers of all sizes. Any excess is left to the garbage collector. */
-const spareBytesMax = 16 * 1024 * 1024;
+const spareBytesMax = 32 * 1024 * 1024;
 
 export class BufferPool {
   readonly #spare = new Map<number, Uint8Array[]>();

@@ -1,14 +1,14 @@
-// Receives the pieces of one link: copies the frames into a reused buffer, decompresses the piece
-// and hashes it. The same code runs on the main thread for a control link, and in a worker thread
-// for a data link (worker.ts). This is a hot path.
+// Receives the pieces that arrive on a control link: copies the frames into a reused buffer,
+// decompresses the piece and hashes it, all on the main thread. Nodes use this if they have no data
+// stream (stream-receiver.ts). This is a hot path.
 //
-// A piece is written only when the exchange has compared its hash with the signed one and calls
-// `write`. Until then, it exists only in its buffer.
+// A piece is written only when the exchange has compared its hash with the signed one. Until then, it
+// exists only in its buffer.
 
 import { hash as hashOf } from "node:crypto";
 import type { Clock } from "@sampan/env";
 import type { PieceIndex } from "../core/index.ts";
-import type { HeldBlob } from "../pieces/piece-store.ts";
+import type { WrittenPiece } from "../pieces/piece-store.ts";
 import { type Codec, codecs } from "../wire/features.ts";
 import type { Link } from "../wire/link.ts";
 import type { Channel, MessageOf } from "../wire/messages.ts";
@@ -18,35 +18,27 @@ import { type CompressedPiece, decompress } from "./codecs.ts";
 /** Limit on the data that may still arrive for cancelled pieces. */
 const lateBytesMax = 64 * 1024 * 1024;
 
-export interface PieceRequest<Piece = ReceivedPiece> {
+export interface PieceRequest {
   /** The sender's channel. */
   readonly channel: Channel;
   readonly piece: PieceIndex;
   readonly bytes: number;
+  /** The size of the blob's pieces, of which the last may be shorter. */
+  readonly pieceBytes: number;
   /** If this returns false, the piece is hashed only if the sender has a signed hash of it. */
   needsHash(): boolean;
   /** Called at most once, and never after `cancel`. */
-  received(piece: Piece): void;
+  received(piece: ReceivedPiece): void;
 }
 
-export interface PieceSummary {
-  /** The SHA-256 of the content, or null if it was not needed. */
-  readonly hash: Uint8Array | null;
+/** `hash` is the SHA-256 of the content, or null if it was not needed. */
+export interface ReceivedPiece extends WrittenPiece {
   /** The form in which the piece arrived, if it was compressed. */
   readonly compressed: CompressedPiece | null;
-  /** The time from the first byte to the last. */
+  /** The time from the first byte to the last. On a data stream, its share of the run's waits for the network. */
   readonly transferMs: number;
-}
-
-export interface ReceivedPiece extends PieceSummary {
-  /** Stores the piece. Throws the store's errors, or IoError `thread` if its thread has ended. */
-  write(held: HeldBlob): Promise<void>;
-  /** Frees the buffer. It must be called once, and not during `write`. */
+  /** Frees the buffer. It must be called once, when the content is no longer used. */
   release(): void;
-}
-
-export interface BufferedPiece extends ReceivedPiece {
-  readonly content: Uint8Array;
 }
 
 export interface Receiver {
@@ -56,7 +48,7 @@ export interface Receiver {
   cancel(request: PieceRequest): void;
 }
 
-export interface LinkReceiverDeps {
+export interface ReceiverDeps {
   readonly link: Pick<Link, "supports">;
   readonly buffers: BufferPool;
   /** Called if the peer breaks the protocol. */
@@ -64,7 +56,7 @@ export interface LinkReceiverDeps {
 }
 
 interface Transfer {
-  readonly request: PieceRequest<BufferedPiece>;
+  readonly request: PieceRequest;
   codec: Codec | null;
   /** The size on the wire. */
   bytes: number;
@@ -77,17 +69,17 @@ interface Transfer {
 
 export class LinkReceiver implements Receiver {
   readonly #clock: Clock;
-  readonly #deps: LinkReceiverDeps;
+  readonly #deps: ReceiverDeps;
   readonly #transfers = new Set<Transfer>();
   /** Bytes that may still arrive for cancelled pieces. Below 0, the peer is flooding this node. */
   #lateBytes = 0;
 
-  constructor(clock: Clock, deps: LinkReceiverDeps) {
+  constructor(clock: Clock, deps: ReceiverDeps) {
     this.#clock = clock;
     this.#deps = deps;
   }
 
-  expect(request: PieceRequest<BufferedPiece>): void {
+  expect(request: PieceRequest): void {
     const { bytes } = request;
     this.#transfers.add({
       request,
@@ -100,7 +92,7 @@ export class LinkReceiver implements Receiver {
     });
   }
 
-  cancel(request: PieceRequest<BufferedPiece>): void {
+  cancel(request: PieceRequest): void {
     for (const transfer of this.#transfers) {
       if (transfer.request !== request) continue;
       this.#transfers.delete(transfer);
@@ -171,11 +163,11 @@ export class LinkReceiver implements Receiver {
     const hash =
       transfer.isSigned || request.needsHash() ? hashOf("sha256", content, "buffer") : null;
     request.received({
+      piece: request.piece,
       content,
       hash,
       compressed,
       transferMs,
-      write: (held) => held.write(request.piece, content, hash),
       release: () => this.#freeBuffer(transfer),
     });
   }

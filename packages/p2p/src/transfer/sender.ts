@@ -1,10 +1,11 @@
 // Sends pieces: reads them from the store in blocks, or takes their compressed form from memory, and
-// writes them to a link as data frames. This is a hot path.
+// writes them to a link as data frames, for peers without a data stream (stream-sender.ts). This is a
+// hot path.
 //
 // A link sends one piece at a time, because interleaved pieces would all finish as late as the last.
 // Each active link holds one block, and the mesh limits the number of pieces (`sendingMax`).
 
-import type { Clock, Counter, Env } from "@sampan/env";
+import type { Clock } from "@sampan/env";
 import type { RateLimiter } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
 import { pieceBytes, pieceRange } from "@sampan/oci/model";
@@ -14,8 +15,8 @@ import type { Link } from "../wire/link.ts";
 import { dataBytesMax, largeDataBytesMax } from "../wire/messages.ts";
 import { BlockReader } from "./block-reader.ts";
 import type { BufferPool } from "./buffer-pool.ts";
-import { looksCompressible } from "./codecs.ts";
-import type { CompressedPieces, SharedBlob } from "./compressed-pieces.ts";
+import type { SharedBlob } from "./compressed-pieces.ts";
+import type { Compression } from "./compression.ts";
 
 /** Read size with up to `fewMax` active links, and with more. */
 const blockBytes = { few: largeDataBytesMax, many: 256 * 1024 };
@@ -25,7 +26,7 @@ const fewMax = 16;
 const controlLinkFrameBytes = 256 * 1024;
 
 /** How often a rate-limited upload checks whether it was stopped. */
-const stopPollMs = 200;
+export const stopPollMs = 200;
 
 export interface Upload {
   readonly link: Link;
@@ -41,31 +42,20 @@ export interface Upload {
 
 export interface SenderDeps {
   readonly buffers: BufferPool;
-  readonly compressed: CompressedPieces;
+  readonly compression: Compression;
   /** Counts uncompressed bytes. Null for no limit. */
   readonly limit: RateLimiter | null;
 }
-
-type Outcome = "compressed" | "incompressible" | "fast_link" | "busy";
 
 export class Sender {
   readonly #clock: Clock;
   readonly #deps: SenderDeps;
   /** The last upload in the queue of each active link. */
   readonly #queues = new Map<Link, Promise<unknown>>();
-  readonly #outcomes: Counter;
-  readonly #saved: Counter;
 
-  constructor({ clock, metrics }: Env, deps: SenderDeps) {
+  constructor(clock: Clock, deps: SenderDeps) {
     this.#clock = clock;
     this.#deps = deps;
-    this.#outcomes = metrics.counter("sampan_pieces_compression_bytes_total", {
-      help: "Uncompressed size of the pieces sent on links that support compression, by outcome.",
-      labels: ["outcome"],
-    });
-    this.#saved = metrics.counter("sampan_pieces_compression_saved_bytes_total", {
-      help: "Bytes that compression removed from the pieces sent to other nodes.",
-    });
   }
 
   /**
@@ -111,22 +101,14 @@ export class Sender {
 
   async #send(upload: Upload, reader: BlockReader, joins: boolean): Promise<number> {
     if (upload.stopped) return 0;
-    const { blob, piece, codec } = upload;
-    const { compressed } = this.#deps;
+    const { blob, piece } = upload;
+    const { compression } = this.#deps;
     const { start, end } = pieceRange(blob.held.bytes, piece);
     const bytes = end - start;
-    const cached = codec && compressed.get(blob, piece, codec);
-    if (cached) return await this.#sendCompressed(upload, cached, bytes);
+    const form = await compression.apply(upload, () => reader.read(start, end));
+    if (typeof form !== "string") return await this.#sendCompressed(upload, form, bytes);
 
     const first = await reader.read(start, end);
-    let outcome: Outcome = codec === null ? "fast_link" : "incompressible";
-    if (codec !== null && cached === undefined && looksCompressible(first)) {
-      if (compressed.isBusy) outcome = "busy";
-      else {
-        const content = await compressed.compress(blob, piece, codec);
-        if (content !== null) return await this.#sendCompressed(upload, content, bytes);
-      }
-    }
     this.#sendHeader(upload, null, bytes);
     let sent = await (joins
       ? sendJoined(upload, first, reader)
@@ -134,7 +116,7 @@ export class Sender {
     while (sent < bytes && !upload.stopped) {
       sent += await this.#sendFrames(upload, await reader.read(start + sent, end), sent);
     }
-    if (upload.link.supports("brotli")) this.#outcomes.add(sent, { outcome });
+    if (upload.link.supports("brotli")) compression.countPlain(form, sent);
     return sent;
   }
 
@@ -143,8 +125,7 @@ export class Sender {
     this.#sendHeader(upload, upload.codec, content.length);
     const wireBytes = await this.#sendFrames(upload, content, 0, ratio);
     const sent = Math.round(wireBytes * ratio);
-    this.#outcomes.add(sent, { outcome: "compressed" });
-    this.#saved.add(sent - wireBytes);
+    this.#deps.compression.countCompressed(sent, wireBytes);
     return sent;
   }
 

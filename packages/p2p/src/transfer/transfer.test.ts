@@ -13,8 +13,9 @@ import { BlockReader } from "./block-reader.ts";
 import { BufferPool } from "./buffer-pool.ts";
 import { compress, decompress, looksCompressible } from "./codecs.ts";
 import { CompressedPieces, compressedAgeMsMax, compressedBytesMax } from "./compressed-pieces.ts";
+import { Compression } from "./compression.ts";
 import { DownloadSpeed } from "./download-speed.ts";
-import { type BufferedPiece, LinkReceiver } from "./receiver.ts";
+import { LinkReceiver, type ReceivedPiece } from "./receiver.ts";
 import { Sender } from "./sender.ts";
 
 const { env } = createSimulatedWorld(1);
@@ -77,7 +78,7 @@ const data = { type: "data", ...place, offset: 0, content: text } as const;
 const start = { ...data, content: text.subarray(0, 100) };
 
 /** Returns the piece that the messages deliver, or the violation. */
-function receive(...messages: MessageOf<"piece" | "data">[]): Promise<BufferedPiece | string> {
+function receive(...messages: MessageOf<"piece" | "data">[]): Promise<ReceivedPiece | string> {
   return new Promise((resolve) => {
     const link = { supports: (name: string) => name === "brotli" };
     const receiver = new LinkReceiver(clock, {
@@ -85,7 +86,13 @@ function receive(...messages: MessageOf<"piece" | "data">[]): Promise<BufferedPi
       buffers: new BufferPool(),
       onViolation: resolve,
     });
-    receiver.expect({ ...place, bytes, needsHash: () => false, received: resolve });
+    receiver.expect({
+      ...place,
+      bytes,
+      pieceBytes: bytes,
+      needsHash: () => false,
+      received: resolve,
+    });
     for (const message of messages) receiver.handle(message);
   });
 }
@@ -137,7 +144,11 @@ test("the pieces of a run share one read, and a corrupt one fails alone", async 
 test("a run shares one write, whose buffer is not reused early if the run is stopped", async (t) => {
   const buffers = new BufferPool();
   const given = t.mock.method(buffers, "give").mock;
-  const sender = new Sender(env, { buffers, compressed: new CompressedPieces(clock), limit: null });
+  const sender = new Sender(clock, {
+    buffers,
+    compression: new Compression(env.metrics, new CompressedPieces(clock)),
+    limit: null,
+  });
   const writes: ((isSent: boolean) => void)[] = [];
   const stalled: Partial<Link> = {
     supports: () => false,

@@ -56,6 +56,7 @@ import { preheatForms } from "./preheat-messages.ts";
 import { referrersForms } from "./referrers-messages.ts";
 import { standbyForms } from "./standby-messages.ts";
 import { startForms } from "./start-messages.ts";
+import { streamForms } from "./stream-messages.ts";
 
 /** Any message except `data`, whose content is sent without copying. */
 export type ControlMessage = Exclude<Message, { type: "data" }>;
@@ -115,6 +116,7 @@ const forms: Forms<ControlMessage> = {
   ...preheatForms,
   ...standbyForms,
   ...startForms,
+  ...streamForms,
   hello: form(1, { version: u16, name: truncatedText(nameBytesMax), address, zone }),
   bye: form(2, { reason: truncatedText(1024) }),
   ping: form(3, { number: u32 }),

@@ -24,6 +24,10 @@ export const allFeatures = [
   ...codecs,
   /** One offer and one request for several consecutive pieces. */
   "runs",
+  /** Runs of up to 64 pieces, each with one acknowledgement. */
+  "long-runs",
+  /** Pieces travel on connections of their own, which need the transfer addon. */
+  "data-streams",
   /** A supernode introduces agents that share no blob. */
   "neighbours",
   /** Preheat requests from a supernode to an agent. */
@@ -89,16 +93,20 @@ export const allFeatures = [
 export type Feature = (typeof allFeatures)[number];
 
 /** Returns the features of a node with these settings. */
-export function featuresOf(settings: { readonly peerCompression: boolean }): readonly Feature[] {
+export function featuresOf(settings: {
+  readonly peerCompression: boolean;
+  readonly hasDataStreams?: boolean;
+}): readonly Feature[] {
   // Node has zstd from version 22.15.
-  const missing: readonly Feature[] = codecs.filter(
+  const missing: Feature[] = codecs.filter(
     (codec) => !settings.peerCompression || !(`${codec}Compress` in zlib),
   );
+  if (!settings.hasDataStreams) missing.push("data-streams");
   return allFeatures.filter((feature) => !missing.includes(feature));
 }
 
 export const negotiatingProtocol = "sampan-p2p/1";
-/** A dialer selects this instead to open a data link, which negotiates in the same way. */
+/** Releases 0.3.0 to 0.5.0 select this instead to open a data link, which negotiates in the same way. */
 export const dataLinkProtocol = "sampan-p2p-data/1";
 
 /** Limits of a `features` frame. */

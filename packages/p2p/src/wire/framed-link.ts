@@ -3,6 +3,7 @@
 
 import { nextTick } from "node:process";
 import type { Duplex } from "node:stream";
+import { TLSSocket } from "node:tls";
 import { assert, type Env, errorMessage, IoError, type Timer } from "@sampan/env";
 import type { CertifiedNode } from "../identity/certificate.ts";
 import { type ControlMessage, encode, encodeDataHead } from "./codec.ts";
@@ -149,6 +150,13 @@ export class FramedLink implements Link {
     const number = ++this.#lastPing;
     this.send({ type: "ping", number });
     return () => this.#lastPong >= number;
+  }
+
+  /** This is the exporter of RFC 8446, section 7.5. */
+  deriveSecret(purpose: string, bytes: number): Uint8Array | null {
+    const socket = this.#stream;
+    if (!(socket instanceof TLSSocket) || socket.destroyed || this.#reason !== null) return null;
+    return socket.exportKeyingMaterial(bytes, "EXPERIMENTAL sampan-p2p", Buffer.from(purpose));
   }
 
   get queuedBytes(): number {

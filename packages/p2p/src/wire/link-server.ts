@@ -1,8 +1,13 @@
 // Accepts TLS connections from other nodes. A client with a cluster certificate gets a link. One
-// without can only request a certificate, from a supernode.
+// without can only request a certificate, from a supernode. Data streams use the same port, and start
+// with a greeting instead of a TLS record.
 
-import type { Socket } from "node:net";
-import { createServer, type Server, type TLSSocket } from "node:tls";
+import { createServer, type Server, type Socket } from "node:net";
+import {
+  createServer as createTlsServer,
+  type TLSSocket,
+  type Server as TlsServer,
+} from "node:tls";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { NodeIdentity, Registrar } from "../identity/identity.ts";
 import { formatAddress, parseAddress } from "./address.ts";
@@ -15,6 +20,7 @@ import {
 } from "./framed-link.ts";
 import type { Link, LinkServer } from "./link.ts";
 import type { NodeId } from "./messages.ts";
+import { decodeGreeting, type StreamGreeting } from "./stream-messages.ts";
 import {
   contextOptions,
   foreignCertificate,
@@ -26,11 +32,15 @@ import {
   type TlsLinkOptions,
 } from "./tls-peer.ts";
 
+export type StreamHandler = (socket: Socket, greeting: StreamGreeting) => void;
+
 export interface LinkServerDeps {
   /** Called for each connection, because certificates are renewed. */
   readonly identity: () => NodeIdentity;
   readonly introduction: () => Introduction;
   readonly onLink: (link: Link) => void;
+  /** Takes over a connection that claims to be a data stream. */
+  readonly onStream?: StreamHandler | undefined;
   /** Handles `join`, `rejoin` and `renew`. Only supernodes have one. */
   readonly registrar?: Registrar;
 }
@@ -86,6 +96,8 @@ const backlog = 4096;
 
 class Acceptor {
   readonly server: Server;
+  /** It does not listen, but gets its connections from `server`. */
+  readonly #tls: TlsServer;
   readonly #env: Env;
   readonly #deps: LinkServerDeps;
   readonly #connectionsMax: number;
@@ -102,21 +114,19 @@ class Acceptor {
     this.#deps = deps;
     this.#identity = deps.identity();
     this.#firstAuthority = this.#identity.authority;
-    this.server = createServer({
+    this.#tls = createTlsServer({
       ...contextOptions(this.#identity),
       ALPNProtocols: [negotiatingProtocol, dataLinkProtocol],
       // Verify after the handshake: rejected nodes get a reason, and joining ones have no cert.
       requestCert: true,
       rejectUnauthorized: false,
       handshakeTimeout: handshakeMs,
-      noDelay: true,
     });
+    this.server = createServer({ noDelay: true }, (socket) => this.#arrive(socket));
     this.server.maxConnections = connectionsMax;
-    // Runs before the server's own listener, which starts the handshake.
-    this.server.prependListener("connection", (socket: Socket) => this.#arrive(socket));
-    this.server.on("secureConnection", (socket) => this.#welcome(socket));
+    this.#tls.on("secureConnection", (socket) => this.#welcome(socket));
     // Port scans and failed handshakes are not logged; the client sees the error.
-    this.server.on("tlsClientError", (_, socket) => socket.destroy());
+    this.#tls.on("tlsClientError", (_, socket) => socket.destroy());
   }
 
   async close(): Promise<void> {
@@ -145,10 +155,35 @@ class Acceptor {
     });
     // Keep one slot free, or the server itself would reject the newest connection.
     if (this.#arriving.size + this.#nodes >= this.#connectionsMax) this.#makeRoom(socket);
+    socket.on("error", () => socket.destroy());
+    this.#route(socket);
+  }
+
+  /** Reads the first bytes, which tell a data stream from a link. */
+  #route(socket: Socket): void {
+    const timer = this.#env.clock.timer(handshakeMs, () => socket.destroy());
+    const stopTimer = (): void => timer.cancel();
+    let start = Buffer.alloc(0);
+    const onData = (chunk: Buffer): void => {
+      start = Buffer.concat([start, chunk]);
+      const greeting = decodeGreeting(start);
+      if (greeting === "incomplete") return;
+      stopTimer();
+      socket.pause().off("data", onData).off("close", stopTimer);
+      const { onStream } = this.#deps;
+      if (greeting === "other") this.#startTls(socket, start);
+      else if (onStream === undefined) socket.destroy();
+      else onStream(socket, greeting);
+    };
+    socket.on("data", onData).on("close", stopTimer);
+  }
+
+  #startTls(socket: Socket, start: Buffer): void {
     const identity = this.#deps.identity();
-    if (identity === this.#identity) return;
+    if (identity !== this.#identity) this.#tls.setSecureContext(contextOptions(identity));
     this.#identity = identity;
-    this.server.setSecureContext(contextOptions(identity));
+    socket.unshift(start);
+    this.#tls.emit("connection", socket);
   }
 
   #makeRoom(newest: Socket): void {

@@ -12,7 +12,7 @@ export interface Link {
   readonly role: NodeRole;
   /** True if this side opened the connection. */
   readonly dialed: boolean;
-  /** True for a second link to a node, which only carries pieces to the side that dialed. */
+  /** True for the second link that a node before 0.6.0 opens, which only carries pieces to that node. */
   readonly isDataLink: boolean;
   /** The address that was dialed, or else the one in the peer's hello. */
   readonly address: string;
@@ -48,6 +48,8 @@ export interface Link {
   review?(): void;
   /** Sends a ping. The result tells whether the peer has answered it, and thus read all earlier messages. */
   ping?(): () => boolean;
+  /** Returns a secret that only the two ends can derive for this purpose, or null without a TLS session. */
+  deriveSecret?(purpose: string, bytes: number): Uint8Array | null;
   /** Sends the reason to the peer and closes the link. Idempotent. */
   close(reason: string): void;
   /** Resolves with the reason once the connection is closed. Never rejects. */

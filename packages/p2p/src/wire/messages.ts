@@ -21,6 +21,7 @@ import type { PreheatMessage } from "./preheat-messages.ts";
 import type { ReferrersMessage } from "./referrers-messages.ts";
 import type { StandbyMessage } from "./standby-messages.ts";
 import type { StartMessage } from "./start-messages.ts";
+import type { StreamMessage } from "./stream-messages.ts";
 
 export { imageLayersMax } from "./image-messages.ts";
 export type { NodeId, RequestNumber };
@@ -96,6 +97,7 @@ export type Message =
   | StandbyMessage
   | PreheatMessage
   | StartMessage
+  | StreamMessage
   /** The first message from each side. */
   | {
       readonly type: "hello";
@@ -242,7 +244,7 @@ export type Message =
       readonly piece: number;
       readonly count: number;
     }
-  /** Like `request`, for `count` pieces from `piece`. Each arrives and is acknowledged on its own. */
+  /** Like `request`, for `count` pieces from `piece`. Each arrives on its own. */
   | {
       readonly type: "request-run";
       readonly channel: Channel;

@@ -10,6 +10,7 @@ import {
   type TLSSocket,
 } from "node:tls";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import { dateFault } from "../identity/validity.ts";
 import { parseAddress } from "./address.ts";
 import { dataLinkProtocol, negotiatingProtocol } from "./features.ts";
@@ -69,7 +70,7 @@ export function createDialer(
 interface CachedContext {
   readonly identity: TlsIdentity;
   readonly secureContext: SecureContext;
-  readonly sessions: Map<string, CachedSession>;
+  readonly sessions: BoundedCache<string, CachedSession>;
   readonly buffer: Buffer;
 }
 
@@ -82,7 +83,7 @@ interface CachedSession {
 function createContext(identity: TlsIdentity): CachedContext {
   const secureContext = createSecureContext(contextOptions(identity));
   const buffer = Buffer.allocUnsafeSlow(readBytes);
-  return { identity, secureContext, sessions: new Map(), buffer };
+  return { identity, secureContext, sessions: new BoundedCache({ max: sessionsMax }), buffer };
 }
 
 interface SocketOptions {
@@ -113,12 +114,7 @@ async function openSocket(
   if (resumed) env.log.mark("a session was resumed");
   const peer = resumed ? known.peer : peerOf(env, socket, identity);
   socket.on("session", (session: Buffer) => {
-    if (peer.type !== "node") return;
-    // Transfer threads load this file, and BoundedCache would add a library to each of them.
-    sessions.delete(address);
-    const [oldest] = sessions.keys();
-    if (sessions.size === sessionsMax && oldest !== undefined) sessions.delete(oldest);
-    sessions.set(address, { session, peer });
+    if (peer.type === "node") sessions.set(address, { session, peer });
   });
   return { socket, inlet, peer };
 }

@@ -14,7 +14,7 @@ import {
   type Renewals,
 } from "./framed-link.ts";
 
-/** The part of Env that a link needs, which a worker thread can create cheaply. */
+/** The part of Env that a link needs. */
 export interface LinkEnv {
   readonly clock: Clock;
   readonly log: Pick<Log, "mark">;

@@ -13,7 +13,7 @@ import {
   type UpstreamListStore,
 } from "@sampan/p2p/agent";
 import { createMesh } from "@sampan/p2p/core";
-import { createExchange } from "@sampan/p2p/exchange";
+import { createExchange, hasDataStreams } from "@sampan/p2p/exchange";
 import type { ClusterMember } from "@sampan/p2p/identity";
 import type { PieceStore } from "@sampan/p2p/pieces";
 import { createOriginLimit, createRegistrySource } from "@sampan/p2p/source";
@@ -109,7 +109,9 @@ export async function openAgent(
   let address = "";
   const identity = () => member.identity();
   const zone = config.zone ?? "";
-  const features = featuresOf(config).filter((name) => name !== "preheat" || parts.acceptsPreheat);
+  const features = featuresOf({ ...config, hasDataStreams: hasDataStreams() }).filter(
+    (name) => name !== "preheat" || parts.acceptsPreheat,
+  );
   const introduction = (): Introduction => ({ name: hostname(), address, zone, features });
   const tls = createDialer(env, identity, introduction);
   const dialer = member.followKeys?.(tls) ?? tls;
@@ -142,7 +144,6 @@ export async function openAgent(
           zone,
           uploadRate: uploadLimit,
           downloadRate: downloadLimit,
-          threads: { identity },
         });
       },
     },
@@ -177,10 +178,10 @@ interface PeersPort {
 }
 
 async function listenForPeers(env: Env, { agent, config, identity, introduction }: PeersPort) {
-  const onLink = agent.accept;
+  const { accept: onLink, acceptStream: onStream } = agent;
   const listen = formatAddress(config.piecesListen);
   try {
-    return await createLinkServer(env, { identity, introduction, onLink }, { listen });
+    return await createLinkServer(env, { identity, introduction, onLink, onStream }, { listen });
   } catch (error) {
     const what = `${errorMessage(error)}; choose another with --pieces-listen`;
     throw new IoError("listen", what, error);

@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { createChunkRelease } from "@sampan/env/chunk-release";
 import { parseAddress } from "@sampan/env/parse";
+import { hasDataStreams } from "@sampan/p2p/exchange";
 import {
   authorityExpiresMs,
   ClusterSync,
@@ -108,7 +109,7 @@ export async function openSupernode(
 
   let address = "";
   const identity = () => cluster.identity();
-  const features = featuresOf(config);
+  const features = featuresOf({ ...config, hasDataStreams: hasDataStreams() });
   const introduction = (): Introduction => ({ name: hostname(), address, zone: "", features });
   const { signer, verifier } = cluster;
   const { grants } = privateContent;
@@ -150,7 +151,7 @@ export async function openSupernode(
   };
   const server = await createLinkServer(
     env,
-    { identity, introduction, onLink, registrar: cluster },
+    { identity, introduction, onLink, onStream: supernode.acceptStream, registrar: cluster },
     { listen: formatAddress(parts.listen) },
   ).catch((error: unknown) => {
     const what = `${errorMessage(error)}; choose another with --supernode-listen`;

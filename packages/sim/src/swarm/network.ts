@@ -10,8 +10,9 @@ import type { SwarmCosts } from "./settings.ts";
 
 export interface PieceFlow extends Flow, PieceRun {
   readonly layer: Layer;
-  /** One bit for each piece of the run that has not been stopped. */
-  carried: number;
+  /** The pieces of the run that have been stopped. */
+  readonly stopped: number[];
+  startedAt: Ms;
 }
 
 export function newFlow(from: number, to: number, layer: Layer, run: PieceRun): PieceFlow {
@@ -23,7 +24,8 @@ export function newFlow(from: number, to: number, layer: Layer, run: PieceRun): 
     layer,
     first: run.first,
     count: run.count,
-    carried: (1 << run.count) - 1,
+    stopped: [],
+    startedAt: 0,
     left: bytesOf(layer, run),
     rate: 0,
     since: 0,

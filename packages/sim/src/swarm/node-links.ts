@@ -146,6 +146,7 @@ export class NodeLinks {
       isSupernode,
       distance: distanceOf(node, other),
       takesRuns: true,
+      takesLongRuns: true,
     });
   }
 

@@ -1,6 +1,6 @@
 // Moves pieces between simulated nodes, stores them, and counts the bytes.
 
-import type { PieceIndex, PieceRun } from "@sampan/p2p/core";
+import { type Ms, type PieceIndex, type PieceRun, piecesOf, runsOf } from "@sampan/p2p/core";
 import { bytesOf, itemAt, type Layer } from "./image.ts";
 import { newFlow, type PieceFlow } from "./network.ts";
 import { distanceOf, type SwarmNode } from "./swarm-node.ts";
@@ -19,7 +19,9 @@ export class Transfers {
     const { network } = this.#world;
     if (nature === "stalling") return;
     if (nature !== "liar") {
-      network.links.start(newFlow(number, to, layer, run), network.now);
+      const flow = newFlow(number, to, layer, run);
+      flow.startedAt = network.now;
+      network.links.start(flow, network.now);
       return;
     }
     for (let piece = run.first; piece < run.first + run.count; piece++) {
@@ -34,8 +36,7 @@ export class Transfers {
       .sending(from)
       .find((one) => one.to === to && one.layer === layer && isCarried(one, piece));
     if (flow === undefined) return;
-    flow.carried &= ~(1 << (piece - flow.first));
-    if (flow.carried !== 0) return;
+    if (flow.stopped.push(piece) < flow.count) return;
     network.links.stop(flow, network.now);
     this.#count(flow, bytesOf(layer, flow) - flow.left);
   }
@@ -43,22 +44,29 @@ export class Transfers {
   /** Handles a flow's last byte: notifies the sender at once, and the mesh when it is stored. */
   arrived(flow: PieceFlow): void {
     const { network, source, settings } = this.#world;
-    const { from, to, layer, first, count } = flow;
+    const { from, to, layer } = flow;
     const bytes = bytesOf(layer, flow);
     this.#count(flow, bytes);
     if (from === source.node) source.next(to, layer);
-    for (let piece = first; from !== source.node && piece < first + count; piece++) {
-      if (!isCarried(flow, piece)) continue;
-      network.sendMessage(to, from, { type: "got", swarm: layer.swarm, peer: to, piece });
+    const runs = runsOf(piecesOf(flow).filter((piece) => isCarried(flow, piece)));
+    const waitedMs = network.now - flow.startedAt;
+    for (const { first: piece, count } of from === source.node ? [] : runs) {
+      network.sendMessage(to, from, {
+        type: "got",
+        swarm: layer.swarm,
+        peer: to,
+        piece,
+        count,
+        waitedMs,
+      });
     }
     network.call(network.now + (bytes / MiB) * settings.costs.pieceMsPerMiB, () => {
-      for (let piece = first; piece < first + count; piece++) {
-        if (isCarried(flow, piece)) this.#store(flow, piece);
-      }
+      for (const run of runs) this.#store(flow, run, waitedMs);
     });
   }
 
-  #store({ from, to, layer: { swarm } }: PieceFlow, piece: PieceIndex): void {
+  #store({ from, to, layer: { swarm } }: PieceFlow, run: PieceRun, waitedMs: Ms): void {
+    const { first: piece, count } = run;
     const { nodes, network, source } = this.#world;
     const node = itemAt(nodes, to);
     if (!node.isUp) return;
@@ -66,12 +74,14 @@ export class Transfers {
       this.#world.deliver(node, { type: "corrupt", swarm, peer: from, piece });
       return;
     }
-    itemAt(node.have, swarm).add(piece);
+    for (const one of piecesOf(run)) itemAt(node.have, swarm).add(one);
     if (swarm === 0 && piece === 0) node.firstByteAt ??= network.now;
     this.#world.deliver(node, {
       type: "stored",
       swarm,
       piece,
+      count,
+      waitedMs,
       from: from === source.node ? null : from,
     });
   }
@@ -87,6 +97,6 @@ export class Transfers {
   }
 }
 
-function isCarried({ first, count, carried }: PieceFlow, piece: PieceIndex): boolean {
-  return piece >= first && piece < first + count && (carried & (1 << (piece - first))) !== 0;
+function isCarried({ first, count, stopped }: PieceFlow, piece: PieceIndex): boolean {
+  return piece >= first && piece < first + count && !stopped.includes(piece);
 }

@@ -4,11 +4,12 @@ import type { Env } from "@sampan/env";
 import { createMesh } from "../../core/index.ts";
 import type { NodeIdentity, Signer } from "../../identity/identity.ts";
 import type { PieceStore } from "../../pieces/piece-store.ts";
+import { hasDataStreams } from "../../transfer/stream-addon.ts";
 import { featuresOf } from "../../wire/features.ts";
 import type { Introduction } from "../../wire/framed-link.ts";
-import { createLinkServer } from "../../wire/link-server.ts";
+import { createLinkServer, type StreamHandler } from "../../wire/link-server.ts";
 import { createDialer } from "../../wire/tls-link.ts";
-import type { Exchange, ThreadOptions } from "../exchange.ts";
+import type { Exchange } from "../exchange.ts";
 import { createExchange } from "../mesh-exchange.ts";
 import { introduceAll } from "./introductions.ts";
 
@@ -28,13 +29,19 @@ export interface TlsNodeDeps {
   readonly signer: Signer | null;
   /** See ExchangeOptions. */
   readonly uploadRate: number | null;
-  readonly threads?: ThreadOptions;
+  /** Defaults to true if the addon is built. */
+  readonly hasDataStreams?: boolean;
+  /** Sees each connection for a data stream instead of the exchange. */
+  readonly onStream?: StreamHandler;
   readonly compresses?: boolean;
 }
 
 export async function startTlsNode(env: Env, deps: TlsNodeDeps): Promise<TlsNode> {
   const { identity, pieces, signer } = deps;
-  const features = featuresOf({ peerCompression: deps.compresses === true });
+  const features = featuresOf({
+    peerCompression: deps.compresses === true,
+    hasDataStreams: deps.hasDataStreams ?? hasDataStreams(),
+  });
   const introduction: Introduction = { name: identity.role, address: "", zone: "", features };
   const introduce = (): Introduction => ({ ...introduction, address: server.address });
   const dialer = createDialer(env, () => identity, introduce);
@@ -60,7 +67,12 @@ export async function startTlsNode(env: Env, deps: TlsNodeDeps): Promise<TlsNode
   );
   const server = await createLinkServer(
     env,
-    { identity: () => identity, introduction: introduce, onLink: (link) => exchange.attach(link) },
+    {
+      identity: () => identity,
+      introduction: introduce,
+      onLink: (link) => exchange.attach(link),
+      onStream: deps.onStream ?? exchange.attachStream,
+    },
     { listen: "127.0.0.1:0" },
   );
   const stopping = new AbortController();

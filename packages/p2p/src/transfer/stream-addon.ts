@@ -1,0 +1,41 @@
+// The functions of native/streams.c.
+
+import { transferAddon } from "./addon.ts";
+
+export type NativeStream = { readonly brand: "NativeStream" };
+
+export const streamKeyBytes = 32;
+
+/**
+ * A stream runs one operation at a time, on another thread. The caller must not touch its buffers until
+ * it settles. A failed operation closes the stream. None has a timeout, but `closeStream` ends it.
+ */
+export interface StreamAddon {
+  /** Duplicates the descriptor of a connected socket. */
+  openStream(socket: number, key: Uint8Array): NativeStream;
+  /** Runs the TLS handshake. The receiver passes its greeting, and the sender an empty array. */
+  connect(stream: NativeStream, greeting: Uint8Array): Promise<unknown>;
+  send(stream: NativeStream, content: Uint8Array): Promise<unknown>;
+  /** The caller may close the file as soon as this returns. */
+  sendFile(stream: NativeStream, file: number, position: number, bytes: number): Promise<unknown>;
+  /**
+   * Fills `into`, and `hashes` with the SHA-256 of each piece unless `pieceBytes` is 0. Resolves with the
+   * milliseconds spent waiting for the network.
+   */
+  receive(
+    stream: NativeStream,
+    into: Uint8Array,
+    hashes: Uint8Array,
+    pieceBytes: number,
+  ): Promise<number>;
+  closeStream(stream: NativeStream): void;
+}
+
+export function streamAddon(): StreamAddon | null {
+  return transferAddon<StreamAddon>();
+}
+
+/** Returns true if this node may announce the feature `data-streams`. */
+export function hasDataStreams(): boolean {
+  return streamAddon() !== null;
+}
