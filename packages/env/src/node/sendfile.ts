@@ -79,6 +79,6 @@ export class FileSender {
 }
 
 /** Returns a negative number for a socket that is encrypted, closed or only a stream. */
-function descriptorOf(socket: Socket & { _handle?: { fd?: number } | null }): number {
+export function descriptorOf(socket: Socket & { _handle?: { fd?: number } | null }): number {
   return "encrypted" in socket || !socket.writable ? -1 : (socket._handle?.fd ?? -1);
 }

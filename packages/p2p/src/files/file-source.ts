@@ -31,6 +31,8 @@ export interface FileRange {
   readonly start: number;
   /** Exclusive. Null reads to the end of the file. */
   readonly end: number | null;
+  /** True if the reader has finished with each chunk when it asks for the next, which may overwrite it. */
+  readonly mayReuseChunks?: boolean;
 }
 
 /** Methods throw IoError `unreachable`, `stalled` or `interrupted` on a network failure. */

@@ -82,9 +82,7 @@ export function valueIn(headers: readonly Header[], wanted: string): string | un
 }
 
 /** Sends the head at once, with the bytes of each header unchanged. */
-export function sendHead(response: ServerResponse, { route, status, headers }: Reply): void {
-  // A body of another length then breaks the connection, instead of corrupting the next response.
-  response.strictContentLength = route === "swarm";
+export function sendHead(response: ServerResponse, { status, headers }: Reply): void {
   // Node re-encodes a Content-Disposition that follows Content-Length, and so does flushHeaders.
   const isLength = ([name]: Header): number => Number(/^content-length$/i.test(name));
   response.writeHead(status, [...headers].sort((a, b) => isLength(a) - isLength(b)).flat());

@@ -12,6 +12,7 @@ import {
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { writeChunk } from "@sampan/env/chunk-writer";
 import { type HttpClient, openConnection, withAnnouncedWaits } from "@sampan/oci/remote";
 import { redactUrl } from "../files/file-request.ts";
 import type { FileSource } from "../files/file-source.ts";
@@ -94,7 +95,8 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
       count(route, status);
       for await (const chunk of body) {
         sentBytes.add(chunk.length, { route });
-        if (!response.write(chunk)) await once(response, "drain", { signal });
+        if (route === "swarm") await writeChunk(response, chunk, signal);
+        else if (!response.write(chunk)) await once(response, "drain", { signal });
       }
       response.end();
     } catch (error) {

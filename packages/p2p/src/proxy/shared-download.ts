@@ -147,11 +147,26 @@ async function readShared(
     return { route: "swarm", status: 416, headers, body: [] };
   }
   const range = asked.type === "partial" ? asked.range : { start: 0, end: bytes };
-  const read = await files.read(file, info, range, signal);
+  const read = await files.read(file, info, { ...range, mayReuseChunks: true }, signal);
   if (!read.ok) throw new Error(read.error.message);
   if (!isWhole) headers.push(["Content-Range", formatContentRange(range, bytes)]);
   headers.push(["Content-Length", `${range.end - range.start}`]);
-  return { route: "swarm", status: isWhole ? 200 : 206, headers, body: await started(read.value) };
+  const body = await started(exactly(range.end - range.start, read.value));
+  return { route: "swarm", status: isWhole ? 200 : 206, headers, body };
+}
+
+/** A body of another length must break the connection, or it would corrupt the next response. */
+async function* exactly(
+  bytes: number,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  let left = bytes;
+  for await (const chunk of chunks) {
+    left -= chunk.length;
+    if (left < 0) break;
+    yield chunk;
+  }
+  if (left !== 0) throw new Error(`the body does not have the announced ${bytes} bytes`);
 }
 
 /** Waits for the first chunk, so that the request can still be forwarded if none comes. */

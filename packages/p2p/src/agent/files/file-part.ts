@@ -17,7 +17,8 @@ export interface Part {
   readonly range: ByteRange;
   /** Waits for the byte at `start`, and returns the end of the stored pieces from there. */
   ready(start: number, signal: AbortSignal): Promise<number>;
-  chunks(signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** With `into`, each chunk overwrites the one before it. */
+  chunks(signal: AbortSignal, into?: Uint8Array): AsyncIterable<Uint8Array>;
   /** Covers the bytes that `ready` and `chunks` have returned. */
   counts(): ByteCounts;
   close(): void;
@@ -79,11 +80,15 @@ export async function openPart(
       returned.end = Math.min(pieceRange(bytes, have.firstMissing(piece) - 1).end, range.end);
       return returned.end;
     },
-    async *chunks(signal) {
+    async *chunks(signal, into) {
       if (membership.isOnDemand)
         await verifyCached(clock, membership, { range, timeoutMs: supernodeStallMs }, signal);
       for (let { start } = range; start < range.end; start = returned.end) {
-        yield read(start, Buffer.allocUnsafe(Math.min(chunkBytes, range.end - start)), signal);
+        yield read(
+          start,
+          into ?? Buffer.allocUnsafe(Math.min(chunkBytes, range.end - start)),
+          signal,
+        );
       }
     },
     counts() {

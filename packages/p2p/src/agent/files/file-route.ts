@@ -1,10 +1,9 @@
 // Serves files to programs on this machine (files/agent-protocol.ts). The route fetches any URL, so
 // it is closed to other machines and to web pages, even if the mirror listens on the network.
 
-import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { pipeline } from "node:stream/promises";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { writeChunk } from "@sampan/env/chunk-writer";
 import { type AgentEvent, eventsType } from "../../files/agent-events.ts";
 import {
   type AgentFileFailure,
@@ -90,7 +89,7 @@ async function answer(
     return stat.ok ? sendJson(response, 200, stat.value) : fail(response, { refusal: stat.error });
   }
   const counts = { cache: 0, peer: 0, supernode: 0, source: 0 };
-  const read = await source.read(file, info, range, signal, counts);
+  const read = await source.read(file, info, { ...range, mayReuseChunks: true }, signal, counts);
   if (!read.ok) return fail(response, { refusal: read.error });
   if (request.headers.accept === eventsType) {
     await sendEvents(env, response, read.value, signal).finally(() =>
@@ -99,15 +98,9 @@ async function answer(
     return void response.end();
   }
   // The headers wait for the first chunk, so that an early failure can still give its reason.
-  const chunks = read.value[Symbol.asyncIterator]();
-  try {
-    const first = await chunks.next();
-    response.writeHead(200, { "content-type": "application/octet-stream" });
-    if (first.done !== true) response.write(first.value);
-    await pipeline({ [Symbol.asyncIterator]: () => chunks }, response);
-  } finally {
-    await chunks.return?.();
-  }
+  response.setHeader("content-type", "application/octet-stream");
+  for await (const chunk of read.value) await writeChunk(response, chunk, signal);
+  response.end();
 }
 
 async function sendEvents(
@@ -117,8 +110,9 @@ async function sendEvents(
   signal: AbortSignal,
 ): Promise<void> {
   response.setHeader("content-type", eventsType);
+  let isWriting = false;
   const beat = (): void => {
-    if (!response.writableNeedDrain) response.write(lineOf({}));
+    if (!isWriting && !response.writableNeedDrain) response.write(lineOf({}));
     timer = clock.timer(heartbeatMs, beat);
   };
   let timer = clock.timer(heartbeatMs, beat);
@@ -126,7 +120,9 @@ async function sendEvents(
     for await (const item of items) {
       const isData = item instanceof Uint8Array;
       if (isData) response.write(lineOf({ data: item.length }));
-      if (!response.write(isData ? item : lineOf(item))) await once(response, "drain", { signal });
+      isWriting = true;
+      await writeChunk(response, isData ? item : Buffer.from(lineOf(item)), signal);
+      isWriting = false;
     }
   } finally {
     timer.cancel();

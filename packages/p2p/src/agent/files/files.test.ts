@@ -387,3 +387,26 @@ test("a supernode without files is neither asked about one nor told of its swarm
     await server.close();
   });
 });
+
+test("a long read reuses its buffer only if the reader allows it", async () => {
+  await play(async (cluster) => {
+    const long = Buffer.concat([content, content]);
+    cluster.files.put(url, long);
+    cluster.supernode();
+    const { files } = cluster.agent("a").agent;
+    assertContent(await download(files), long);
+    const info = await files.stat(fileOf(), signal);
+    assert.ok(info.ok);
+    const range = { start: 0, end: null, mayReuseChunks: true };
+    const read = await files.read(fileOf(), info.value, range, signal);
+    assert.ok(read.ok);
+    const buffers = new Set<ArrayBufferLike>();
+    const copies: Buffer[] = [];
+    for await (const chunk of read.value) {
+      buffers.add(chunk.buffer);
+      copies.push(Buffer.from(chunk));
+    }
+    assertContent(Buffer.concat(copies), long);
+    assert.equal(buffers.size, 1);
+  });
+});

@@ -38,12 +38,18 @@ export interface SwarmFilesDeps extends PartDeps {
   readonly origin: FileSource | null;
 }
 
+type SharedRange = ReadRange & FileRange;
+
 const lateAnswerMs = 1_000;
+/** A few long reads at a time get a large buffer, which saves CPU time. The others read small chunks. */
+const large = { chunkBytes: 2 * 1024 * 1024, rangeBytesMin: 4 * 1024 * 1024, readersMax: 8 };
 
 export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
   const { segments } = deps;
   const { access, origin } =
     deps.origin === null ? deps : watchSlowOrigins(env.clock, deps.access, deps.origin);
+
+  let largeReaders = 0;
 
   /** Returns the origin if the refusal is a failure of the swarm, and not a denial or a wait. */
   const fallbackFor = (refusal: Refusal): FileSource | null =>
@@ -61,17 +67,21 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
 
   async function* readStored(
     grant: FileGrant,
-    range: ReadRange,
+    range: SharedRange,
     counts: ByteCounts,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
     const { caller } = grant;
     const whole = await openWhole(grant, range);
     const read = { bytes: caller.info.bytes, range };
+    const isLarge = range.mayReuseChunks === true && range.end - range.start >= large.rangeBytesMin;
     for await (const part of whole === null ? segments.parts(caller, read, signal) : [whole]) {
+      const hasBuffer = isLarge && largeReaders < large.readersMax;
+      if (hasBuffer) largeReaders++;
       try {
-        yield* part.chunks(signal);
+        yield* part.chunks(signal, hasBuffer ? Buffer.allocUnsafe(large.chunkBytes) : undefined);
       } finally {
+        if (hasBuffer) largeReaders--;
         const added = part.counts();
         for (const from of ["cache", "peer", "supernode"] as const) counts[from] += added[from];
         whole?.close();
@@ -81,7 +91,7 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
 
   async function* readShared(
     grant: FileGrant,
-    range: ReadRange,
+    range: SharedRange,
     counts: ByteCounts,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
@@ -90,7 +100,7 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
     let failure: IoError;
     for (let isFirst = true; ; isFirst = false) {
       try {
-        for await (const chunk of readStored(grant, { start, end: range.end }, counts, signal)) {
+        for await (const chunk of readStored(grant, { ...range, start }, counts, signal)) {
           start += chunk.length;
           yield chunk;
         }
@@ -163,7 +173,7 @@ export function createSwarmFiles(env: Env, deps: SwarmFilesDeps): SwarmFiles {
       const { bytes } = caller.info;
       const end = Math.min(range.end ?? bytes, bytes);
       if (range.start >= end) return ok(sliceStream([], { start: 0, end: 0 }, file.url));
-      return ok(readShared(found.value, { start: range.start, end }, counts, signal));
+      return ok(readShared(found.value, { ...range, end }, counts, signal));
     },
   };
 }
