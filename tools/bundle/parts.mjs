@@ -12,6 +12,7 @@ export const entryPoints = {
   "coprocessor-worker": "kv/dist/store/coprocessor/worker.js",
   "scan-worker": "scanner/dist/layers/worker.js",
   "feed-worker": "scanner/dist/feed/convert-worker.js",
+  "download-worker": "p2p/dist/source/threads/worker.js",
   // For tools/test-runner/cheap-hashes.cjs.
   "scrypt-costs": "registry/dist/auth/passwords/scrypt-costs.js",
 };

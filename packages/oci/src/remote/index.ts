@@ -10,6 +10,7 @@ export { readHostDirectory, standardCertsDirs } from "./connections/certs-direct
 export { openConnection } from "./connections/open-connection.ts";
 export { createHttpsAgent, type SdkRequest, viaHttpProxy } from "./connections/sdk-transport.ts";
 export { createContextFor } from "./connections/tls-settings.ts";
+export { traceSend } from "./connections/tracing.ts";
 export { defaultUserAgent } from "./connections/user-agent.ts";
 export type { CopyReport } from "./copy/copy.ts";
 export { copyArtifact } from "./copy/copy.ts";
@@ -43,6 +44,7 @@ export { bytesSource } from "./distribution/uploads.ts";
 export type {
   HttpClient,
   HttpClientOptions,
+  HttpEnv,
   HttpRequest,
   HttpResponse,
 } from "./http-client.ts";

@@ -1,10 +1,11 @@
 // The origin of a file as a source. It validates each request and picks the protocol.
 
 import type { Env, Result } from "@sampan/env";
-import { createContextFor, createHttpClient } from "@sampan/oci/remote";
+import { createContextFor, type HttpClientOptions } from "@sampan/oci/remote";
 import { isForbiddenAddress } from "../source/forbidden-addresses.ts";
 import { withPatience } from "../source/patience.ts";
 import type { Refusal } from "../source/source.ts";
+import { createThreadedClient } from "../source/threads/threaded-client.ts";
 import { parseFileRequest } from "./file-request.ts";
 import type { DirectoryEntry, FileRequest, FileSource } from "./file-source.ts";
 import type { FtpSource } from "./ftp-source.ts";
@@ -22,6 +23,8 @@ export interface OriginSourceOptions {
   readonly isPatient?: boolean;
   /** The limit for each HTTP host, apart from a few responses that wait for their reader. */
   readonly connectionsMax: number;
+  /** Large reads run in up to this many worker threads. The default is 0. */
+  readonly threadsMax?: number;
   /**
    * Decides whether an IP address may be contacted; if not, the call throws IoError `forbidden`.
    * The default refuses cloud metadata addresses. Null allows all, for a user's own downloads.
@@ -49,7 +52,7 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
   const { hosts, stallMs, connectionsMax, insecure = false, certsDir } = options;
   const tls = { insecure, ...(typeof certsDir === "string" ? { certsDirs: [certsDir] } : {}) };
   const guard = mayReach === null ? {} : { mayReach };
-  const http = createHttpClient(env, {
+  const httpOptions: HttpClientOptions = {
     isBulk: true,
     stallMs,
     responseMs: options.responseMs ?? stallMs,
@@ -57,7 +60,10 @@ export function createOriginSource(env: Env, options: OriginSourceOptions): Orig
     lenient: true,
     ...tls,
     ...guard,
-  });
+  };
+  // The request that finds out the size of a file also downloads it.
+  const threads = { threadsMax: options.threadsMax ?? 0, isUnsizedLarge: true };
+  const http = createThreadedClient(env, httpOptions, threads);
   const get = createGetFile(
     env,
     options.isPatient === true ? withPatience(env.clock, http) : http,

@@ -37,3 +37,4 @@ export {
   /** @deprecated Use `SourceDenylist`. */
   SourceDenylist as Disbelief, // tidy: a released name
 } from "./source-denylist.ts";
+export { sourceThreadsMax } from "./threads/threaded-client.ts";

@@ -24,7 +24,9 @@ interface Waiter {
   readonly start: () => void;
 }
 
-const sliceBytes = 64 * 1024;
+const sliceBytesMin = 64 * 1024;
+/** Each slice costs CPU time, so those of a high limit are larger. */
+const slicesPerSecondMax = 250;
 
 /** `rate` is in bytes per second, or null for no limit. Only content counts, not metadata. */
 export function createOriginLimit(clock: Clock, rate: number | null): OriginLimit {
@@ -32,6 +34,7 @@ export function createOriginLimit(clock: Clock, rate: number | null): OriginLimi
     return { registries: (source) => source, files: (source) => source, isThrottled: () => false };
   }
   const limiter = new RateLimiter(clock, rate);
+  const sliceBytes = Math.max(sliceBytesMin, Math.floor(rate / slicesPerSecondMax));
   let delayedUntil = Number.NEGATIVE_INFINITY;
 
   /** By repository or file. The next in turn comes first. */

@@ -93,3 +93,24 @@ const cases: readonly [string, Stream, Awaited<ReturnType<typeof cut>>][] = [
 for (const [name, stream, expected] of cases) {
   test(name, async () => assert.deepEqual(await cut(stream), expected));
 }
+
+test("of large chunks, only a piece that lies in two of them is copied", async () => {
+  const { env } = createSimulatedWorld(1);
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    yield content.subarray(0, 20 * size + 1);
+    yield content.subarray(20 * size + 1);
+  }
+  const gather = { env, countMax: 16, mayJoin: (piece: number) => piece !== 40 };
+  const runs: string[] = [];
+  const parts: Buffer[] = [];
+  await cutIntoPieces(
+    chunks(),
+    { bytes: content.length, first: 0, count: 50, gather },
+    async (first, taken) => {
+      runs.push(taken.buffer === content.buffer ? `${first}` : `${first} copied`);
+      parts.push(Buffer.from(taken));
+    },
+  );
+  assert.deepEqual(runs, ["0", "16", "20 copied", "21", "37", "40"]);
+  assert.ok(Buffer.concat(parts).equals(content));
+});

@@ -10,13 +10,15 @@ import type { PieceIndex } from "../core/index.ts";
 export const gatherMs = 25;
 /** If taking a run lasts longer, this node is the bottleneck. The next one gets as long, up to this. */
 const gatherMsMax = 200;
+/** A larger chunk is a run by itself, so its whole pieces are taken without a copy. */
+const gatheredChunkBytesMax = 512 * 1024;
 
 export interface PieceRun {
   /** The size of the blob. */
   readonly bytes: number;
   readonly first: PieceIndex;
   readonly count: number;
-  /** Called with each chunk but the last, once it has been copied. */
+  /** Called with each chunk once its bytes are no longer needed. */
   readonly onChunk?: (chunk: Uint8Array) => void;
   /** Without it, pieces are taken one by one. */
   readonly gather?: Gathering | undefined;
@@ -47,8 +49,9 @@ export async function cutIntoPieces(
   const cutter = new Cutter(run, grant ? runBytes : size, take);
   try {
     for await (const chunk of chunks) {
-      if (await cutter.add(chunk)) return;
+      const isLast = await cutter.add(chunk);
       run.onChunk?.(chunk);
+      if (isLast) return;
     }
   } finally {
     await cutter.flush().finally(() => grant?.release());
@@ -89,6 +92,13 @@ class Cutter {
     await this.#flushed;
     for (let at = 0; at < chunk.length; ) {
       const { start, end } = pieceRange(bytes, this.next);
+      const hasWholePiece =
+        this.#filledBytes === this.#completeBytes && end - start <= chunk.length - at;
+      if (hasWholePiece && chunk.length > gatheredChunkBytesMax) {
+        at += await this.#takeInPlace(chunk.subarray(at));
+        if (this.next === first + count) return true;
+        continue;
+      }
       const pieceEnd = this.#completeBytes + end - start;
       const part = chunk.subarray(at, at + pieceEnd - this.#filledBytes);
       this.#buffer.set(part, this.#filledBytes);
@@ -108,6 +118,23 @@ class Cutter {
     this.#timer = null;
     if (this.#completeBytes > 0) this.#flushed = this.#takeComplete();
     return this.#flushed;
+  }
+
+  /** Takes one run from `content`, which begins with the whole next piece. Returns its size. */
+  async #takeInPlace(content: Uint8Array): Promise<number> {
+    await this.flush();
+    const { bytes, first, count, gather } = this.#run;
+    const { start } = pieceRange(bytes, this.#first);
+    const bytesThrough = (piece: PieceIndex): number => pieceRange(bytes, piece).end - start;
+    const mayJoin = (piece: PieceIndex): boolean =>
+      bytesThrough(piece) <= content.length && gather?.mayJoin(piece) === true;
+    const end = Math.min(this.#first + (gather?.countMax ?? 1), first + count);
+    do this.next++;
+    while (this.next < end && mayJoin(this.next));
+    const runBytes = bytesThrough(this.next - 1);
+    await this.#take(this.#first, content.subarray(0, runBytes));
+    this.#first = this.next;
+    return runBytes;
   }
 
   /** Returns false if the complete pieces must be taken now. Otherwise a timer limits their wait. */

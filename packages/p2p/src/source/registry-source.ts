@@ -17,8 +17,8 @@ import {
   uncountedHeaders,
 } from "@sampan/oci/model";
 import {
-  createHttpClient,
   type HttpClient,
+  type HttpClientOptions,
   type HttpResponse,
   hasManifestShape,
   hasPageMediaType,
@@ -61,6 +61,7 @@ import {
   type TokenRequest,
 } from "./registry-tokens.ts";
 import type { FoundManifest, ManifestRequest, Source } from "./source.ts";
+import { createThreadedClient } from "./threads/threaded-client.ts";
 
 export interface RegistrySourceOptions extends LocationOptions {
   /** Allowed registries, as `host` or `host:port`. Null allows all. */
@@ -77,6 +78,8 @@ export interface RegistrySourceOptions extends LocationOptions {
   /** Waits longer for the blobs of a registry that is up but slow; see patience.ts. */
   readonly isPatient?: boolean;
   readonly connectionsMax: number;
+  /** Large reads run in up to this many worker threads. The default is 0. */
+  readonly threadsMax?: number;
   /** Sends all requests to this URL, with the registry name in the `Host` header. */
   readonly at?: URL;
   /** Names this node in the manifest requests that have no `cache`. */
@@ -101,14 +104,16 @@ const harborService = /\bservice="harbor-registry"/;
 
 /** Creates the source. Client-supplied names are untrusted; see forbidden-addresses.ts. */
 export function createRegistrySource(env: Env, options: RegistrySourceOptions): RegistrySource {
-  const client = createHttpClient(env, {
+  const httpOptions: HttpClientOptions = {
     stallMs: options.stallMs,
     connectionsMax: options.connectionsMax,
     isBulk: true,
     insecure: options.insecure ?? false,
     ...(typeof options.certsDir === "string" ? { certsDirs: [options.certsDir] } : {}),
     mayReach: options.mayReach ?? ((address) => !isForbiddenAddress(address)),
-  });
+  };
+  const threads = { threadsMax: options.threadsMax ?? 0, isUnsizedLarge: false };
+  const client = createThreadedClient(env, httpOptions, threads);
   const http = options.at === undefined ? withCircuitBreaker(env.clock, client) : client;
   const blobs = options.isPatient === true ? withPatience(env.clock, http) : http;
   const retryAfter = new RetryAfter(env.clock);

@@ -19,6 +19,7 @@ import {
   createRegistrySource,
   type LoginGrants,
   type Source,
+  sourceThreadsMax,
   withLoginVerdicts,
   withPublicContent,
 } from "@sampan/p2p/source";
@@ -85,6 +86,7 @@ export async function openSupernode(
   const originLimit = createOriginLimit(env.clock, config.originLimit);
   const isUpgraded = await isUpgradedCluster(directory, config.clusterKeys);
   const guard = createSourceGuard(env, { config, isUpgraded, listen: parts.listen });
+  const threadsMax = sourceThreadsMax(env, config.originLimit);
   const registries = createRegistrySource(env, {
     registries: config.sources,
     mayReach: guard.mayReachRegistry,
@@ -94,6 +96,7 @@ export async function openSupernode(
     stallMs: sourceStallMs,
     isPatient: true,
     connectionsMax: sourceConnectionsMax,
+    threadsMax,
   });
   closers.add("connections to registries", async () => registries.close());
   const files = createLazyOrigin(env, {
@@ -104,6 +107,7 @@ export async function openSupernode(
     stallMs: sourceStallMs,
     isPatient: true,
     connectionsMax: sourceConnectionsMax,
+    threadsMax,
   });
   closers.add("connections to the sources of files", () => files.close());
 
