@@ -55,9 +55,23 @@ test("another program on the agent's port gets neither the URL nor the headers",
   const { folder, address, requests } = await setUp(t);
   const terminal = createTestTerminal();
   const args = [`http://${address}/secret`, "-O", join(folder, "a"), "-H", "X-Key: secret"];
-  assert.equal(await dfgetMain([...args, "--agent", address], terminal), 1);
+  assert.equal(
+    await dfgetMain([...args, "--agent", address, "--disable-back-to-source"], terminal),
+    1,
+  );
   assert.match(terminal.errors(), /no agent that serves files answers at/);
   assert.doesNotMatch(requests.join(), /secret/);
+});
+
+test("dfget says that the named agent is missing, and downloads from the source", async (t) => {
+  const { folder, address } = await setUp(t);
+  const other = await setUp(t);
+  const terminal = createTestTerminal();
+  const args = [`http://${address}/a`, "-O", join(folder, "a"), "-H", "X-Key: secret"];
+  assert.equal(await dfgetMain([...args, "--agent", other.address], terminal), 0);
+  assert.match(terminal.errors(), /no agent that serves files answers at .*; continuing without/);
+  assert.equal(await readFile(join(folder, "a"), "utf8"), "content");
+  assert.doesNotMatch(other.requests.join(), /secret/);
 });
 
 test("invalid usage names the flag or variable, and not a secret", async (t) => {

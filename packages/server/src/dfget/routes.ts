@@ -8,7 +8,7 @@ import type { Closers } from "../closers.ts";
 import type { PeerOptions } from "./temporary-peer.ts";
 
 export interface RouteOptions {
-  /** Where to look for an agent. Unless it is `required`, its absence is not an error. */
+  /** Where to look for an agent. It is `required` if the user has named it, and its absence is then reported. */
   readonly agent: { readonly address: string; readonly required: boolean } | null;
   /** How to join the swarm if there is no agent. */
   readonly peer: PeerOptions | null;
@@ -65,18 +65,19 @@ export async function openRoutes(
     return through(agent.address, `through the agent at ${agent.address}`);
   }
   signal.throwIfAborted();
+  if (agent?.required) {
+    const absence = `no agent that serves files answers at ${agent.address}`;
+    if (disableBackToSource && peer === null) {
+      const remedy = "start or upgrade it, or leave out --disable-back-to-source";
+      throw new IoError("unreachable", `${absence}; ${remedy}`);
+    }
+    notice(`${absence}; continuing without it`);
+  }
   if (peer !== null) {
     const { startTemporaryPeer } = await import("./temporary-peer.ts");
     const started = await startTemporaryPeer(env, { ...peer, rate: options.rate }, signal);
     closers.add("temporary peer", started.close);
     return through(started.address, `as a temporary peer of ${peer.supernodes.join(", ")}`);
-  }
-  if (agent?.required) {
-    throw new IoError(
-      "unreachable",
-      `no agent that serves files answers at ${agent.address}; start or upgrade it, or download ` +
-        "from the source with --agent off",
-    );
   }
   if (disableBackToSource) {
     throw new IoError(
