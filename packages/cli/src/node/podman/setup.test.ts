@@ -114,7 +114,9 @@ test("a host is mirrored only once each of its used ports has a table", async (c
 
 test("a port that comes into use later is reported, and its host stays mirrored", async (context) => {
   const { check, prefixes, setup, write } = await createHost(context);
-  await setup("--registry", "r.example");
+  equal((await setup()).text.includes("Warning"), false);
+  const { text } = await setup("--registry", "r.example");
+  match(text, /Warning: .* other port of r\.example\.\n.*rewriting reference/);
   match((await check(["r.example:7004"])) ?? "", /fail; run setup with --registry r\.example:7004/);
   await write("auth.json", '{"auths":{"r.example:7002":{},"other.example:7003":{}}}');
   match((await check()) ?? "", /makes pulls from r\.example:7002 fail/);

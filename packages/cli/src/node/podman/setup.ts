@@ -274,11 +274,23 @@ function usageNotes(request: SetupRequest, registries: readonly string[]): strin
   return [
     `With this, podman, buildah and skopeo use the agent for ${registries.join(", ")}.`,
     "For CRI-O, run: systemctl reload crio. Add more registries with --registry.",
-    "To pull from another port of these hosts, add that HOST:PORT.",
     "These tools do not send a registry's login to a mirror, so private images still come from the",
     "upstream registry unless you also log in to the agent:",
     `  podman login --tls-verify=false ${mirrorOf(first, request.mirror)}`,
+    ...portWarning(registries),
     ...(isIgnored ? ["", `This does not apply to root: ${ownFileNote(request)}.`] : []),
+  ];
+}
+
+/** Setup cannot know the ports that come into use later (other-ports.ts). Docker Hub has only one. */
+function portWarning(registries: readonly string[]): string[] {
+  const hosts = registries.filter((name) => name !== "docker.io" && !/:\d+$/.test(name));
+  if (hosts.length === 0) return [];
+  return [
+    "",
+    `Warning: these tools also apply the mirror to every other port of ${hosts.join(", ")}.`,
+    'A pull from such a port fails with "rewriting reference: invalid reference format" until you',
+    `run setup again with --registry ${hosts[0]}:PORT.`,
   ];
 }
 
