@@ -17,6 +17,8 @@ export interface SetupRequest {
   readonly snapshotterConfig?: string | undefined;
   /** Also enable podman's partial pulls. */
   readonly partialPulls?: boolean | undefined;
+  /** Also enable the FUSE manager of stargz-snapshotter. */
+  readonly fuseManager?: boolean | undefined;
   /** Configure only the current user, even if that is root. */
   readonly user: boolean;
   readonly environment: Terminal["environment"];

@@ -35,6 +35,7 @@ export interface RuntimeOptions {
   readonly config?: string;
   readonly snapshotterConfig?: string;
   readonly partialPulls?: boolean;
+  readonly fuseManager?: boolean;
   readonly user?: boolean;
 }
 
@@ -63,6 +64,7 @@ export function addSetup(agent: Command, terminal: Terminal): void {
         "file.",
     )
     .option("--undo", "restore the original configuration")
+    .option("--fuse-manager", "stargz only: keep containers' files when the snapshotter restarts")
     .option("--dry-run", "show what would change, without changing it")
     .option("--until-stopped", "keep running, and undo the change at Ctrl-C or SIGTERM")
     .option(
@@ -112,8 +114,8 @@ export function addRuntimeOptions(command: Command): void {
 export function setupRequestOf(terminal: Terminal, options: RuntimeOptions): SetupRequest {
   const { config = null, mirror, registry = defaultRegistries, user = false } = options;
   const { environment, root = "/" } = terminal;
-  const { partialPulls, snapshotterConfig } = options;
-  const lazy = { partialPulls, snapshotterConfig };
+  const { fuseManager, partialPulls, snapshotterConfig } = options;
+  const lazy = { fuseManager, partialPulls, snapshotterConfig };
   return { config, mirror, registries: registry, user, environment, root, ...lazy };
 }
 
@@ -121,12 +123,16 @@ export function setupRequestOf(terminal: Terminal, options: RuntimeOptions): Set
 export function checkUnusedOptions(
   terminal: Terminal,
   name: string,
-  { partialPulls, registry, snapshotterConfig, user }: RuntimeOptions,
+  { fuseManager, partialPulls, registry, snapshotterConfig, user }: RuntimeOptions,
 ): void {
   const when = `for ${name}`;
   if (name !== "podman") rejectUnused({ "--partial-pulls": partialPulls }, when);
   if (name === "stargz") rejectUnused({ "--user": user }, when);
-  else rejectUnused({ "--snapshotter-config": snapshotterConfig }, when);
+  else
+    rejectUnused(
+      { "--snapshotter-config": snapshotterConfig, "--fuse-manager": fuseManager },
+      when,
+    );
   if (name === "containerd" || name === "docker") {
     warnUnused(terminal, { "--registry": registry, "--user": user }, when);
   }
@@ -159,7 +165,7 @@ async function setUp(
     const flags = { "--registry": options.registry };
     warnUnused(terminal, flags, "with --undo, which restores the whole file");
     rejectUnused(
-      { "--partial-pulls": options.partialPulls },
+      { "--partial-pulls": options.partialPulls, "--fuse-manager": options.fuseManager },
       "with --undo, which restores every file",
     );
     const notes = (await runtime.planUndo?.(request)) ?? [];

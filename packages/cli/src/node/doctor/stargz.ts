@@ -1,13 +1,14 @@
 // The findings of `sampan agent doctor` about stargz-snapshotter. If it cannot use the agent, it reads from
 // the registry without an error, so a node on which containerd uses it must pass every step.
 
-import { stat } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { IoError } from "@sampan/env";
 import { CommandFailure } from "../../failure.ts";
 import type { SetupRequest } from "../container-runtime.ts";
 import { readContainerdConfig } from "../containerd/config.ts";
-import { checkRetries, loginSocketOf } from "../stargz/config.ts";
+import { checkRetries, hasFuseManager, loginSocketOf } from "../stargz/config.ts";
 import { criSnapshotter, hasLoadedPlugin, proxyAddress } from "../stargz/containerd.ts";
+import { dropInPath, spareManager } from "../stargz/drop-in.ts";
 import {
   checkSnapshotter,
   findSnapshotter,
@@ -70,6 +71,13 @@ async function findFaults(request: SetupRequest): Promise<Finding[]> {
   const settings = await readSnapshotterSettings(snapshotter);
   const impatience = checkRetries(settings);
   if (impatience !== null) add(false, impatience, `the file is ${config}`);
+  if (unit !== null && hasFuseManager(settings)) {
+    const dropIn = await readFile(dropInPath(request, unit), "utf8").catch(() => "");
+    if (!dropIn.includes(spareManager)) {
+      const says = `a restart of ${unit} may also stop its FUSE manager, which serves containers' files`;
+      add(null, says, "repeat the setup, then: systemctl daemon-reload");
+    }
+  }
   const logins = loginSocketOf(settings, socket);
   const usesLogins = await kubeletUses(request.root, logins);
   if (!(await isWatched(snapshotter))) {

@@ -21,15 +21,22 @@ export interface SnapshotterWishes {
   readonly registries: readonly string[];
   readonly socket: string;
   readonly containerdSocket: string;
+  /** The program of the FUSE manager to enable, or null to leave that setting alone. */
+  readonly fuseManager: string | null;
 }
 
-/** Changes no value that the file already has. */
+/** Changes no value that the file already has, except to enable the FUSE manager. */
 export function configureSnapshotter(file: TomlEditor, wishes: SnapshotterWishes): void {
   file.setDefault(["blob", "fetching_timeout_sec"], readWaitSeconds);
   file.setDefault(["blob", "max_wait_msec"], retryPauseMsMax);
   file.setDefault(["blob", "max_retries"], retriesMax);
   // Otherwise one image that cannot be mounted again stops the snapshotter, and with it every pod.
   file.setDefault(["snapshotter", "allow_invalid_mounts_on_restart"], true);
+
+  if (wishes.fuseManager !== null && !hasFuseManager(file.settings)) {
+    file.set(["fuse_manager", "enable"], true);
+    file.setDefault(["fuse_manager", "path"], wishes.fuseManager);
+  }
 
   file.setDefault(["cri_keychain", "enable_keychain"], true);
   if (file.get(["cri_keychain", "enable_keychain"]) === true) {

@@ -100,6 +100,11 @@ export async function checkSnapshotter(
   return existsSync(device) ? null : `${device} does not exist; load FUSE with: modprobe fuse`;
 }
 
+/** Quotes a command for a systemd unit. */
+export function formatUnitCommand(words: readonly string[]): string {
+  return words.map((word) => JSON.stringify(word).replace(/[%$]/g, "$&$&")).join(" ");
+}
+
 /** True if another unit, such as multi-user.target, starts this one. */
 export async function isEnabled(root: string, unit: string): Promise<boolean> {
   for (const folder of [unitsFolder, "usr/lib/systemd/system"]) {

@@ -188,6 +188,28 @@ test("setup writes nothing if pods could not start afterwards", async (context) 
   deepEqual(await host.list(), before);
 });
 
+test("--fuse-manager enables a manager that outlasts the snapshotter, and later runs keep it", async (context) => {
+  const host = await createHost(context);
+  const dropIn = `etc/systemd/system/${unit}.d/50-sampan.conf`;
+  await host.configure("r.test");
+  const withoutManager = await host.read(dropIn);
+  match((await host.setup("--fuse-manager")).text, /cannot find stargz-fuse-manager/);
+  await host.write({
+    "usr/bin/stargz-fuse-manager": "",
+    "proc/8/cmdline": command("kubelet", `--image-service-endpoint=unix://${host.socket}`),
+  });
+  match((await host.setup("--fuse-manager")).text, /remove its imageServiceEndpoint/);
+  await host.write({ "proc/8/cmdline": "kubelet" });
+  match((await host.setup("--fuse-manager")).text, /imageServiceEndpoint: .*cri\.sock/);
+  await host.configure("other.test");
+  equal(valueAt(await host.settings(snapshotter), ["fuse_manager", "enable"]), true);
+  match(await host.read(dropIn), /^KillMode=process$/m);
+  match(await host.read(dropIn), /^ExecStartPre=.*rm -f \\"\$\$0\\"" ".*fuse-manager\.sock"$/m);
+  doesNotMatch((await host.doctor("stargz")).text, /FUSE manager/);
+  await host.write({ [dropIn]: withoutManager });
+  match((await host.doctor("stargz")).text, /may also stop its FUSE manager/);
+});
+
 test("undo waits until the kubelet and its images do not need the snapshotter", async (context) => {
   const host = await createHost(context, { [snapshotter]: "fuse_manager.enable = true" });
   const endpoint = `imageServiceEndpoint: unix://${host.root}/cri.sock\n`;

@@ -2,14 +2,15 @@
 // pods on that snapshotter. Setup and undo refuse a change after which pods could not start.
 
 import { readdir } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { CommandFailure } from "../../failure.ts";
 import { composeFile, type FilePlan } from "../config-files/managed-file.ts";
 import { TomlEditor } from "../config-files/toml-edit.ts";
 import type { ContainerRuntime, SetupRequest } from "../container-runtime.ts";
 import { type ContainerdConfig, readContainerdConfig } from "../containerd/config.ts";
 import { containerdSocket } from "../containerd/socket.ts";
-import type { Table } from "../containerd/toml.ts";
+import { type Table, tableAt } from "../containerd/toml.ts";
+import { findProgram } from "../running-program.ts";
 import {
   checkMirrors,
   checkRetries,
@@ -27,6 +28,7 @@ import {
   pluginName,
   proxyAddress,
 } from "./containerd.ts";
+import { dropInPath, planDropIn } from "./drop-in.ts";
 import {
   checkSnapshotter,
   findSnapshotter,
@@ -61,11 +63,14 @@ export const stargz: ContainerRuntime = {
     await refuseDiscardedLayers(request, containerd);
     const own = await planSnapshotter(request, snapshotter);
     const { settings } = new TomlEditor(own.path, await composeFile(own));
+    await refuseLostEndpoint(request, snapshotter, settings);
     return {
       // containerd comes last, so that an interrupted setup does not affect it.
       files: [
         own,
-        ...(unit === null ? [] : [planWatcher(request, snapshotter), planUnit(request, unit)]),
+        ...(unit === null
+          ? []
+          : [planWatcher(request, snapshotter), planDropIn(request, unit, settings)]),
         containerdFile,
       ],
       notes: setupNotes(request, snapshotter, settings),
@@ -78,21 +83,13 @@ export const stargz: ContainerRuntime = {
     const folders = await readdir(join(request.root, unitsFolder)).catch((): string[] => []);
     const units = folders.flatMap((name) => /^(.*stargz.*\.service)\.d$/.exec(name)?.[1] ?? []);
     const chosen = units.filter((name) => name === unit || request.snapshotterConfig === undefined);
-    const dropIns = chosen.map((name) => planUnit(request, name).path);
+    const dropIns = chosen.map((name) => dropInPath(request, name));
     const watcher = chosen.length > 0 ? [watcherPath(request)] : [];
     return [...files.map(({ path }) => path), ...dropIns, ...watcher, config];
   },
   async planUndo(request) {
     const snapshotter = await findSnapshotter(request);
-    const original = await readOriginal(snapshotter.config);
-    const socket = loginSocketOf(await readSnapshotterSettings(snapshotter), snapshotter.socket);
-    const isRemoved = socket !== loginSocketOf(original, snapshotter.socket);
-    if (isRemoved && (await kubeletUses(request.root, socket)) === true) {
-      throw new CommandFailure(
-        `the kubelet pulls through ${socket}, which would stop serving it; remove its ` +
-          "imageServiceEndpoint, restart it, and run this again",
-      );
-    }
+    await refuseLostEndpoint(request, snapshotter, await readOriginal(snapshotter.config));
     await refuseLazyImages(request);
     return [
       "Stop the containers that were started since the setup: after a restart, containerd cannot",
@@ -139,7 +136,9 @@ async function planSnapshotter(request: SetupRequest, snapshotter: Snapshotter):
   const earlier = listedRegistries(current).filter((registry) => {
     return mirrorsOf(current, registry).length > mirrorsOf(original, registry).length;
   });
+  const addsManager = !hasFuseManager(original) && (request.fuseManager || hasFuseManager(current));
   const wishes = {
+    fuseManager: addsManager ? await findFuseManager(request, current) : null,
     mirror: request.mirror,
     registries: [...new Set([...earlier, ...request.registries])],
     socket,
@@ -153,17 +152,12 @@ async function planSnapshotter(request: SetupRequest, snapshotter: Snapshotter):
   return { path, compose, hasOtherEditors: true };
 }
 
-function planUnit({ root }: SetupRequest, unit: string): FilePlan {
-  const text = `# Added by "sampan agent setup stargz". At its start, the snapshotter mounts each lazily
-# pulled image again, and waits for the agent before it uses the registry.
-[Unit]
-After=sampan-agent.service
-Wants=${watcherUnit}
-
-[Service]
-TimeoutStartSec=infinity
-`;
-  return { path: join(root, unitsFolder, `${unit}.d`, "50-sampan.conf"), compose: () => text };
+/** The snapshotter does not start without this program, and its service may have another PATH. */
+async function findFuseManager(request: SetupRequest, settings: Table): Promise<string> {
+  const program = "stargz-fuse-manager";
+  const path = tableAt(settings, "fuse_manager")["path"] || (await findProgram(program, request));
+  if (path) return resolve(String(path));
+  throw new CommandFailure(`cannot find ${program}; install it from stargz-snapshotter's release`);
 }
 
 /** Another snapshotter unpacks each image again, and containerd does not fetch missing layers for that. */
@@ -180,6 +174,21 @@ async function refuseDiscardedLayers(
     );
   }
   refuseImages(images, "containerd has discarded layers of these images");
+}
+
+async function refuseLostEndpoint(
+  request: SetupRequest,
+  snapshotter: Snapshotter,
+  planned: Table,
+): Promise<void> {
+  const socket = loginSocketOf(await readSnapshotterSettings(snapshotter), snapshotter.socket);
+  const isRemoved = socket !== loginSocketOf(planned, snapshotter.socket);
+  if (isRemoved && (await kubeletUses(request.root, socket)) === true) {
+    throw new CommandFailure(
+      `the kubelet pulls through ${socket}, which would stop serving it; remove its ` +
+        "imageServiceEndpoint, restart it, and run this again",
+    );
+  }
 }
 
 async function refuseLazyImages(request: SetupRequest): Promise<void> {
@@ -215,10 +224,13 @@ function setupNotes({ mirror }: SetupRequest, snapshotter: Snapshotter, settings
     `  systemctl restart ${unit ?? defaultUnit}`,
     "  systemctl restart containerd",
     ...(hasFuseManager(settings)
-      ? ["Containers keep running, and their layers keep the host that they were mounted from."]
+      ? [
+          "If the FUSE manager is already running, containers keep their files, and their layers keep",
+          "the host and the login that they were mounted with. Otherwise drain the node first.",
+        ]
       : [
           "Containers keep running, but those from lazily pulled images lose their files whenever",
-          "the snapshotter restarts. If there are any, drain the node first.",
+          "the snapshotter restarts. If there are any, drain the node first. See also --fuse-manager.",
         ]),
     ...(logins === null
       ? []

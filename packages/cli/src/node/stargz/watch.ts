@@ -19,6 +19,7 @@ import { agentOf, loginSocketOf } from "./config.ts";
 import {
   checkSnapshotter,
   findSnapshotter,
+  formatUnitCommand,
   readSnapshotterSettings,
   type Snapshotter,
   unitsFolder,
@@ -215,7 +216,7 @@ Description=Keeps the layers of lazily pulled images usable
 After=${unit} containerd.service
 
 [Service]
-ExecStart=${words.map((word) => JSON.stringify(word).replace(/[%$]/g, "$&$&")).join(" ")}
+ExecStart=${formatUnitCommand(words)}
 Restart=always
 RestartSec=5
 `;
