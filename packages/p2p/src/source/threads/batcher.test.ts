@@ -2,7 +2,8 @@ import { deepEqual, ok } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { Batcher, batchBytesMax, partialMs } from "./batcher.ts";
+import { runBytesMax } from "../../core/runs.ts";
+import { Batcher, partialMs } from "./batcher.ts";
 
 const pieceBytes = 1_000_000;
 const chunkBytes = 70_000;
@@ -26,7 +27,7 @@ async function ends({ start = 0, chunkMs = 0, readerMs = 0 }): Promise<number[]>
     batcher.request();
     for (let at = start; at < content.length; at += chunkBytes) {
       await clock.sleep(chunkMs);
-      ok(at - (offsets.at(-1) ?? start) <= batchBytesMax, "too much is read ahead");
+      ok(at - (offsets.at(-1) ?? start) <= runBytesMax, "too much is read ahead");
       await batcher.add(content.subarray(at, at + chunkBytes));
     }
     await batcher.finish();
@@ -41,8 +42,8 @@ test("batches double up to their limit, however slow the reader is", async () =>
   deepEqual(await ends({ readerMs: 5_000 }), [1, 2, 4, 8, 12]);
 });
 
-test("batches end with a piece, wherever the body begins", async () => {
-  deepEqual(await ends({ start: 5_000_001 }), [6, 7, 8, 10, 14]);
+test("batches end with a block, wherever the body begins", async () => {
+  deepEqual(await ends({ start: 5_000_001 }), [6, 7, 8, 10, 12]);
 });
 
 test("a slower source delivers each piece when it is complete", async () => {

@@ -2,10 +2,9 @@
 // that piece-cutter.ts need not copy them. It reads one batch ahead of its reader. This is a hot path.
 
 import type { Clock, Timer } from "@sampan/env";
+import { longestRun } from "../../core/runs.ts";
 import { gatherMs } from "../piece-cutter.ts";
 
-/** The size of the largest piece. */
-export const batchBytesMax = 4 * 1024 * 1024;
 /** After this long, the reader gets a part of a piece, because it measures the source's progress. */
 export const partialMs = 100;
 
@@ -79,13 +78,9 @@ export class Batcher {
   /** Batches double in size, so the first piece comes early, and a reader that soon leaves wastes little. */
   #allocate(): void {
     const { start, pieceBytes } = this.#layout;
-    const bytesMax = Math.max(Math.min(this.#position - start, batchBytesMax), pieceBytes);
-    this.#buffer = Buffer.allocUnsafeSlow(this.#toBoundary(bytesMax));
-  }
-
-  /** Shortens a length to the last boundary of a piece. The result is not positive if it has none. */
-  #toBoundary(bytes: number): number {
-    return bytes - ((this.#position + bytes) % this.#layout.pieceBytes);
+    // A batch ends with a block, so that the supernode can offer it as one run.
+    const blockBytes = longestRun(pieceBytes, this.#position - start) * pieceBytes;
+    this.#buffer = Buffer.allocUnsafeSlow(blockBytes - (this.#position % blockBytes));
   }
 
   #accept(least: "batch" | "pieces" | "bytes"): void {
@@ -96,8 +91,8 @@ export class Batcher {
   #deliverIfDue(): void {
     const isFull = this.#filledBytes === this.#buffer.length;
     if (this.#accepts === "nothing" || (this.#accepts === "batch" && !isFull)) return;
-    const bytes =
-      this.#accepts === "bytes" ? this.#filledBytes : this.#toBoundary(this.#filledBytes);
+    const partialBytes = (this.#position + this.#filledBytes) % this.#layout.pieceBytes;
+    const bytes = this.#filledBytes - (this.#accepts === "bytes" ? 0 : partialBytes);
     if (bytes <= 0) return;
     const { buffer, byteOffset } = this.#buffer;
     // A part is copied, so that it does not hold the memory of a whole batch. The rest goes on filling.

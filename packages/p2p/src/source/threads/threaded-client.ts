@@ -13,7 +13,7 @@ import {
   type HttpResponse,
   traceSend,
 } from "@sampan/oci/remote";
-import { batchBytesMax } from "./batcher.ts";
+import { runBytesMax } from "../../core/runs.ts";
 import { DownloadThread } from "./thread.ts";
 
 const MiB = 1024 * 1024;
@@ -26,7 +26,7 @@ export const requestsMax = 8;
 /** A thread's heap, TLS contexts and garbage. */
 const threadBytes = 24 * MiB;
 /** The thread fills one batch while the reader has the other. */
-const requestBytes = 2 * batchBytesMax;
+const requestBytes = 2 * runBytesMax;
 export const idleMs = 10_000;
 /** After a failure, no thread starts for this long, because the next one might fail in the same way. */
 export const restartMs = 60_000;
