@@ -1,5 +1,6 @@
 // The registry of an earlier release, on the same Node and RocksDB as this tree's.
 
+import { existsSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { basename, delimiter, dirname, join } from "node:path";
 import { programFolder } from "#clients/built-programs";
@@ -13,6 +14,9 @@ import { run } from "#harness/command";
 import type { Contender } from "../harness/process.ts";
 import { BenchRefusal } from "../harness/result.ts";
 import { adminPassword, type Build, createSampan } from "./sampan.ts";
+
+/** A release works without its sendfile addon and its bundle, but at a cost that its users do not pay. */
+const optionalBuildScripts = ["packages/env/build.mjs", "tools/bundle/main.mjs"];
 
 /** Builds the release on first use. */
 export async function prepareReleasedSampan(
@@ -37,6 +41,10 @@ export async function prepareReleasedBuild(version: ReleasedVersion): Promise<Bu
 export async function prepareReleasedProgram(version: ReleasedVersion): Promise<string> {
   const missing = await prepareReleasedNodes(version);
   if (missing !== null) throw new BenchRefusal(missing);
+  const directory = programFolder(releasedNeed(version));
+  for (const script of optionalBuildScripts) {
+    if (existsSync(join(directory, script))) await run(process.execPath, [script], { directory });
+  }
   return releasedProgram(version);
 }
 
