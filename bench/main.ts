@@ -35,6 +35,7 @@ import { benchImage } from "./p2p/image.ts";
 import { benchLargeFile } from "./p2p/large.ts";
 import { benchLinks } from "./p2p/links.ts";
 import { benchOneNode } from "./p2p/one.ts";
+import { benchRollout } from "./p2p/rollout/rollout.ts";
 import { benchSimulatedSwarm } from "./p2p/simulated.ts";
 import { benchSmall } from "./p2p/small.ts";
 import { benchSwarm } from "./p2p/swarm.ts";
@@ -82,6 +83,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "p2p-image": benchImage,
   "p2p-large": benchLargeFile,
   "p2p-one": benchOneNode,
+  "p2p-rollout": benchRollout,
   "p2p-simulated": benchSimulatedSwarm,
   "p2p-small": benchSmall,
   portal: benchPortal,
@@ -146,6 +148,9 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  and with Dragonfly if BENCH_DRAGONFLY is a folder with dfdaemon, dfget and scheduler;
                  peers: 0.2.0, 0.3.0, dragonfly, none (--only first, cached, link or pull)
   p2p-one        one blob of 1 GB to one node over 1 Gbit/s, compared with curl (needs root)
+  p2p-rollout    new agents pull 15 layers of 300 MB in all over unlimited links, and then a second image
+                 (needs root); peers: direct and 0.5.0 (default), dragonfly (default if BENCH_DRAGONFLY is
+                 set; see p2p-large), none (--only first or later)
   p2p-simulated  swarms of 100 to 15,000 nodes with faults, compared with the lower bound
   p2p-small      1 KB through an agent; a supernode with 5,000 nodes, and 1,000 concurrent requests
   portal         time until the portal's lists show, on the data of management (needs chromium)
@@ -174,13 +179,16 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                kv-wire, kv-ycsb, management, p2p-small, production, profile, registry, registry-size,
                kv-overload, rocksdb, tidb, tidb-hot-row, tidb-log, trust and undo
   --only TEXT  run only workloads whose names contain TEXT; for registry, deletion, footprint, kv, kv-cluster,
-               kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-simulated, p2p-small,
-               portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb accept
-               alternatives: "read-write|TPC-C"
+               kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-rollout, p2p-simulated,
+               p2p-small, portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb
+               accept alternatives: "read-write|TPC-C"
   --seconds N  for production: duration of each load (10); for tidb: of the long load (600)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50); for lazy: 4, 500 and 100
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
+  --nodes N, --size MB  for p2p-rollout: number of agents (4) and image size (300); each pull needs
+               disk space for N + 3 copies
+  --layer MIB  for p2p-rollout, instead of --size: the image is one layer of this size
   --images N, --image-size MIB  for replication: small images (1000), size of the large one (1024)
   --artifacts N  for backup, retention, scale, deletion, harbor-import, production and undo: number of
                artifacts (100000; deletion: 5000; harbor-import: 2000; production: 400; undo: 10000)
@@ -205,6 +213,7 @@ function readArguments() {
         only: { type: "string", default: "" },
         nodes: { type: "string" },
         size: { type: "string" },
+        layer: { type: "string" },
         rate: { type: "string" },
         images: { type: "string", default: "1000" },
         "image-size": { type: "string", default: "1024" },
@@ -226,11 +235,14 @@ const name = positionals[0] ?? "";
 const bench = benches[name];
 const rounds = Number(values.rounds ?? (name === "production" || name === "lazy" ? 1 : 3));
 const swarm = {
-  nodes: Number(values.nodes ?? { lazy: 4, "p2p-files": 8, "p2p-fleet": 5_000 }[name] ?? 16),
+  nodes: Number(
+    values.nodes ?? { lazy: 4, "p2p-files": 8, "p2p-fleet": 5_000, "p2p-rollout": 4 }[name] ?? 16,
+  ),
   bytes:
     name === "p2p-large"
       ? Number(values.size ?? 1024) * 2 ** 20
-      : Number(values.size ?? (name === "lazy" ? 500 : 100)) * 1e6,
+      : Number(values.size ?? { lazy: 500, "p2p-rollout": 300 }[name] ?? 100) * 1e6,
+  ...(values.layer !== undefined && { layerBytes: Number(values.layer) * 2 ** 20 }),
   rate: Number(values.rate ?? (name === "lazy" ? 100 : 50)) * 1e6,
 };
 const replication = {
@@ -258,7 +270,9 @@ const counts = [
   ...Object.values(replication),
 ];
 const isSound = counts.every((each) => Number.isInteger(each) && each >= 1);
-if (values.help || bench === undefined || !isSound) {
+const isLayerMisused =
+  values.layer !== undefined && (name !== "p2p-rollout" || values.size !== undefined);
+if (values.help || bench === undefined || !isSound || isLayerMisused) {
   console.error(usage);
   process.exit(values.help ? 0 : 2);
 }

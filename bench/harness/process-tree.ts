@@ -13,27 +13,36 @@ const sampleMs = 2_000;
  * be too low. Without `roots`, every figure is NaN.
  */
 export function watchProcesses(roots: readonly number[]): Usage {
-  const sum = (read: (pid: number) => number) =>
-    roots.length === 0
-      ? Number.NaN
-      : treeOf(roots).reduce((total, pid) => total + unlessGone(read, pid), 0);
   let peak = 0;
   let recent = 0;
   const memory = () => {
-    const now = sum((pid) => (fieldOf(`/proc/${pid}/smaps_rollup`, "Pss") * 1024) / 1e6);
+    const now = sumOverTree(
+      roots,
+      (pid) => (fieldOf(`/proc/${pid}/smaps_rollup`, "Pss") * 1024) / 1e6,
+    );
     peak = Math.max(peak, now);
     recent = Math.max(recent, now);
     return { now, peak, recent };
   };
   const timer = setInterval(memory, sampleMs);
   return {
-    cpuSeconds: () => sum((pid) => cpuSeconds(pid) + childrenCpuSeconds(pid)),
+    cpuSeconds: () => treeCpuSeconds(roots),
     memory,
     startRecentPeak() {
       recent = 0;
     },
     stop: async () => clearInterval(timer),
   };
+}
+
+/** Includes the descendants that have exited. */
+export function treeCpuSeconds(roots: readonly number[]): number {
+  return sumOverTree(roots, (pid) => cpuSeconds(pid) + childrenCpuSeconds(pid));
+}
+
+function sumOverTree(roots: readonly number[], read: (pid: number) => number): number {
+  if (roots.length === 0) return Number.NaN;
+  return treeOf(roots).reduce((total, pid) => total + unlessGone(read, pid), 0);
 }
 
 function treeOf(roots: readonly number[]): number[] {
@@ -51,7 +60,8 @@ function fieldOf(file: string, name: string): number {
   return Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(readFileSync(file, "utf8"))?.[1] ?? 0);
 }
 
-function unlessGone(read: (pid: number) => number, pid: number): number {
+/** Returns 0 if the process or thread has exited. */
+export function unlessGone<Value>(read: (pid: number) => Value, pid: number): Value | 0 {
   try {
     return read(pid);
   } catch (error) {

@@ -124,7 +124,11 @@ export function cpuSeconds(pid: number): number {
 }
 
 export function mainThreadCpuSeconds(pid: number): number {
-  return secondsInStat(`${pid}/task/${pid}`, 11);
+  return threadCpuSeconds(pid, pid);
+}
+
+export function threadCpuSeconds(pid: number, thread: number): number {
+  return secondsInStat(`${pid}/task/${thread}`, 11);
 }
 
 /** User and system CPU seconds of a process's children that have exited. */

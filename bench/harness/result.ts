@@ -63,6 +63,8 @@ export interface SwarmOptions {
   readonly nodes: number;
   /** The size of the blob. */
   readonly bytes: number;
+  /** If set, the image of a roll-out is one layer of this size. */
+  readonly layerBytes?: number;
   /** Bits per second of every link, each way. */
   readonly rate: number;
 }

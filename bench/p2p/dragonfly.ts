@@ -5,9 +5,9 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "#harness/wait";
-import { type FileSharing, outputOf, urlOf } from "./file-ways.ts";
+import { type Daemons, type FileSharing, outputOf, urlOf } from "./file-ways.ts";
 import type { Host } from "./star.ts";
-import type { Scene } from "./way.ts";
+import type { Stage } from "./way.ts";
 
 export const dragonflyFolder = process.env["BENCH_DRAGONFLY"] ?? "";
 
@@ -23,26 +23,34 @@ export const dragonfly: FileSharing = {
       ? null
       : `Dragonfly: set BENCH_DRAGONFLY to a folder with ${programs.join(", ")}`,
   async start(scene) {
-    const { origin, nodes } = scene.star;
-    const originPids = [await startScheduler(scene), await startDaemon(scene, origin)];
-    const nodePids = await Promise.all(nodes.map((node) => startDaemon(scene, node)));
-    await sleep(seedDiscoveryMs);
     return {
-      originPids,
-      nodePids,
+      ...(await startDragonfly(scene)),
       async dfget(node, blob, flags = []) {
         const output = outputOf(scene, node, blob);
         const args = [urlOf(scene, blob), "--output", output, "--endpoint", socketOf(scene, node)];
         await node.launch(program("dfget"), [...args, ...flags]).succeeded();
-        const seeded = readdirSync(join(homeOf(scene, origin), "storage", "content", "tasks"));
-        if (seeded.length === 0) throw new Error("Dragonfly did not use its seed peer");
+        checkSeedPeer(scene);
         return output;
       },
     };
   },
 };
 
-async function startScheduler({ directory, star: { origin }, start }: Scene): Promise<number> {
+export async function startDragonfly(scene: Stage): Promise<Omit<Daemons, "dfget">> {
+  const { origin, nodes } = scene.star;
+  const originPids = [await startScheduler(scene), await startDaemon(scene, origin)];
+  const nodePids = await Promise.all(nodes.map((node) => startDaemon(scene, node)));
+  await sleep(seedDiscoveryMs);
+  return { originPids, nodePids };
+}
+
+/** Throws if the seed peer has downloaded nothing. */
+export function checkSeedPeer(scene: Stage): void {
+  const seeded = readdirSync(join(homeOf(scene, scene.star.origin), "storage", "content", "tasks"));
+  if (seeded.length === 0) throw new Error("Dragonfly did not use its seed peer");
+}
+
+async function startScheduler({ directory, star: { origin }, start }: Stage): Promise<number> {
   const home = join(directory, "scheduler");
   const config = writeYaml(home, "config", {
     server: {
@@ -62,7 +70,7 @@ async function startScheduler({ directory, star: { origin }, start }: Scene): Pr
   return pid;
 }
 
-async function startDaemon(scene: Scene, host: Host): Promise<number> {
+async function startDaemon(scene: Stage, host: Host): Promise<number> {
   const { origin } = scene.star;
   const name = `dfdaemon-${host.address}`;
   const home = homeOf(scene, host);
@@ -73,8 +81,12 @@ async function startDaemon(scene: Scene, host: Host): Promise<number> {
     download: { server: { socketPath } },
     storage: { dir: join(home, "storage") },
     seedPeer: { enable: host === origin, type: "super" },
-    // The default mirror is a public registry.
-    proxy: { registryMirror: { addr: "http://127.0.0.1:9" } },
+    proxy: {
+      // The default mirror is a public registry.
+      registryMirror: { addr: "http://127.0.0.1:9" },
+      // The proxy uses P2P only for the requests that match a rule.
+      rules: [{ regex: "blobs/sha256.*" }],
+    },
   });
   const scheduler = { addr: `${origin.address}:${schedulerPort}` };
   const dynconfig = writeYaml(home, "dynconfig", { scheduler });
@@ -97,10 +109,10 @@ function program(name: string): string {
   return resolve(dragonflyFolder, name);
 }
 
-function homeOf({ directory }: Scene, { address }: Host): string {
+function homeOf({ directory }: Stage, { address }: Host): string {
   return join(directory, address);
 }
 
-function socketOf(scene: Scene, host: Host): string {
+function socketOf(scene: Stage, host: Host): string {
   return join(homeOf(scene, host), "dfdaemon.sock");
 }

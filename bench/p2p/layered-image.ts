@@ -1,5 +1,6 @@
 // An image with the uneven layer sizes of an ordinary application image. Its layers are gzipped tars
-// of this machine's files in /usr. It is built once, into the cache.
+// of this machine's files in /usr. It is built once, into the cache. Clients that do not unpack can
+// pull an image of random bytes instead.
 
 import { createHash } from "node:crypto";
 import {
@@ -17,7 +18,7 @@ import { isPrepared, prepare, programFolder } from "#clients/built-programs";
 import type { PreparedNeed } from "#clients/client";
 import { runSync } from "#harness/command";
 import { BenchRefusal } from "../harness/result.ts";
-import { sha256 } from "./random-blob.ts";
+import { randomBlob, sha256 } from "./random-blob.ts";
 import { sum } from "./star.ts";
 import type { Blob } from "./way.ts";
 
@@ -51,12 +52,27 @@ export async function layeredImage(): Promise<LayeredImage> {
   return readImage(programFolder(need));
 }
 
+/** Returns the sizes of that image's layers, scaled to a total of about `bytes`. */
+export function ordinaryLayerSizes(bytes: number): number[] {
+  const scale = bytes / Math.round(sum(layerMegabytes));
+  return layerMegabytes.map((size) => Math.ceil(size * scale));
+}
+
+/** Writes an image whose layers are new, incompressible and not tars. */
+export function randomImage(folder: string, layerSizes: readonly number[]): LayeredImage {
+  mkdirSync(folder, { recursive: true });
+  const layers = layerSizes.map((bytes, index) => randomBlob(blobFile(folder, index + 1), bytes));
+  const diffIds = layers.map(({ hash }) => `sha256:${hash}`);
+  writeManifest(folder, diffIds, layers);
+  return readImage(folder);
+}
+
 /** Reads the image that `writeManifest` has completed. */
 export function readImage(folder: string): LayeredImage {
   const manifestFile = join(folder, "manifest");
   const { config, layers } = JSON.parse(readFileSync(manifestFile, "utf8"));
   const blobs = [config, ...layers].map(({ digest, size }: Descriptor, index) => ({
-    file: join(folder, `blob-${index}`),
+    file: blobFile(folder, index),
     bytes: size,
     hash: digest.slice("sha256:".length),
   }));
@@ -72,28 +88,39 @@ interface Descriptor {
 function build(folder: string): void {
   mkdirSync(folder, { recursive: true });
   const files = filesIn("/usr");
-  const path = (index: number) => join(folder, `blob-${index}`);
   const diffIds = layerMegabytes.map((size, index) =>
-    writeLayer(path(index + 1), size * 1e6, files),
+    writeLayer(blobFile(folder, index + 1), size * 1e6, files),
   );
   writeManifest(folder, diffIds);
 }
 
 /** Adds the configuration and the manifest to the layers `blob-1`, `blob-2` and so on. */
-export function writeManifest(folder: string, diffIds: readonly string[]): void {
-  const path = (index: number) => join(folder, `blob-${index}`);
+export function writeManifest(
+  folder: string,
+  diffIds: readonly string[],
+  layerBlobs: readonly Blob[] = diffIds.map((_, index) => readBlob(folder, index + 1)),
+): void {
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
   const rootfs = { type: "layers", diff_ids: diffIds };
-  writeFileSync(path(0), JSON.stringify({ architecture, os: "linux", rootfs }));
-  const describe = (index: number, type: string): Descriptor => {
-    const content = readFileSync(path(index));
+  writeFileSync(blobFile(folder, 0), JSON.stringify({ architecture, os: "linux", rootfs }));
+  const describe = ({ hash, bytes }: Blob, type: string): Descriptor => {
     const mediaType = `application/vnd.oci.image.${type}`;
-    return { mediaType, digest: `sha256:${sha256(content)}`, size: content.length };
+    return { mediaType, digest: `sha256:${hash}`, size: bytes };
   };
-  const config = describe(0, "config.v1+json");
-  const layers = diffIds.map((_, index) => describe(index + 1, "layer.v1.tar+gzip"));
+  const config = describe(readBlob(folder, 0), "config.v1+json");
+  const layers = layerBlobs.map((blob) => describe(blob, "layer.v1.tar+gzip"));
   const manifest = { schemaVersion: 2, mediaType: manifestType, config, layers };
   writeFileSync(join(folder, "manifest"), JSON.stringify(manifest));
+}
+
+function readBlob(folder: string, index: number): Blob {
+  const file = blobFile(folder, index);
+  const content = readFileSync(file);
+  return { file, bytes: content.length, hash: sha256(content) };
+}
+
+function blobFile(folder: string, index: number): string {
+  return join(folder, `blob-${index}`);
 }
 
 function* filesIn(folder: string): Generator<string, void> {

@@ -46,10 +46,29 @@ export async function pushImage(stage: Stage, image: LayeredImage): Promise<stri
 
 async function pushBlobs(stage: Stage, blobs: readonly Blob[]): Promise<void> {
   for (const { file, hash } of blobs) {
-    const url = `http://${registryOf(stage)}/v2/${repository}/blobs/uploads/?digest=sha256:${hash}`;
+    const target = `/v2/${repository}/blobs/uploads/?digest=sha256:${hash}`;
     const type = "Content-Type: application/octet-stream";
-    await curl(stage.star.origin, ["--header", type, "--data-binary", `@${file}`, url]);
+    // With --data-binary, curl reads the file into memory and refuses one of 1 GiB. With
+    // --upload-file, it appends the file's name to this path unless the target is explicit.
+    const upload = ["--request", "POST", "--request-target", target, "--upload-file", file];
+    await curl(stage.star.origin, ["--header", type, ...upload, `http://${registryOf(stage)}`]);
   }
+}
+
+export async function pullToken(stage: Stage): Promise<string> {
+  const query = `service=harbor-registry&scope=repository:${repository}:pull`;
+  const url = `http://${registryOf(stage)}/service/token?${query}`;
+  return JSON.parse(await curl(stage.star.origin, [url])).token;
+}
+
+/** `address` is the `host:port` of the registry or of a mirror. */
+export function contentUrl(
+  stage: Stage,
+  address: string,
+  kind: "blobs" | "manifests",
+  hash: string,
+): string {
+  return `http://${address}/v2/${repository}/${kind}/sha256:${hash}?ns=${registryOf(stage)}`;
 }
 
 function registryOf({ star }: Stage): string {
@@ -71,7 +90,7 @@ export interface Pull {
 }
 
 export async function pull(stage: Stage, { node, address, hash, file }: Pull): Promise<void> {
-  const url = `http://${address}/v2/${repository}/blobs/sha256:${hash}?ns=${registryOf(stage)}`;
+  const url = contentUrl(stage, address, "blobs", hash);
   await curl(node, ["--output", file ?? "/dev/null", url]);
 }
 
@@ -85,7 +104,7 @@ export async function readRanges(
     count,
   }: { readonly address: string; readonly blob: Blob; readonly count: number },
 ): Promise<void> {
-  const url = `http://${address}/v2/${repository}/blobs/sha256:${blob.hash}?ns=${registryOf(stage)}`;
+  const url = contentUrl(stage, address, "blobs", blob.hash);
   const requests = Array.from({ length: count }, (_, index) => {
     const start = Math.floor((blob.bytes / count) * index);
     const range = `${start}-${start + 9_999}`;

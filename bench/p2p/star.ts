@@ -22,6 +22,8 @@ export interface Host {
   readonly network: string;
   /** Starts a program in the host's network. */
   launch(file: string, args: readonly string[], options?: LaunchOptions): Child;
+  /** Returns the IDs of the host's running processes. */
+  pids(): number[];
   /** Returns the bytes that the host has sent. */
   sentBytes(): number;
   /** Returns the CPU time of the host's running processes. */
@@ -90,6 +92,7 @@ function addHost(hub: string, index: number, rate: number): Host {
     address,
     network: `/run/netns/${name}`,
     launch: (file, args, options) => launch("ip", ["netns", "exec", name, file, ...args], options),
+    pids: () => pidsIn(name),
     sentBytes: () => sentBytes(name),
     cpuSeconds: () => sum(eachPid(name, cpuSeconds)),
     memoryPeak: () => Math.max(0, ...eachPid(name, (pid) => readMemory(pid).recent)),
