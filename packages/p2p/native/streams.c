@@ -41,7 +41,7 @@ static void run_operation(Job* job, uint8_t* scratch) {
   Tls* tls = &operation->stream->tls;
   tls->output = scratch;
   tls->output_capacity = scratch_bytes;
-  tls->waited_ms = 0;
+  tls->waited_ms = tls->longest_wait_ms = 0;
   switch (operation->kind) {
     case connecting:
       tls_connect(tls, content.data, content.length);
@@ -68,7 +68,7 @@ static void finish_operation(Job* job, napi_env env) {
   stream->is_closed |= error[0] != '\0';
   if (stream->is_closed) tls_close(&stream->tls);
   if (error[0] == '\0') {
-    napi_create_double(env, stream->tls.waited_ms, &result);
+    napi_create_double(env, stream->tls.waited_ms - stream->tls.longest_wait_ms, &result);
     napi_resolve_deferred(env, operation->deferred, result);
   } else {
     napi_create_string_utf8(env, error, NAPI_AUTO_LENGTH, &message);

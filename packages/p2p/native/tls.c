@@ -75,7 +75,9 @@ static int read_socket(BIO* bio, char* into, size_t bytes, size_t* filled) {
   while ((received = recv(tls->socket, into, bytes, MSG_DONTWAIT)) < 0) {
     const double start_ms = monotonic_ms();
     if (!wait_to_retry(tls, POLLIN)) return 0;
-    tls->waited_ms += monotonic_ms() - start_ms;
+    const double wait_ms = monotonic_ms() - start_ms;
+    tls->waited_ms += wait_ms;
+    if (wait_ms > tls->longest_wait_ms) tls->longest_wait_ms = wait_ms;
   }
   *filled = (size_t)received;
   return received > 0 || failed(tls, "receive", "the connection was closed");

@@ -18,8 +18,9 @@ typedef struct {
   uint8_t* output;
   size_t output_capacity;
   size_t output_bytes;
-  // The total time spent waiting for data to arrive.
+  // The sum and the longest of the waits for data to arrive.
   double waited_ms;
+  double longest_wait_ms;
   // The first failure, or empty. The connection is unusable afterwards.
   char error[128];
 } Tls;

@@ -3,6 +3,7 @@
 
 import type { Ms } from "./mesh.ts";
 import { act, hasManyNeighbours, type NodeState, pieceMs } from "./node-state.ts";
+import type { PieceIndex } from "./piece-set.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** The time after which a neighbour gets an announcement on its own. */
@@ -32,6 +33,11 @@ export function announceRest(state: NodeState, to: Neighbour): void {
 /** An on-demand node announces at once: its neighbours want the piece too, or keep offering it. */
 export function announceToAll(state: NodeState, swarm: SwarmState): void {
   for (const to of swarm.neighbours) announce(state, to);
+}
+
+/** Announces a new piece to the neighbours that lack it, and may be holding an offer until there is one. */
+export function announceToWaiting(state: NodeState, swarm: SwarmState, piece: PieceIndex): void {
+  for (const to of swarm.neighbours) if (to.offered.length > 0 && !to.have.has(piece)) announce(state, to);
 }
 
 export function announceOverdue(state: NodeState, swarm: SwarmState): void {

@@ -1,12 +1,12 @@
 // One node's mesh state machine: dispatches each event to its handler. mesh.ts has the contract.
 
-import { announceOverdue, announceToAll } from "./announcements.ts";
+import { announceOverdue, announceToAll, announceToWaiting } from "./announcements.ts";
 import { offerToAsking, onDemand, onPeerDemand } from "./demand.ts";
 import { FanOut } from "./fan-out.ts";
 import { onOffer, passHeld, respond, respondToAll } from "./held-offers.ts";
 import { deactivateIdle, idleUntil } from "./idle.ts";
 import type { Mesh, MeshAction, MeshEvent, MeshOptions, Ms, PeerNumber } from "./mesh.ts";
-import { addNeighbour, ban, removeNeighbour, seek } from "./neighbours.ts";
+import { addNeighbour, ban, needsFewNeighbours, removeNeighbour, seek } from "./neighbours.ts";
 import { act, activate, type NodeState } from "./node-state.ts";
 import {
   expireUploads,
@@ -20,7 +20,7 @@ import {
 import { noPiece } from "./picker.ts";
 import { SeededRandom } from "./random.ts";
 import { expireRequests, onFailed, onStored, onUnverified, snub } from "./requests.ts";
-import { LinkSpeed } from "./run-length.ts";
+import { firstRunBytes, LinkSpeed } from "./run-length.ts";
 import { piecesOf } from "./runs.ts";
 import { measureSpread } from "./seeding.ts";
 import { askSource, onSourceFailed, readSource } from "./source-reads.ts";
@@ -43,6 +43,7 @@ class NodeMesh implements Mesh {
 
   constructor(options: MeshOptions) {
     this.#state = newState(options);
+    this.#state.down.speed.assume(firstRunBytes);
   }
 
   readonly step = (event: MeshEvent, now: Ms): readonly MeshAction[] => {
@@ -62,6 +63,10 @@ class NodeMesh implements Mesh {
     return actions;
   };
 
+  get needsFewNeighbours(): boolean {
+    return needsFewNeighbours(this.#state);
+  }
+
   get wakeAt(): Ms {
     if (this.#state.swarms.size === 0) return Number.POSITIVE_INFINITY;
     return Math.min(this.#sweepAt, backoffEnd(this.#state));
@@ -77,7 +82,7 @@ function newState(options: MeshOptions): NodeState {
     credits: new Map(),
     up: {
       fanOut: new FanOut(),
-      speed: new LinkSpeed(),
+      speed: new LinkSpeed(options.measuresLinks === true),
       outgoing: [],
       sending: 0,
       offers: 0,
@@ -85,9 +90,10 @@ function newState(options: MeshOptions): NodeState {
       turn: 0,
     },
     down: {
-      speed: new LinkSpeed(),
+      speed: new LinkSpeed(options.measuresLinks === true),
       expected: 0,
       expectedBytes: 0,
+      suppliedAt: Number.NEGATIVE_INFINITY,
       usual: { bytes: 0, ms: 0 },
     },
     actions: [],
@@ -187,6 +193,11 @@ function stored(
   if (swarm.isOnDemand && !state.options.superSeeds) announceToAll(state, swarm);
   state.up.backoffUntil = 0;
   respondToAll(state, swarm);
+  if (state.down.speed.isFast && !state.options.superSeeds) {
+    // A fast link would be idle for most of the time until the next sweep.
+    for (const other of state.active) if (other !== swarm && other.heldOffers > 0) respondToAll(state, other);
+    announceToWaiting(state, swarm, first);
+  }
   if (swarm.have.isFull) act(state, { type: "complete", swarm: swarm.number });
   else if (from === null) readSource(state, swarm);
 }

@@ -3,12 +3,12 @@
 // per piece among sixteen nodes), and messages cost more CPU than data. The offer is then held
 // briefly, until the neighbour gets a new piece or a local slot becomes free.
 
-import { announceRest } from "./announcements.ts";
+import { announce, announceRest } from "./announcements.ts";
 import type { Ms } from "./mesh.ts";
 import { act, hasManyNeighbours, type NodeState, pieceMs } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { hasFreeSlot, pickOnDemand, pickToRequest, request, runAround } from "./requests.ts";
+import { hasFreeSlot, isLeftToPeers, pickOnDemand, pickToRequest, request, runAround } from "./requests.ts";
 import { namedPieces } from "./runs.ts";
 import {
   type Neighbour,
@@ -55,7 +55,7 @@ function isUseless(state: NodeState, from: Neighbour, named: PieceIndex): boolea
   const { have, isOnDemand, wanted } = from.swarm;
   // A held offer would delay the named ones behind it.
   if (isOnDemand) return pickOnDemand(state, from, named) === noPiece;
-  return have.isFull || (named !== noPiece && !wanted.has(named));
+  return have.isFull || (named === noPiece ? isLeftToPeers(state, from) : !wanted.has(named));
 }
 
 /** Retries the held offers of all neighbours, because a download slot may be free. */
@@ -86,5 +86,6 @@ function pass(state: NodeState, from: Neighbour): void {
   const { peer, swarm } = from;
   // A complete sender gets no announcements, so it would otherwise keep making offers.
   if (swarm.have.isFull) announceRest(state, from);
+  else if (state.down.speed.isFast) announce(state, from);
   act(state, { type: "pass", swarm: swarm.number, peer });
 }

@@ -35,6 +35,8 @@ export interface MeshOptions {
   readonly sendingMax: number;
   /** A swarm with this many neighbours is scheduled as a large one. With 0, none are sought. */
   readonly neighboursAim: number;
+  /** True if transfers normally report `waitedMs`. */
+  readonly measuresLinks?: boolean;
 }
 
 /** Consecutive pieces. */
@@ -186,4 +188,6 @@ export interface Mesh {
    * or late tick is harmless.
    */
   readonly wakeAt: Ms;
+  /** True while a few neighbours are enough for the downloads. See `Neighbourhood`. */
+  readonly needsFewNeighbours?: boolean;
 }

@@ -17,17 +17,21 @@ import {
   type NeighbourLink,
   recentMs,
 } from "./link-value.ts";
-import type { Ms, SwarmNumber } from "./mesh.ts";
+import type { Mesh, Ms, SwarmNumber } from "./mesh.ts";
 
 /** Links to agents in both directions, including running dials. */
 export const neighboursMax = 56;
 /**
- * A downloading node seeks until this many links serve it. That is far enough below the limit that
- * a node whose link was replaced does not go and replace another.
+ * A downloading node seeks until `serving` links serve it. That is far enough below the limit that
+ * a node whose link was replaced does not go and replace another. A blob with fewer than `holders` gets
+ * its own search, with `rareDials` dials for each response.
  */
-const servingMin = 26;
+const aims = {
+  many: { serving: 26, holders: holdersMin, rareDials: 4 },
+  few: { serving: 5, holders: 2, rareDials: 2 },
+};
 /** Dials for one response. If all nodes start together, each accepts as many again. */
-const dialsMax = { common: 16, rare: 4 };
+const commonDialsMax = 16;
 /** A node can dial `neighboursMax` links at once, and then one more in each such interval. */
 const dialEveryMs = 1_000;
 /**
@@ -85,6 +89,16 @@ export class Neighbourhood<Node> {
   #dialsPaidAt: Ms = never;
   #pull = { beganAt: never, dialed: new Set<NeighbourLink<Node>>() };
 
+  readonly #mesh: Pick<Mesh, "needsFewNeighbours">;
+
+  constructor(mesh: Pick<Mesh, "needsFewNeighbours"> = {}) {
+    this.#mesh = mesh;
+  }
+
+  get #aim(): typeof aims.many {
+    return this.#mesh.needsFewNeighbours ? aims.few : aims.many;
+  }
+
   /** While this is true, call `tick` every 100 ms. Otherwise once a second is enough. */
   get isDownloading(): boolean {
     return this.#needs.size > 0;
@@ -99,7 +113,7 @@ export class Neighbourhood<Node> {
     }
     if (now - this.#neededAt > needMs) {
       // After a pause, the search waits for the neighbours only if they could be enough.
-      this.#commonSearch = searchAt(this.#links.size < servingMin ? now : answeredAt);
+      this.#commonSearch = searchAt(this.#links.size < this.#aim.serving ? now : answeredAt);
     }
     this.#neededAt = now;
     const search = this.#needs.get(swarm) ?? searchAt(answeredAt);
@@ -235,7 +249,7 @@ export class Neighbourhood<Node> {
   #seekForDownloads(now: Ms): NeighbourhoodAction<Node>[] {
     if (now < this.#settledAt) return [];
     const serving = this.#serving(now);
-    const isShort = serving < servingMin && now >= this.#commonSearch.nextAt;
+    const isShort = serving < this.#aim.serving && now >= this.#commonSearch.nextAt;
     const [first] = [...this.#needs]
       .filter(([swarm, { nextAt }]) => isShort || (now >= nextAt && this.#isRare(swarm, serving)))
       .filter(([swarm]) => this.#dialsLeftInPull(swarm) > 0)
@@ -250,8 +264,8 @@ export class Neighbourhood<Node> {
 
   #linksWanted(swarm: SwarmNumber, now: Ms): number {
     const serving = this.#serving(now);
-    const common = Math.min(servingMin - serving, dialsMax.common);
-    const wanted = Math.max(common, this.#isRare(swarm, serving) ? dialsMax.rare : 0);
+    const common = Math.min(this.#aim.serving - serving, commonDialsMax);
+    const wanted = Math.max(common, this.#isRare(swarm, serving) ? this.#aim.rareDials : 0);
     return Math.min(wanted, this.#dialsLeftInPull(swarm));
   }
 
@@ -270,7 +284,7 @@ export class Neighbourhood<Node> {
   /** In a small cluster, a blob that most neighbours share is not rare. */
   #isRare(swarm: SwarmNumber, serving: number): boolean {
     const holders = this.#holdersOf(swarm);
-    return this.#needs.has(swarm) && holders < holdersMin && 2 * holders <= serving;
+    return this.#needs.has(swarm) && holders < this.#aim.holders && 2 * holders <= serving;
   }
 
   /** Only the side that dialed closes an idle link, so no node takes away what another keeps. */

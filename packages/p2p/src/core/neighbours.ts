@@ -8,6 +8,19 @@ import { releaseRequests } from "./requests.ts";
 import type { Neighbour, SwarmState } from "./swarm-state.ts";
 
 const seekEveryMs = 1_000;
+/** If no download advances for this long, the neighbours may be the cause. */
+const stalledMs = 5_000;
+
+/**
+ * On a fast link, each neighbour's messages cost more than its choice of pieces gains. A reader of ranges
+ * needs many neighbours, because few of them have the pieces that it wants.
+ */
+export function needsFewNeighbours({ active, down, now }: NodeState): boolean {
+  const downloads = active.filter(({ isSatisfied }) => !isSatisfied);
+  const isAdvancing = downloads.some(({ progressAt }) => now - progressAt < stalledMs);
+  const needsMore = downloads.some(({ isOnDemand }) => isOnDemand) || (downloads.length > 0 && !isAdvancing);
+  return down.speed.isFast && !needsMore;
+}
 
 /** Tells the node's `Neighbourhood` that the download goes on. A seeder waits to be found. */
 export function seek(state: NodeState, swarm: SwarmState): void {

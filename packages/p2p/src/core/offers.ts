@@ -44,6 +44,8 @@ const candidatesMax = 4;
 const inFlightPerZone = 4;
 /** Maximum outstanding offers per neighbour. */
 const offersEachMax = 4;
+/** A supernode's offers are seldom held, so this many fill a fast link. More would delay each long run. */
+const fastSeedFlows = 8;
 const passBackoff = { firstMs: 5, maxMs: 160 };
 /** The limit on the wait for a busy neighbour, however slow pieces are. */
 const busyMsMax = 1_000;
@@ -62,7 +64,8 @@ const byteMsMax = 1 / 16;
 /** Makes offers while upload slots are free. */
 export function fillUplink(state: NodeState): void {
   const { up, options } = state;
-  const flowsMax = Math.min(up.fanOut.width * flowsFull, options.sendingMax);
+  const flows = options.superSeeds && up.speed.isFast ? fastSeedFlows : flowsFull;
+  const flowsMax = Math.min(up.fanOut.width * flows, options.sendingMax);
   while (up.sending + up.offers < flowsMax) {
     if (state.now < up.backoffUntil || !offerOne(state)) return;
   }
@@ -235,7 +238,7 @@ export function onPass(state: NodeState, from: Neighbour): void {
     ? backoffMs(seederBackoff, from.passes - passesMany)
     : backoffMs(passBackoff, from.passes);
   // The neighbour is busy, or is getting the same pieces elsewhere. Both last about as long as a piece.
-  const isLarge = hasManyNeighbours(state, from.swarm) && !from.isOnDemand;
+  const isLarge = (hasManyNeighbours(state, from.swarm) || state.up.speed.isFast) && !from.isOnDemand;
   const busyMs = isLarge ? Math.min(pieceMs(state, from.swarm), busyMsMax) : 0;
   from.backoffUntil = state.now + Math.max(waitMs, busyMs);
   from.passes += 1;

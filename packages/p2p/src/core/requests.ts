@@ -9,7 +9,7 @@ import type { Ms, PieceRun } from "./mesh.ts";
 import { act, type NodeState, pieceMs, requestMs } from "./node-state.ts";
 import { noPiece, pickPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { pathBytes, runPieces, type Sample } from "./run-length.ts";
+import { isQuick, pathBytes, runPieces, type Sample } from "./run-length.ts";
 import { countField, piecesOf, restOfBlock, runBytesMax } from "./runs.ts";
 import type { Neighbour, Offer, PieceRequest, SwarmState } from "./swarm-state.ts";
 
@@ -111,8 +111,15 @@ export function pickToRequest(state: NodeState, from: Neighbour, named: PieceInd
   if (state.now < from.snubbedUntil || isLate(from)) return noPiece;
   if (swarm.isOnDemand) return pickOnDemand(state, from, named);
   if (named !== noPiece) return swarm.wanted.has(named) ? named : noPiece;
+  if (isLeftToPeers(state, from)) return noPiece;
   const piece = pickPiece(swarm, from, random);
   return piece === noPiece && swarm.wanted.count === 0 ? pickDuplicate(state, from) : piece;
+}
+
+/** Returns true if the node declines this supernode's second copies, because agents supply it quickly. */
+export function isLeftToPeers({ down, now }: NodeState, { isSupernode, swarm }: Neighbour): boolean {
+  const isSupplied = now - down.suppliedAt < Math.max(lateMsMin, lateFactor * down.usual.ms);
+  return isSupernode && isSupplied && down.speed.isFast && swarm.neighbours.length > 1;
 }
 
 /** Like `pickToRequest`, whether or not a slot is free. Every range has an endgame, so it starts late. */
@@ -177,12 +184,18 @@ export function onStored(
 }
 
 function measure(
-  { down: { speed, usual }, now }: NodeState,
+  { down, now, up }: NodeState,
   served: PieceRequest,
   sample: Sample,
 ): void {
   const { bytes, from, pieces, requestedAt } = served;
+  const { speed, usual } = down;
   speed.add(sample, now);
+  if (isQuick(sample)) {
+    // Most links are symmetric, so the node passes the run on as it is.
+    up.speed.assume(sample.bytes);
+    if (!from.isSupernode) down.suppliedAt = now;
+  }
   from.credit.pathBytes = pathBytes(sample);
   from.failures = 0;
   from.snubbedUntil = 0;

@@ -5,11 +5,13 @@
 // One swarm can thus have fast and slow links.
 
 import type { Ms } from "./mesh.ts";
-import { longestRun, runBytesMax, shortRunPiecesMax } from "./runs.ts";
+import { longestRun, shortRunPiecesMax } from "./runs.ts";
 import type { Neighbour } from "./swarm-state.ts";
 
 /** A link carries a run in about this time, so the longest runs need about 3 Gbit/s. */
 const runMs = 10;
+/** Before its first run, a receiver accepts this much from a sender that has found its own link fast. */
+export const firstRunBytes = 1024 * 1024;
 /** In a swarm of up to this size a piece makes few hops, so moderate runs may take longer. */
 export const smallSwarmMax = 24;
 const smallSwarm = { runMs: 50, runBytesMax: 1024 * 1024 };
@@ -18,11 +20,13 @@ const pathMs = 500;
 /** Older transfers count less by a factor of e for each such period. */
 const periodMs = 500;
 
-const burstBytesMin = 64 * 1024;
+/** A run is quick if its receiver waited no longer than this time, plus the run's time at 800 Mbit/s. */
+const quick = { ms: 2, bytesPerMs: 100_000 };
 /** A short run shows little about a long one, because a shaped link lets a burst through. */
-const burstGrowthMax = 4;
-/** A quick run doubles the estimate and a slow one scales it by this, so a third of quick runs holds it. */
-const burstShrink = 0.7;
+const burstGrowth = 4;
+/** What a run adds to a link's score. Runs without a measurement make it count as slow after a while. */
+const points = { quick: 1, slow: -2, unmeasured: -1 / 4 };
+const scores = { first: 3, max: 16 };
 
 /** A run that has arrived. */
 export interface Sample {
@@ -31,24 +35,47 @@ export interface Sample {
   readonly waitedMs: Ms | undefined;
 }
 
+export function isQuick({ bytes, waitedMs = Infinity }: Sample): boolean {
+  return waitedMs <= quick.ms + bytes / quick.bytesPerMs;
+}
+
 /** The speed of a node's link in one direction, over all swarms. */
 export class LinkSpeed {
-  /**
-   * How much has lately arrived with at most `runMs` of waiting, or 0 if that is unknown. Unlike the
-   * rate, it also shows a fast link while the node lacks CPU time, or after it has been idle.
-   */
-  burstBytes = 0;
+  #score: number;
+  #burstBytes = 0;
   #bytes = 0;
   #at: Ms = 0;
 
-  add({ bytes, waitedMs }: Sample, now: Ms): void {
-    this.#bytes = this.bytesPerMs(now) * periodMs + bytes;
+  /** A link that is measured counts as fast until its runs show otherwise. */
+  constructor(isMeasured: boolean) {
+    this.#score = isMeasured ? scores.first : 0;
+  }
+
+  /**
+   * True if most recent runs were quick. Unlike the rate, this also shows a fast link while the node
+   * lacks CPU time, or after it has been idle.
+   */
+  get isFast(): boolean {
+    return this.#score > 0;
+  }
+
+  /** The size of a run that should be quick too. */
+  get burstBytes(): number {
+    return this.isFast ? this.#burstBytes : 0;
+  }
+
+  /** Tries runs of this size, unless the link is known to be slow. */
+  assume(burstBytes: number): void {
+    if (this.isFast) this.#burstBytes = Math.max(this.#burstBytes, burstBytes);
+  }
+
+  add(sample: Sample, now: Ms): void {
+    this.#bytes = this.bytesPerMs(now) * periodMs + sample.bytes;
     this.#at = now;
-    if (waitedMs === undefined) return;
-    const before = Math.max(this.burstBytes, burstBytesMin);
-    const shown = bytes * Math.min(runMs / waitedMs, burstGrowthMax);
-    if (shown > before) this.burstBytes = Math.min(shown, 2 * before, 2 * runBytesMax);
-    else if (waitedMs > runMs) this.burstBytes = Math.max(shown, burstShrink * before);
+    const kind = isQuick(sample) ? "quick" : sample.waitedMs === undefined ? "unmeasured" : "slow";
+    this.#score = Math.min(Math.max(this.#score + points[kind], -scores.max), scores.max);
+    if (!this.isFast) this.#burstBytes = 0;
+    if (kind === "quick") this.assume(sample.bytes * burstGrowth);
   }
 
   bytesPerMs(now: Ms): number {

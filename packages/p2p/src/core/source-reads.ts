@@ -14,7 +14,7 @@ const loneRunMax = 64;
 const readsMax = 2;
 /** Delay after a failed read. */
 const retryMs = 1_000;
-/** A node requests a grant after this long without progress. */
+/** A node requests a grant after this long without progress, or after two usual requests if that is longer. */
 const askAfterMs = 1_000;
 
 export function readSource(state: NodeState, swarm: SwarmState): void {
@@ -78,7 +78,7 @@ export function askSource(state: NodeState, swarm: SwarmState): void {
   const { now } = state;
   if (source.allowed > 0 && now >= source.pausedUntil) readSource(state, swarm);
   if (source.allowed > 0 || source.reading > 0 || wanted.count === 0) return;
-  if (now - Math.max(progressAt, source.askedAt) < askAfterMs) return;
+  if (now - Math.max(progressAt, source.askedAt) < Math.max(askAfterMs, 2 * state.down.usual.ms)) return;
   source.askedAt = now;
   act(state, { type: "ask-source", swarm: swarm.number, pieces: Math.min(wanted.count, runMax) });
 }

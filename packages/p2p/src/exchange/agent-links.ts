@@ -1,7 +1,7 @@
 // Runs an agent's `Neighbourhood`: reports links and downloads to it, and performs its actions.
 
 import type { Env, Timer } from "@sampan/env";
-import { Neighbourhood, type NeighbourhoodAction, type SwarmNumber } from "../core/index.ts";
+import { type Mesh, Neighbourhood, type NeighbourhoodAction, type SwarmNumber } from "../core/index.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import type { NodeId, PeerAddress } from "../wire/messages.ts";
 import type { Swarm } from "./membership.ts";
@@ -11,6 +11,7 @@ import type { Peer, PeerSession } from "./peer-session.ts";
 const downloadingTickMs = 100;
 
 export interface AgentLinksDeps {
+  readonly mesh: Mesh;
   readonly zone: string;
   readonly dialer: Dialer;
   readonly swarmsByNumber: ReadonlyMap<SwarmNumber, Swarm>;
@@ -23,13 +24,14 @@ export interface AgentLinksDeps {
 export class AgentLinks {
   readonly #env: Env;
   readonly #deps: AgentLinksDeps;
-  readonly #neighbourhood = new Neighbourhood<NodeId>();
+  readonly #neighbourhood: Neighbourhood<NodeId>;
   readonly #dialing: NeighbourDialing;
   #timer: Timer | null = null;
 
   constructor(env: Env, deps: AgentLinksDeps) {
     this.#env = env;
     this.#deps = deps;
+    this.#neighbourhood = new Neighbourhood(deps.mesh);
     this.#dialing = new NeighbourDialing(env, {
       dialer: deps.dialer,
       dialed: deps.attach,

@@ -20,7 +20,7 @@ import { streamKeys } from "./stream-keys.ts";
 const dialedMax = 64;
 /** This limit is part of the protocol. */
 export const streamsPerPeerMax = 8;
-export const streamIdleMs = 10_000;
+export const streamIdleMs = 30_000;
 const redialBackoff = { firstMs: 1_000, maxMs: 300_000 };
 const idle = "idle";
 

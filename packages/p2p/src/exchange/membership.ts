@@ -178,6 +178,7 @@ export class Swarm implements Membership, TransferHost {
 
   renew(ticket: Uint8Array): void {
     const { isProvisional, opening } = this;
+    const isNew = ticket !== this.ticket;
     this.ticket = ticket;
     this.ticketAt = this.#env.clock.monotonic();
     if (this.#deps.signer === null) this.opening = this.#deps.verifier.openingOf(ticket);
@@ -186,7 +187,8 @@ export class Swarm implements Membership, TransferHost {
       this.#deps.reenter(this);
     }
     for (const { peer } of this.sessions.values()) {
-      peer.link.send({ type: "ticket", channel: this.number, ticket });
+      // An agent has got the current ticket with the `enter`. A supernode may have parked that.
+      if (isNew || peer.link.role === "supernode") peer.link.send({ type: "ticket", channel: this.number, ticket });
     }
     if (!this.#hasLeft) this.#deps.announce(this);
     // A supernode has ignored the requests if the last ticket had expired.

@@ -16,7 +16,7 @@ const perPeerMax = 2 * streamsPerPeerMax;
 /** Each handshake has a thread. Further connections are closed, and their nodes use the control link. */
 const handshakesMax = 256;
 /** The receiver normally closes a stream first, because only it knows whether a request is on its way. */
-const idleMs = 3 * streamIdleMs;
+const idleMs = 2 * streamIdleMs;
 
 export class OutboundStreams {
   readonly #env: Env;

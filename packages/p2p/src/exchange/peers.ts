@@ -29,7 +29,7 @@ const bannedMax = 1_000;
 const revokedMax = 1_000;
 
 export interface PeersDeps
-  extends Pick<ExchangeDeps, "node" | "signer" | "verifier" | "dialer" | "onMember"> {
+  extends Pick<ExchangeDeps, "node" | "mesh" | "signer" | "verifier" | "dialer" | "onMember"> {
   readonly zone: string;
   readonly swarms: ReadonlyMap<Digest, Swarm>;
   readonly swarmsByNumber: ReadonlyMap<SwarmNumber, Swarm>;

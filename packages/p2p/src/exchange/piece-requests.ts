@@ -28,8 +28,6 @@ export const arrivingBytesMax = 64 * 1024 * 1024;
 const waitingMax = 1_000;
 /** Above this speed, 320 Mbit/s, the network delivers a piece sooner than a CPU compresses it. */
 const compressedBytesPerMsMax = 40_000;
-/** A smaller request costs the main thread little, so it does not wait for a data stream's handshake. */
-const waitsForStreamBytesMin = 256 * 1024;
 
 export interface PieceRequestsDeps extends Omit<InboundStreamsDeps, "onClosed"> {
   /** Bytes per second, or null for no limit. */
@@ -97,7 +95,8 @@ export class PieceRequests {
     // A new peer counts as slow: on a fast link, that wastes only a few milliseconds.
     const isFast =
       (peer.receivedBytes > 0 || count > 1) && this.#speed.bytesPerMs >= compressedBytesPerMsMax;
-    const mayWait = bytes >= waitsForStreamBytesMin && !swarm.isOnDemand;
+    // A process is waiting for each piece of a range, so those do not wait for a handshake.
+    const mayWait = !swarm.isOnDemand;
     const inbound = this.streams.forRequest(peer, { isFast, mayWait });
     const receiver = inbound ?? this.receiverOf(peer);
     const memory = this.#budget.charge("download", bytes);

@@ -8,9 +8,9 @@ import type { StreamNumber } from "../wire/stream-messages.ts";
 import type { NativeStream, StreamAddon } from "./stream-addon.ts";
 
 /** The time for the connection and its handshake. */
-export const connectMs = 5_000;
+export const connectMs = 10_000;
 /** A transfer that was cancelled gets this long to end, so that the stream can be used again. */
-export const drainMs = 2_000;
+export const drainMs = 5_000;
 
 export interface DataStreamDeps {
   readonly addon: StreamAddon;

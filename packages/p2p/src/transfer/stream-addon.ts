@@ -20,7 +20,8 @@ export interface StreamAddon {
   sendFile(stream: NativeStream, file: number, position: number, bytes: number): Promise<unknown>;
   /**
    * Fills `into`, and `hashes` with the SHA-256 of each piece unless `pieceBytes` is 0. Resolves with the
-   * milliseconds spent waiting for the network.
+   * milliseconds spent waiting for the network. They leave out the longest wait, which is usually for the
+   * sender's disk or CPU: a slow link causes many.
    */
   receive(
     stream: NativeStream,

@@ -137,7 +137,8 @@ export async function openAgent(
       mountKey: parts.mountKey,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
-        const mesh = createMesh({ seed, superSeeds: false, sendingMax, neighboursAim });
+        const measuresLinks = hasDataStreams() && config.downloadLimit === null;
+        const mesh = createMesh({ seed, superSeeds: false, sendingMax, neighboursAim, measuresLinks });
         const deps = { ...owner, node, mesh, dialer, verifier, signer: null };
         const { downloadLimit, uploadLimit } = config;
         return createExchange(env, deps, {

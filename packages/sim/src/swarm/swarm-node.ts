@@ -62,6 +62,13 @@ export function newNode(at: {
 }): SwarmNode {
   const { number, isSupernode, nature, zone, rate, neighboursAim } = at;
   const seed = Math.imul(at.seed, 1_000_003) + number;
+  const mesh = createMesh({
+    seed,
+    superSeeds: isSupernode,
+    sendingMax: isSupernode ? sendingMax.supernode : sendingMax.agent,
+    neighboursAim,
+    measuresLinks: !isSupernode,
+  });
   return {
     number,
     isSupernode,
@@ -69,18 +76,13 @@ export function newNode(at: {
     zone,
     zoneName: zone.split("/")[0] ?? "",
     rate,
-    mesh: createMesh({
-      seed,
-      superSeeds: isSupernode,
-      sendingMax: isSupernode ? sendingMax.supernode : sendingMax.agent,
-      neighboursAim,
-    }),
+    mesh,
     have: at.layers.map(({ pieces }) =>
       nature === "honest" ? new PieceSet(pieces) : PieceSet.full(pieces),
     ),
     open: new Set(),
     requested: 0,
-    neighbourhood: new Neighbourhood(),
+    neighbourhood: new Neighbourhood(mesh),
     links: new Map(),
     banned: new Set(),
     isUp: false,
