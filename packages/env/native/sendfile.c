@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <node_api.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,15 +15,17 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { arguments_max = 4 };
+enum { arguments_max = 5 };
 
 typedef struct {
   int target;
   int file;
   off_t position;
   size_t bytes;
+  int64_t linger_ms;
   int64_t result;
   napi_async_work work;
   napi_deferred deferred;
@@ -85,14 +88,30 @@ static napi_value read_cached(napi_env env, napi_callback_info info) {
 #endif
 }
 
-// Runs on libuv's pool. It may wait for the disk, but not for a client: Node's sockets are non-blocking.
+static int64_t monotonic_ms(void) {
+  struct timespec time;
+  clock_gettime(CLOCK_MONOTONIC, &time);
+  return (int64_t)time.tv_sec * 1000 + time.tv_nsec / 1000000;
+}
+
+// Runs on libuv's pool. It may wait for the disk, but for a client only up to `linger_ms`: Node's sockets
+// are non-blocking.
 static void run_transfer(napi_env env, void* data) {
   (void)env;
   Transfer* transfer = data;
-  do {
-    transfer->result =
-        or_errno(sendfile(transfer->target, transfer->file, &transfer->position, transfer->bytes));
-  } while (transfer->result == -EINTR);
+  const int64_t deadline_ms = monotonic_ms() + transfer->linger_ms;
+  struct pollfd writable = {.fd = transfer->target, .events = POLLOUT};
+  size_t sent = 0;
+  int64_t last;
+  for (;;) {
+    last = or_errno(sendfile(transfer->target, transfer->file, &transfer->position, transfer->bytes - sent));
+    if (last == -EINTR) continue;
+    if (last > 0) sent += (size_t)last;
+    else if (last != -EAGAIN) break;
+    const int64_t left_ms = deadline_ms - monotonic_ms();
+    if (sent == transfer->bytes || left_ms <= 0 || poll(&writable, 1, (int)left_ms) <= 0) break;
+  }
+  transfer->result = sent > 0 ? (int64_t)sent : last;
 }
 
 static void finish_transfer(napi_env env, napi_status status, void* data) {
@@ -119,6 +138,8 @@ static napi_value send_file(napi_env env, napi_callback_info info) {
   transfer->file = (int)given.numbers[1];
   transfer->position = given.numbers[2];
   transfer->bytes = (size_t)given.numbers[3];
+  // This argument is optional, and the call leaves 0 if it is absent.
+  napi_get_value_int64(env, given.values[4], &transfer->linger_ms);
   napi_status status =
       napi_create_async_work(env, NULL, name, run_transfer, finish_transfer, transfer, &transfer->work);
   if (status == napi_ok) status = napi_queue_async_work(env, transfer->work);

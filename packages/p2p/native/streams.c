@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -184,6 +185,18 @@ static napi_value close_stream(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
+static napi_value discard(napi_env env, napi_callback_info info) {
+  Call call = read_call(env, info);
+  const Bytes buffer = bytes_argument(&call, 0);
+  if (!call.is_valid) return fail(env, "expected a buffer");
+  // The first and the last page may also hold other memory.
+  const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+  const uintptr_t start = ((uintptr_t)buffer.data + page - 1) / page * page;
+  const uintptr_t end = ((uintptr_t)buffer.data + buffer.length) / page * page;
+  if (start < end) madvise((void*)start, end - start, MADV_DONTNEED);
+  return NULL;
+}
+
 void export_streams(napi_env env, napi_value exports) {
   export_function(env, exports, "openStream", open_stream);
   export_function(env, exports, "connect", connect_stream);
@@ -191,4 +204,5 @@ void export_streams(napi_env env, napi_value exports) {
   export_function(env, exports, "sendFile", send_file);
   export_function(env, exports, "receive", receive_bytes);
   export_function(env, exports, "closeStream", close_stream);
+  export_function(env, exports, "discard", discard);
 }

@@ -9,8 +9,17 @@ export interface SendfileAddon {
   shutDown(socket: number): number;
   /** Reads from the page cache only, on the calling thread. */
   readCached(file: number, position: number, into: Uint8Array): number;
-  /** Calls `sendfile` once, on the thread pool. Both descriptors must stay open until it settles. */
-  sendFile(target: number, file: number, position: number, bytes: number): Promise<number>;
+  /**
+   * Calls `sendfile` on the thread pool: once, and again for up to `lingerMs` as the socket drains. Both
+   * descriptors must stay open until it settles.
+   */
+  sendFile(
+    target: number,
+    file: number,
+    position: number,
+    bytes: number,
+    lingerMs?: number,
+  ): Promise<number>;
   /** Makes `fd` a duplicate of `by`. */
   replaceDescriptor(fd: number, by: number): number;
   openWatchQueue(): number;

@@ -23,6 +23,13 @@ export const pacingBytes = 16 * 1024;
 /** A response emits this event with the number of bytes that have bypassed its `write`. */
 export const sentFileEvent: unique symbol = Symbol("sentFile");
 
+/**
+ * A call may keep its thread for a moment while its client reads, which saves the main thread most of its
+ * turns. Few calls do so at once, because all file access shares the process's pool.
+ */
+export const lingering = { ms: 100, bytesMax: 32 * 1024 * 1024, callsMax: 3 } as const;
+let lingeringCalls = 0;
+
 export class FileSender {
   readonly #addon: SendfileAddon;
   readonly #response: ServerResponse;
@@ -48,7 +55,7 @@ export class FileSender {
    * Sends the start of [start, end), and returns the number of bytes sent, which may be 0. Call it after a
    * write to the response has completed, and do not write until it resolves. `file` must stay open.
    */
-  async send(file: number, start: number, end: number): Promise<number> {
+  async send(file: number, start: number, end: number, mayLinger = false): Promise<number> {
     const { socket, writableLength } = this.#response;
     if (!this.isUsable || start >= end || socket === null || writableLength > 0) return 0;
     // Node may close its descriptor at any time, and the next client would get the same number.
@@ -57,24 +64,33 @@ export class FileSender {
     // If the disk hangs, the duplicate would keep the client connected after Node's close.
     const disconnect = (): void => void this.#addon.shutDown(target);
     socket.once("close", disconnect);
+    const lingers = mayLinger && lingeringCalls < lingering.callsMax;
+    if (lingers) lingeringCalls += 1;
     try {
-      const bytes = Math.min(end - start, sendfileBytesMax);
-      const result = await this.#addon.sendFile(target, file, start, bytes);
+      const bytes = Math.min(end - start, lingers ? lingering.bytesMax : sendfileBytesMax);
+      const result = await this.#addon.sendFile(
+        target,
+        file,
+        start,
+        bytes,
+        lingers ? lingering.ms : 0,
+      );
       if (result > 0) this.#response.emit(sentFileEvent, result);
       else if (result !== -constants.errno.EAGAIN) this.#hasFailed = true;
       return Math.max(result, 0);
     } finally {
+      if (lingers) lingeringCalls -= 1;
       socket.removeListener("close", disconnect);
       closeSync(target);
     }
   }
 
-  /** Like `send`, for a file that its owner may close meanwhile. */
+  /** Like `send`, for a file that its owner may close meanwhile. The call may linger. */
   async sendBorrowed(file: number, start: number, end: number): Promise<number> {
     const own = this.#addon.duplicate(file);
     if (own < 0) return 0;
     // Closing a file can wait for the disk.
-    return await this.send(own, start, end).finally(() => close(own, () => undefined));
+    return await this.send(own, start, end, true).finally(() => close(own, () => undefined));
   }
 }
 

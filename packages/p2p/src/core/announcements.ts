@@ -37,7 +37,8 @@ export function announceToAll(state: NodeState, swarm: SwarmState): void {
 
 /** Announces a new piece to the neighbours that lack it, and may be holding an offer until there is one. */
 export function announceToWaiting(state: NodeState, swarm: SwarmState, piece: PieceIndex): void {
-  for (const to of swarm.neighbours) if (to.offered.length > 0 && !to.have.has(piece)) announce(state, to);
+  for (const to of swarm.neighbours)
+    if (to.offered.length > 0 && !to.have.has(piece)) announce(state, to);
 }
 
 export function announceOverdue(state: NodeState, swarm: SwarmState): void {

@@ -195,7 +195,8 @@ function stored(
   respondToAll(state, swarm);
   if (state.down.speed.isFast && !state.options.superSeeds) {
     // A fast link would be idle for most of the time until the next sweep.
-    for (const other of state.active) if (other !== swarm && other.heldOffers > 0) respondToAll(state, other);
+    for (const other of state.active)
+      if (other !== swarm && other.heldOffers > 0) respondToAll(state, other);
     announceToWaiting(state, swarm, first);
   }
   if (swarm.have.isFull) act(state, { type: "complete", swarm: swarm.number });

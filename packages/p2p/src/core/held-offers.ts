@@ -8,7 +8,14 @@ import type { Ms } from "./mesh.ts";
 import { act, hasManyNeighbours, type NodeState, pieceMs } from "./node-state.ts";
 import { noPiece } from "./picker.ts";
 import type { PieceIndex } from "./piece-set.ts";
-import { hasFreeSlot, isLeftToPeers, pickOnDemand, pickToRequest, request, runAround } from "./requests.ts";
+import {
+  hasFreeSlot,
+  isLeftToPeers,
+  pickOnDemand,
+  pickToRequest,
+  request,
+  runAround,
+} from "./requests.ts";
 import { namedPieces } from "./runs.ts";
 import {
   type Neighbour,

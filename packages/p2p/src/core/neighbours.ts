@@ -18,7 +18,8 @@ const stalledMs = 5_000;
 export function needsFewNeighbours({ active, down, now }: NodeState): boolean {
   const downloads = active.filter(({ isSatisfied }) => !isSatisfied);
   const isAdvancing = downloads.some(({ progressAt }) => now - progressAt < stalledMs);
-  const needsMore = downloads.some(({ isOnDemand }) => isOnDemand) || (downloads.length > 0 && !isAdvancing);
+  const needsMore =
+    downloads.some(({ isOnDemand }) => isOnDemand) || (downloads.length > 0 && !isAdvancing);
   return down.speed.isFast && !needsMore;
 }
 

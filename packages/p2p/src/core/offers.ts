@@ -238,7 +238,8 @@ export function onPass(state: NodeState, from: Neighbour): void {
     ? backoffMs(seederBackoff, from.passes - passesMany)
     : backoffMs(passBackoff, from.passes);
   // The neighbour is busy, or is getting the same pieces elsewhere. Both last about as long as a piece.
-  const isLarge = (hasManyNeighbours(state, from.swarm) || state.up.speed.isFast) && !from.isOnDemand;
+  const isLarge =
+    (hasManyNeighbours(state, from.swarm) || state.up.speed.isFast) && !from.isOnDemand;
   const busyMs = isLarge ? Math.min(pieceMs(state, from.swarm), busyMsMax) : 0;
   from.backoffUntil = state.now + Math.max(waitMs, busyMs);
   from.passes += 1;

@@ -117,7 +117,10 @@ export function pickToRequest(state: NodeState, from: Neighbour, named: PieceInd
 }
 
 /** Returns true if the node declines this supernode's second copies, because agents supply it quickly. */
-export function isLeftToPeers({ down, now }: NodeState, { isSupernode, swarm }: Neighbour): boolean {
+export function isLeftToPeers(
+  { down, now }: NodeState,
+  { isSupernode, swarm }: Neighbour,
+): boolean {
   const isSupplied = now - down.suppliedAt < Math.max(lateMsMin, lateFactor * down.usual.ms);
   return isSupernode && isSupplied && down.speed.isFast && swarm.neighbours.length > 1;
 }
@@ -183,11 +186,7 @@ export function onStored(
   }
 }
 
-function measure(
-  { down, now, up }: NodeState,
-  served: PieceRequest,
-  sample: Sample,
-): void {
+function measure({ down, now, up }: NodeState, served: PieceRequest, sample: Sample): void {
   const { bytes, from, pieces, requestedAt } = served;
   const { speed, usual } = down;
   speed.add(sample, now);

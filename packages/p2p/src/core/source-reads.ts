@@ -78,7 +78,8 @@ export function askSource(state: NodeState, swarm: SwarmState): void {
   const { now } = state;
   if (source.allowed > 0 && now >= source.pausedUntil) readSource(state, swarm);
   if (source.allowed > 0 || source.reading > 0 || wanted.count === 0) return;
-  if (now - Math.max(progressAt, source.askedAt) < Math.max(askAfterMs, 2 * state.down.usual.ms)) return;
+  if (now - Math.max(progressAt, source.askedAt) < Math.max(askAfterMs, 2 * state.down.usual.ms))
+    return;
   source.askedAt = now;
   act(state, { type: "ask-source", swarm: swarm.number, pieces: Math.min(wanted.count, runMax) });
 }

@@ -1,7 +1,12 @@
 // Runs an agent's `Neighbourhood`: reports links and downloads to it, and performs its actions.
 
 import type { Env, Timer } from "@sampan/env";
-import { type Mesh, Neighbourhood, type NeighbourhoodAction, type SwarmNumber } from "../core/index.ts";
+import {
+  type Mesh,
+  Neighbourhood,
+  type NeighbourhoodAction,
+  type SwarmNumber,
+} from "../core/index.ts";
 import type { Dialer, Link } from "../wire/link.ts";
 import type { NodeId, PeerAddress } from "../wire/messages.ts";
 import type { Swarm } from "./membership.ts";

@@ -15,7 +15,6 @@ import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest, pieceCount, pieceRange } from "@sampan/oci/model";
 import { createTestCluster } from "../identity/testing/test-cluster.ts";
 import { openFilePieces } from "../pieces/files.ts";
-import { BufferPool } from "../transfer/buffer-pool.ts";
 import { connectMs, drainMs } from "../transfer/data-stream.ts";
 import { type StreamAddon, streamAddon } from "../transfer/stream-addon.ts";
 import { featuresOf } from "../wire/features.ts";
@@ -324,7 +323,6 @@ test("streams take only the places that control links leave", built, async (cont
   let controlLinks = 64;
   const streams = new InboundStreams(env, {
     node,
-    buffers: new BufferPool(),
     controlLinks: () => controlLinks,
     ban: (_, reason) => assert.fail(reason),
     onClosed: () => undefined,

@@ -6,9 +6,9 @@ import { availableParallelism } from "node:os";
 import { type Env, errorMessage } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import { runBytesMax } from "../core/runs.ts";
-import type { BufferPool } from "../transfer/buffer-pool.ts";
+import { BufferPool } from "../transfer/buffer-pool.ts";
 import { DataStream } from "../transfer/data-stream.ts";
-import { streamAddon } from "../transfer/stream-addon.ts";
+import { streamAddon, streamAllocator } from "../transfer/stream-addon.ts";
 import { StreamReceiver } from "../transfer/stream-receiver.ts";
 import { parseAddress } from "../wire/address.ts";
 import type { NodeId } from "../wire/messages.ts";
@@ -26,7 +26,6 @@ const idle = "idle";
 
 export interface InboundStreamsDeps {
   readonly node: NodeId;
-  readonly buffers: BufferPool;
   /** Returns the number of control links that this node has opened. */
   readonly controlLinks: () => number;
   readonly ban: (peer: Peer, reason: string) => void;
@@ -52,6 +51,7 @@ export class InboundStreams {
   readonly #streams = new Map<StreamNumber, Inbound>();
   /** The peers whose streams have failed since one last delivered a piece. */
   readonly #failures = new WeakMap<Peer, { readonly count: number; readonly redialAtMs: number }>();
+  readonly #buffers = new BufferPool(streamAllocator);
   readonly #cores = availableParallelism();
   #lastNumber = 0;
 
@@ -105,6 +105,7 @@ export class InboundStreams {
       if (expectedBytes === 0 && stream.idleMs > streamIdleMs) stream.close(idle);
     }
     if (this.#streams.size > 0) this.#makeRoom(0);
+    this.#buffers.sweep();
   }
 
   /** Closes unused streams until this many more fit. Returns false if they do not. */
@@ -118,7 +119,7 @@ export class InboundStreams {
 
   #dial(peer: Peer): StreamReceiver | null {
     const { clock } = this.#env;
-    const { buffers, node } = this.#deps;
+    const { node } = this.#deps;
     const { link } = peer;
     if (clock.monotonic() < (this.#failures.get(peer)?.redialAtMs ?? 0)) return null;
     const addon = streamAddon();
@@ -142,7 +143,7 @@ export class InboundStreams {
       this.#deps.ban(peer, reason);
       stream.close(reason);
     };
-    const receiver = new StreamReceiver(stream, { link, buffers, onViolation });
+    const receiver = new StreamReceiver(stream, { link, buffers: this.#buffers, onViolation });
     const greeting = encodeGreeting({ node, stream: number, token: keys.token });
     socket.once("connect", () => void stream.connect(socket, greeting));
     socket.on("error", (error) => stream.close(errorMessage(error)));

@@ -188,7 +188,8 @@ export class Swarm implements Membership, TransferHost {
     }
     for (const { peer } of this.sessions.values()) {
       // An agent has got the current ticket with the `enter`. A supernode may have parked that.
-      if (isNew || peer.link.role === "supernode") peer.link.send({ type: "ticket", channel: this.number, ticket });
+      if (isNew || peer.link.role === "supernode")
+        peer.link.send({ type: "ticket", channel: this.number, ticket });
     }
     if (!this.#hasLeft) this.#deps.announce(this);
     // A supernode has ignored the requests if the last ticket had expired.

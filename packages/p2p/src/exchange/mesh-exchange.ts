@@ -211,7 +211,7 @@ class MeshExchange implements Exchange {
     this.#requests.streams.sweep();
     this.#outbound.sweep();
     this.#compressed.evict();
-    if (this.#requests.bytes === 0) this.#buffers.sweep();
+    this.#buffers.sweep();
   }
 
   // Mesh events and actions.

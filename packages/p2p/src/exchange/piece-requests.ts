@@ -10,6 +10,7 @@ import { type MemoryBudget, type MemoryGrant, memoryBudget } from "@sampan/env/m
 import { pieceBytes } from "@sampan/oci/model";
 import type { MeshEvent, PieceIndex, PieceRun } from "../core/index.ts";
 import { piecesOf, runsOf } from "../core/runs.ts";
+import type { BufferPool } from "../transfer/buffer-pool.ts";
 import { DownloadSpeed } from "../transfer/download-speed.ts";
 import {
   LinkReceiver,
@@ -30,6 +31,7 @@ const waitingMax = 1_000;
 const compressedBytesPerMsMax = 40_000;
 
 export interface PieceRequestsDeps extends Omit<InboundStreamsDeps, "onClosed"> {
+  readonly buffers: BufferPool;
   /** Bytes per second, or null for no limit. */
   readonly rate: number | null;
   readonly dispatch: (event: MeshEvent) => void;
@@ -56,6 +58,7 @@ export class PieceRequests {
   readonly #open = new Set<OpenRun>();
   readonly #waiting: (() => void)[] = [];
   readonly #speed = new DownloadSpeed();
+  /** Bytes requested but not yet stored. */
   #bytes = 0;
   #timer: Timer | null = null;
 
@@ -72,11 +75,6 @@ export class PieceRequests {
       ...deps,
       onClosed: (receiver) => this.#abortAll(receiver),
     });
-  }
-
-  /** Bytes requested but not yet stored. */
-  get bytes(): number {
-    return this.#bytes;
   }
 
   /** Calls `deliver`, which passes an offer to the mesh, once the memory and rate limits allow. */

@@ -1,20 +1,30 @@
 // A pool of large buffers. A fresh buffer costs a page fault for every 4 KiB. This is a hot path.
 
-import { createChunkRelease } from "@sampan/env/chunk-release";
-
 /** Limit on idle buffers of all sizes. */
 const spareBytesMax = 32 * 1024 * 1024;
+const idleSweepsMax = 5;
+
+export interface Allocator {
+  allocate(bytes: number): Uint8Array;
+  /** Without this, a buffer is left to the garbage collector. */
+  free?(buffer: Uint8Array): void;
+}
 
 export class BufferPool {
   readonly #spare = new Map<number, Uint8Array[]>();
   #spareBytes = 0;
-  #wasUsed = false;
+  #idleSweeps = 0;
+  readonly #allocator: Allocator;
+
+  constructor(allocator: Allocator = { allocate: Buffer.allocUnsafeSlow }) {
+    this.#allocator = allocator;
+  }
 
   /** Returns a buffer of exactly this size. It is not zeroed. */
   take(bytes: number): Uint8Array {
-    this.#wasUsed = true;
+    this.#idleSweeps = 0;
     const buffer = this.#spare.get(bytes)?.pop();
-    if (buffer === undefined) return Buffer.allocUnsafeSlow(bytes);
+    if (buffer === undefined) return this.#allocator.allocate(bytes);
     this.#spareBytes -= bytes;
     return buffer;
   }
@@ -22,28 +32,24 @@ export class BufferPool {
   /** The pool may free the buffer, so no operation may still be using it. */
   give(buffer: Uint8Array): void {
     const bytes = buffer.byteLength;
-    if (this.#spareBytes + bytes > spareBytesMax) return void freeNow([buffer]);
+    if (this.#spareBytes + bytes > spareBytesMax) {
+      this.#allocator.free?.(buffer);
+      return;
+    }
     this.#spareBytes += bytes;
     const same = this.#spare.get(bytes);
     if (same === undefined) this.#spare.set(bytes, [buffer]);
     else same.push(buffer);
   }
 
-  /** Frees the idle buffers if none was taken since the last call. */
+  /** Frees the idle buffers if none has been taken for a while. Call it every second. */
   sweep(): void {
-    if (!this.#wasUsed && this.#spareBytes > 0) this.clear();
-    this.#wasUsed = false;
+    if (++this.#idleSweeps > idleSweepsMax) this.clear();
   }
 
   clear(): void {
-    freeNow([...this.#spare.values()].flat());
+    for (const buffer of [...this.#spare.values()].flat()) this.#allocator.free?.(buffer);
     this.#spare.clear();
     this.#spareBytes = 0;
   }
-}
-
-/** The garbage collector would let dead buffers pile up, and then mark the whole heap to find them. */
-function freeNow(buffers: readonly Uint8Array[]): void {
-  const { release } = createChunkRelease();
-  for (const buffer of buffers) release(buffer);
 }

@@ -1,6 +1,7 @@
 // The functions of native/streams.c.
 
 import { transferAddon } from "./addon.ts";
+import type { Allocator } from "./buffer-pool.ts";
 
 export type NativeStream = { readonly brand: "NativeStream" };
 
@@ -30,6 +31,8 @@ export interface StreamAddon {
     pieceBytes: number,
   ): Promise<number>;
   closeStream(stream: NativeStream): void;
+  /** Returns the pages of a buffer to the system. It stays usable, but loses its content. */
+  discard(buffer: Uint8Array): void;
 }
 
 export function streamAddon(): StreamAddon | null {
@@ -40,3 +43,12 @@ export function streamAddon(): StreamAddon | null {
 export function hasDataStreams(): boolean {
   return streamAddon() !== null;
 }
+
+/**
+ * For the buffers that streams fill. V8 marks its whole heap after every few megabytes of ordinary buffers.
+ * It does not count shared ones, and so is in no hurry to free them either.
+ */
+export const streamAllocator: Allocator = {
+  allocate: (bytes) => new Uint8Array(new SharedArrayBuffer(bytes)),
+  free: (buffer) => streamAddon()?.discard(buffer),
+};

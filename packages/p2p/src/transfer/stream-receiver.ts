@@ -91,7 +91,7 @@ export class StreamReceiver implements Receiver {
     try {
       const pieceBytes = requests[0]?.pieceBytes ?? 0;
       const hashes = new Uint8Array(header.count * pieceHashBytes);
-      const run = new Uint8Array(buffer.buffer, buffer.byteOffset, header.bytes);
+      const run = buffer.subarray(0, header.bytes);
       const transferMs = (await this.stream.receive(run, hashes, pieceBytes)) / header.count;
       for (const request of requests) {
         if (!this.#end(request)) continue;

@@ -138,7 +138,13 @@ export async function openAgent(
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
         const measuresLinks = hasDataStreams() && config.downloadLimit === null;
-        const mesh = createMesh({ seed, superSeeds: false, sendingMax, neighboursAim, measuresLinks });
+        const mesh = createMesh({
+          seed,
+          superSeeds: false,
+          sendingMax,
+          neighboursAim,
+          measuresLinks,
+        });
         const deps = { ...owner, node, mesh, dialer, verifier, signer: null };
         const { downloadLimit, uploadLimit } = config;
         return createExchange(env, deps, {

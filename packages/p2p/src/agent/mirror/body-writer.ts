@@ -4,7 +4,7 @@
 import type { ServerResponse } from "node:http";
 import { IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
-import { FileSender, sendfileBytesMax } from "@sampan/env/sendfile";
+import { FileSender, lingering } from "@sampan/env/sendfile";
 import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../../core/index.ts";
 import type { HeldBlob } from "../../pieces/piece-store.ts";
@@ -62,7 +62,7 @@ export class BodyWriter {
     await this.#written;
     const missing = held.have.firstMissing(pieceIndexAt(held.bytes, start));
     const storedEnd = missing < held.have.length ? pieceRange(held.bytes, missing).start : end;
-    const part = { start, end: Math.min(end, storedEnd, start + sendfileBytesMax) };
+    const part = { start, end: Math.min(end, storedEnd, start + lingering.bytesMax) };
     if (part.end <= start) return 0;
     await authorize(part);
     // Ordinary reads take over: they repair a corrupt piece, and follow a blob that has moved.
