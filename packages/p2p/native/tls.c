@@ -1,3 +1,5 @@
+// Runs OpenSSL over a socket, through a BIO that joins writes and times the waits for data.
+
 #include "tls.h"
 
 #include <errno.h>

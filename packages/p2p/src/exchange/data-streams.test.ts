@@ -126,26 +126,21 @@ async function startSwarm(context: TestContext, ofSupernode: Partial<TlsNodeDeps
   };
 }
 
-/** Returns once an agent's first piece has made it open a stream. */
+/** Returns once an agent's first piece has arrived on a stream. */
 async function startWithStream(
   context: TestContext,
   { compresses = false, uploadRate = null as number | null } = {},
 ) {
-  const { mock } = context.mock.method(addon, "connect");
   const cluster = await startSwarm(context, { uploadRate });
   const started = await cluster.startAgent({ compresses });
-  await cluster.until(() => mock.callCount() === 2);
-  await Promise.all(mock.calls.map(({ result }) => result));
   return { ...cluster, ...started };
 }
-
-const afterFirstPiece = content.length - pieceRange(content.length, 0).end;
 
 test("pieces go from file to file on a stream, which closes when idle", built, async (context) => {
   const { finish, skipped, until } = await startWithStream(context);
   const copies = context.mock.method(addon, "send").mock;
   const closes = context.mock.method(addon, "closeStream").mock;
-  assert.deepEqual([await finish(), copies.callCount()], [afterFirstPiece, 0]);
+  assert.deepEqual([await finish(), copies.callCount()], [content.length, 0]);
   skipped.ms = streamIdleMs;
   await until(() => closes.callCount() === 2);
 });
@@ -157,15 +152,15 @@ test("a slow stream carries compressed pieces", built, async (context) => {
   const { agent, seed, finish } = await startWithStream(context, { compresses: true });
   await seed(2);
   await agent.swarm.wait(1, signal);
-  assert.equal(await finish(), afterFirstPiece);
+  assert.equal(await finish(), content.length);
   const wireBytes = mock.calls.reduce((sum, call) => sum + call.arguments[1].length, 0);
-  assert.ok(wireBytes < 0.9 * afterFirstPiece, `${wireBytes} bytes`);
+  assert.ok(wireBytes < 0.9 * content.length, `${wireBytes} bytes`);
 });
 
 test("a stream keeps to the upload limit", built, async (context) => {
   const { env, finish } = await startWithStream(context, { uploadRate: 2 * content.length });
   const startMs = env.clock.monotonic();
-  assert.equal(await finish(), afterFirstPiece);
+  assert.equal(await finish(), content.length);
   assert.ok(env.clock.monotonic() - startMs > 200);
 });
 
@@ -174,7 +169,7 @@ test("a file that a user can change is sent from checked copies", built, async (
   const { held } = supernode.swarm;
   Object.defineProperty(held, "file", { value: { ...held.file, isExposed: true } });
   const { mock } = context.mock.method(addon, "sendFile");
-  assert.deepEqual([await finish(), mock.callCount()], [afterFirstPiece, 0]);
+  assert.deepEqual([await finish(), mock.callCount()], [content.length, 0]);
 });
 
 for (const operation of ["sendFile", "receive"] as const) {
@@ -218,7 +213,7 @@ test(
     const { have, file } = agent.swarm.held;
     assert.deepEqual(
       [have.count, (await stat(file?.path ?? "")).size],
-      [1, content.length - afterFirstPiece],
+      [1, pieceRange(content.length, 0).end],
     );
   },
 );

@@ -3,6 +3,7 @@
 
 import { connect } from "node:net";
 import { availableParallelism } from "node:os";
+import { setImmediate } from "node:timers";
 import { type Env, errorMessage } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import { runBytesMax } from "../core/runs.ts";
@@ -21,6 +22,8 @@ const dialedMax = 64;
 /** This limit is part of the protocol. */
 export const streamsPerPeerMax = 8;
 export const streamIdleMs = 30_000;
+/** Requests are waiting, and a firewall may drop the connection silently. This allows for one lost packet. */
+const dialMs = 1_500;
 const redialBackoff = { firstMs: 1_000, maxMs: 300_000 };
 const idle = "idle";
 
@@ -134,6 +137,11 @@ export class InboundStreams {
       port: endpoint.port,
       noDelay: true,
     });
+    const timer = clock.timer(dialMs, () => {
+      // A busy process runs its timers before it sees that the socket has connected.
+      setImmediate(() => socket.connecting && stream.close("the connection timed out"));
+    });
+    socket.once("close", () => timer.cancel());
     const onClosed = (reason: string): void => {
       socket.destroy();
       this.#onClosed({ peer, receiver }, reason);

@@ -68,7 +68,7 @@ export class PieceRequests {
     this.#limit = new RateLimiter(env.clock, deps.rate);
     this.#budget = memoryBudget(env);
     this.#arrivedBytes = env.metrics.counter("sampan_pieces_arrived_bytes_total", {
-      help: "Piece bytes that arrived from other nodes, by connection: data_stream, or control_link, which uses the main thread.",
+      help: "Piece bytes from other nodes, by connection: data_stream, or the slower control_link.",
       labels: ["connection"],
     });
     this.streams = new InboundStreams(env, {

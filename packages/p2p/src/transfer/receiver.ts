@@ -35,7 +35,7 @@ export interface PieceRequest {
 export interface ReceivedPiece extends WrittenPiece {
   /** The form in which the piece arrived, if it was compressed. */
   readonly compressed: CompressedPiece | null;
-  /** The time from the first byte to the last. On a data stream, its share of the run's waits for the network. */
+  /** The time from the first byte to the last. On a data stream, a share of the run's waits. */
   readonly transferMs: number;
   /** Frees the buffer. It must be called once, when the content is no longer used. */
   release(): void;

@@ -47,7 +47,7 @@ function expecting() {
   return { seen, buffers, receiver, requests, announce };
 }
 
-test("a cancelled piece is read and dropped, and the others keep the buffer until their release", async (context) => {
+test("a cancelled piece is dropped, and the others keep the buffer until released", async (context) => {
   const { seen, buffers, receiver, requests, announce } = expecting();
   const { mock } = context.mock.method(buffers, "give");
   receiver.cancel(requests[0]);

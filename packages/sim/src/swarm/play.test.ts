@@ -32,6 +32,20 @@ for (const { faults, ratioMax } of [
   });
 }
 
+for (const faults of [
+  "--kill 30% --late 10%",
+  "--corrupt 10% --liars 10%",
+  "--stalling 20%",
+  "--slow 30%",
+]) {
+  test(`on fast links, with long runs and few neighbours, all agents finish: ${faults}`, () => {
+    const links = "--rate 10Gbit --seed-rate 10Gbit --source-rate 100Gbit";
+    const outcome = run(`--nodes 32 --size 400MB --layers 2 ${links} ${faults}`);
+    assert.deepEqual([outcome.problems, outcome.wronglyBanned], [[], 0]);
+    assert.ok(outcome.slowestMs < 3_000, `${outcome.slowestMs} ms`);
+  });
+}
+
 test("a small swarm soon gets the pieces that only a killed agent had", () => {
   const { ratio } = run("--nodes 16 --seed-rate 200Mbit --kill 30%");
   assert.ok(ratio <= 1.3, `${ratio} × the bound`);

@@ -94,9 +94,9 @@ test("a response that continues from the registry is verified from its first byt
       const open = agent.pieces.open.bind(agent.pieces);
       agent.pieces.open = async (...args) => {
         const held = await open(...args);
-        const write = held.write.bind(held);
-        held.write = async (piece, ...rest) => {
-          if (piece < 4) return await write(piece, ...rest);
+        const writeAll = held.writeAll?.bind(held);
+        held.writeAll = async (pieces) => {
+          if (pieces.every(({ piece }) => piece < 4)) return await writeAll?.(pieces);
           await clock.sleep(1_000);
           throw new IoError("disk-full", "the disk is full");
         };

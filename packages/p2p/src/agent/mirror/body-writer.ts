@@ -3,7 +3,7 @@
 
 import type { ServerResponse } from "node:http";
 import { IoError } from "@sampan/env";
-import { unlessAborted } from "@sampan/env/async";
+import { writeChunk } from "@sampan/env/chunk-writer";
 import { FileSender, lingering } from "@sampan/env/sendfile";
 import { type ByteRange, pieceIndexAt, pieceRange } from "@sampan/oci/model";
 import type { PieceIndex } from "../../core/index.ts";
@@ -37,8 +37,7 @@ export class BodyWriter {
     for await (const chunk of body) {
       writeHead();
       await this.#written;
-      const written = new Promise<void>((resolve) => this.#response.write(chunk, () => resolve()));
-      this.#written = unlessAborted(written, this.#signal);
+      this.#written = writeChunk(this.#response, chunk, this.#signal);
       // Awaited later. This prevents an unhandled rejection if the body fails first.
       this.#written.catch(() => undefined);
     }

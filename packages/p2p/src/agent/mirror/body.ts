@@ -63,8 +63,11 @@ export class RefusedRead extends IoError {
 }
 
 const chunkBytes = 256 * 1024;
-/** Large chunks cost less CPU time but more memory, so only a blob's first long reads get them. */
-const large = { chunkBytes: 1024 * 1024, rangeBytesMin: 32 * 1024 * 1024, readersMax: 2 };
+/**
+ * Large chunks cost less CPU time but more memory, so only a blob's first long reads get them. The
+ * thread pool writes them to the client.
+ */
+const large = { chunkBytes: 1024 * 1024, rangeBytesMin: 4 * 1024 * 1024, readersMax: 4 };
 /**
  * A closed range up to this size is fetched before its response begins. A snapshotter repeats a request
  * that gets no response, but fails the container's read if the agent dies in the middle of a body.

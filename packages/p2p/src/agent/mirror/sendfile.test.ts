@@ -33,7 +33,9 @@ async function cached(t: TestContext) {
   const { sendFile } = addon;
   const { mock } = t.mock.method(addon, "sendFile");
   const afterFirstCall = (work: () => Promise<unknown>): void =>
-    mock.mockImplementationOnce((...args) => sendFile(...args).finally(work));
+    mock.mockImplementationOnce((target, file, start) =>
+      sendFile(target, file, start, MiB).finally(work),
+    );
   const damage = async (position: number): Promise<void> => {
     const file = await open(join(directory, `${digest.replace(":", "-")}.data`), "r+");
     await file.write("damaged bytes", position);
