@@ -12,6 +12,8 @@
 #include "threads.h"
 #include "tls.h"
 
+enum { excused_ms_max = 50 };
+
 static const napi_type_tag stream_tag = {0x73616d70616e2d73, 0x747265616d2d3031};
 
 // While `is_busy`, the job's thread owns `tls`, and the main thread only reads its socket's number.
@@ -69,7 +71,9 @@ static void finish_operation(Job* job, napi_env env) {
   stream->is_closed |= error[0] != '\0';
   if (stream->is_closed) tls_close(&stream->tls);
   if (error[0] == '\0') {
-    napi_create_double(env, stream->tls.waited_ms - stream->tls.longest_wait_ms, &result);
+    const double longest_ms = stream->tls.longest_wait_ms;
+    const double excused_ms = longest_ms < excused_ms_max ? longest_ms : excused_ms_max;
+    napi_create_double(env, stream->tls.waited_ms - excused_ms, &result);
     napi_resolve_deferred(env, operation->deferred, result);
   } else {
     napi_create_string_utf8(env, error, NAPI_AUTO_LENGTH, &message);

@@ -52,7 +52,13 @@ async function writeOnPool(socket: Socket, bytes: Uint8Array): Promise<number> {
   // The duplicate cannot reach a later client that gets the number of Node's descriptor.
   const target = sendfileAddon()?.duplicate(descriptorOf(socket)) ?? -1;
   if (target < 0) return 0;
+  // If the pool is stuck, the duplicate would keep the client connected after Node's close.
+  const disconnect = (): void => void sendfileAddon()?.shutDown(target);
+  socket.once("close", disconnect);
   return await new Promise<number>((resolve) => {
     write(target, bytes, (error, written) => resolve(error === null ? written : 0));
-  }).finally(() => closeSync(target));
+  }).finally(() => {
+    socket.off("close", disconnect);
+    closeSync(target);
+  });
 }

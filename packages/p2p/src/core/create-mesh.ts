@@ -82,7 +82,7 @@ function newState(options: MeshOptions): NodeState {
     credits: new Map(),
     up: {
       fanOut: new FanOut(),
-      speed: new LinkSpeed(options.measuresLinks === true),
+      speed: new LinkSpeed(options.measuresLinks === true, options.uploadRate),
       outgoing: [],
       sending: 0,
       offers: 0,
@@ -93,7 +93,6 @@ function newState(options: MeshOptions): NodeState {
       speed: new LinkSpeed(options.measuresLinks === true),
       expected: 0,
       expectedBytes: 0,
-      suppliedAt: Number.NEGATIVE_INFINITY,
       usual: { bytes: 0, ms: 0 },
     },
     actions: [],
@@ -239,7 +238,7 @@ function handlePeer(state: NodeState, from: Neighbour, event: PeerEvent): void {
       onCancel(state, from, event.piece);
       return;
     case "abort":
-      if (onFailed(state, from, event.piece)) snub(from, state.now);
+      if (onFailed(state, from, event.piece) && !event.isBlameless) snub(from, state.now);
       return;
     case "unproved":
       onUnverified(state, from, event.piece);

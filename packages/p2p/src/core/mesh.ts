@@ -37,6 +37,8 @@ export interface MeshOptions {
   readonly neighboursAim: number;
   /** True if transfers normally report `waitedMs`. */
   readonly measuresLinks?: boolean;
+  /** The node's upload limit in bytes per second, if it has one. */
+  readonly uploadRate?: number | null;
 }
 
 /** Consecutive pieces. */
@@ -141,8 +143,8 @@ export type MeshEvent =
   | (OfPiece & OfRun & OfTransfer & { readonly type: "got" })
   /** The peer no longer wants this piece from this node. */
   | (OfPiece & { readonly type: "cancel" })
-  /** The peer cannot send the requested piece. */
-  | (OfPiece & { readonly type: "abort" })
+  /** The peer cannot send the requested piece. If it `isBlameless`, it can be asked again at once. */
+  | (OfPiece & { readonly type: "abort"; readonly isBlameless?: boolean })
   /** Sent at `wakeAt`. */
   | { readonly type: "tick" };
 

@@ -56,8 +56,6 @@ export interface Downlink {
   expected: number;
   /** The size of those requests. */
   expectedBytes: number;
-  /** When an agent last sent a quick run. */
-  suppliedAt: Ms;
   /** Recent averages of a request's size, and of its time from `take` to stored. 0 if unknown. */
   readonly usual: { bytes: number; ms: Ms };
 }

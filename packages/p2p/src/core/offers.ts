@@ -287,7 +287,9 @@ export function onGot(
   if (sent === undefined) return;
   endUpload(up, sent, pieces);
   const sample = { bytes: run.count * swarm.pieceBytes, waitedMs };
-  up.speed.add(sample, state.now);
+  up.speed.add(sample.bytes, state.now);
+  // An older peer acknowledges every piece, and would outvote the others.
+  if (waitedMs !== undefined) up.speed.judge(sample);
   from.credit.pathBytes = pathBytes(sample);
   if (sent.pieces.size > 0) return;
   for (const one of up.outgoing) {
@@ -304,6 +306,10 @@ export function onCancel(state: NodeState, from: Neighbour, piece: PieceIndex): 
   const sent = findUpload(state.up, from, [piece]);
   if (sent === undefined) return;
   endUpload(state.up, sent, [piece]);
+  // A run that is too long for the uplink is never acknowledged, so its time must count here.
+  const waitedMs = state.now - sent.sentAt;
+  if (sent.pieces.size === 0 && waitedMs > offerTimeoutMs)
+    state.up.speed.judge({ bytes: sent.bytes, waitedMs });
   if (from.swarm.seeded.delete(piece)) from.swarm.unseeded.unshift(piece);
   act(state, { type: "stop", swarm: from.swarm.number, peer: from.peer, piece });
 }
@@ -381,6 +387,6 @@ export function expireUploads(state: NodeState): void {
   }
 }
 
-function sendTimeoutMs({ to }: Upload): Ms {
-  return Math.max(outgoingMsMax, byteMsMax * to.swarm.pieceBytes);
+function sendTimeoutMs({ bytes }: Upload): Ms {
+  return Math.max(outgoingMsMax, byteMsMax * bytes);
 }

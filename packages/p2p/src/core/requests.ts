@@ -116,12 +116,12 @@ export function pickToRequest(state: NodeState, from: Neighbour, named: PieceInd
   return piece === noPiece && swarm.wanted.count === 0 ? pickDuplicate(state, from) : piece;
 }
 
-/** Returns true if the node declines this supernode's second copies, because agents supply it quickly. */
+/** Returns true if the node declines this supernode's second copies, because agents supply the blob quickly. */
 export function isLeftToPeers(
   { down, now }: NodeState,
   { isSupernode, swarm }: Neighbour,
 ): boolean {
-  const isSupplied = now - down.suppliedAt < Math.max(lateMsMin, lateFactor * down.usual.ms);
+  const isSupplied = now - swarm.suppliedAt < Math.max(lateMsMin, lateFactor * down.usual.ms);
   return isSupernode && isSupplied && down.speed.isFast && swarm.neighbours.length > 1;
 }
 
@@ -189,11 +189,12 @@ export function onStored(
 function measure({ down, now, up }: NodeState, served: PieceRequest, sample: Sample): void {
   const { bytes, from, pieces, requestedAt } = served;
   const { speed, usual } = down;
-  speed.add(sample, now);
+  speed.add(sample.bytes, now);
+  speed.judge(sample);
   if (isQuick(sample)) {
     // Most links are symmetric, so the node passes the run on as it is.
     up.speed.assume(sample.bytes);
-    if (!from.isSupernode) down.suppliedAt = now;
+    if (!from.isSupernode) from.swarm.suppliedAt = now;
   }
   from.credit.pathBytes = pathBytes(sample);
   from.failures = 0;

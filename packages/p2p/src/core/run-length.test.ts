@@ -8,13 +8,14 @@ const supernode = 0;
 const gbit = 125_000;
 
 /** An agent whose neighbours all have the blob. It lacks CPU time, so its rate shows nothing. */
-function downloader(neighbours: number, takesLongRuns = true) {
+function downloader(neighbours: number, { takesLongRuns = true, uploadRate = Infinity } = {}) {
   const mesh = createMesh({
     seed: 1,
     superSeeds: false,
     sendingMax: 16,
     neighboursAim: 24,
     measuresLinks: true,
+    uploadRate,
   });
   let now = 0;
   const step = (event: MeshEvent) => mesh.step(event, now);
@@ -45,7 +46,15 @@ function downloader(neighbours: number, takesLongRuns = true) {
     step({ type: "stored", swarm: 1, from: peer, piece, count, waitedMs });
     return count;
   };
-  return { mesh, receive, wait };
+  /** Adds a neighbour without pieces, and returns the length of the run that it is offered. */
+  const offeredTo = (peer: number): number => {
+    const empty = { have: new PieceSet(pieces), mayReceive: true, isSupernode: false };
+    const offer = step({ ...joined, ...empty, peer, takesRuns: true, takesLongRuns }).find(
+      (one) => one.type === "offer" && one.peer === peer,
+    );
+    return offer?.type === "offer" ? (offer.count ?? 1) : 0;
+  };
+  return { mesh, receive, wait, step, joined, offeredTo };
 }
 
 test("a fast link carries the longest runs, from new peers too and in a swarm of any size", () => {
@@ -60,7 +69,7 @@ test("a fast link carries the longest runs, from new peers too and in a swarm of
 });
 
 test("a run from an older peer stays within that peer's limit", () => {
-  const { receive } = downloader(3, false);
+  const { receive } = downloader(3, { takesLongRuns: false });
   assert.deepEqual(
     [1, 2, 3].map((peer) => receive(peer, 10 * gbit)),
     [16, 16, 16],
@@ -101,4 +110,23 @@ test("a node declines a supernode's second copies only while agents supply it qu
   assert.equal(receive(supernode, 10 * gbit), 0);
   wait(2_000);
   assert.notEqual(receive(supernode, 10 * gbit), 0);
+});
+
+test("a layer that no neighbour has comes from the supernode while agents supply another", () => {
+  const { receive, step, joined } = downloader(3);
+  step({ type: "open", swarm: 2, have: new PieceSet(pieces), pieceBytes });
+  step({ ...joined, swarm: 2, peer: supernode, isSupernode: true });
+  step({ ...joined, swarm: 2, peer: 1, isSupernode: false, have: new PieceSet(pieces) });
+  receive(1, 10 * gbit);
+  const actions = step({ type: "offer", swarm: 2, peer: supernode, piece: null });
+  assert.ok(actions.some(({ type }) => type === "take"));
+});
+
+test("a node passes on runs as long as it got them, unless its upload limit is too low", () => {
+  const lengths = [Infinity, 10e6].map((uploadRate) => {
+    const { receive, offeredTo } = downloader(3, { uploadRate });
+    for (const peer of [1, 2]) receive(peer, 10 * gbit);
+    return offeredTo(9);
+  });
+  assert.deepEqual(lengths, [64, 1]);
 });

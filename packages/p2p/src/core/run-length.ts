@@ -41,13 +41,15 @@ export function isQuick({ bytes, waitedMs = Infinity }: Sample): boolean {
 
 /** The speed of a node's link in one direction, over all swarms. */
 export class LinkSpeed {
+  readonly #burstBytesMax: number;
   #score: number;
   #burstBytes = 0;
   #bytes = 0;
   #at: Ms = 0;
 
-  /** A link that is measured counts as fast until its runs show otherwise. */
-  constructor(isMeasured: boolean) {
+  /** A link that is measured counts as fast until its runs show otherwise. `limit` is in bytes per second. */
+  constructor(isMeasured: boolean, limit?: number | null) {
+    this.#burstBytesMax = ((limit ?? Infinity) * runMs) / 1000;
     this.#score = isMeasured ? scores.first : 0;
   }
 
@@ -61,7 +63,7 @@ export class LinkSpeed {
 
   /** The size of a run that should be quick too. */
   get burstBytes(): number {
-    return this.isFast ? this.#burstBytes : 0;
+    return Math.min(this.#burstBytes, this.#burstBytesMax);
   }
 
   /** Tries runs of this size, unless the link is known to be slow. */
@@ -69,9 +71,13 @@ export class LinkSpeed {
     if (this.isFast) this.#burstBytes = Math.max(this.#burstBytes, burstBytes);
   }
 
-  add(sample: Sample, now: Ms): void {
-    this.#bytes = this.bytesPerMs(now) * periodMs + sample.bytes;
+  /** Counts delivered bytes towards the rate. */
+  add(bytes: number, now: Ms): void {
+    this.#bytes = this.bytesPerMs(now) * periodMs + bytes;
     this.#at = now;
+  }
+
+  judge(sample: Sample): void {
     const kind = isQuick(sample) ? "quick" : sample.waitedMs === undefined ? "unmeasured" : "slow";
     this.#score = Math.min(Math.max(this.#score + points[kind], -scores.max), scores.max);
     if (!this.isFast) this.#burstBytes = 0;

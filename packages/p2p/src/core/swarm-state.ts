@@ -148,6 +148,8 @@ export class SwarmState {
   readonly atSource = new Set<PieceIndex>();
   /** When the next `seek` action is due. */
   seekAt: Ms = 0;
+  /** When an agent last sent a quick run. */
+  suppliedAt: Ms = Number.NEGATIVE_INFINITY;
   /** When the last piece arrived, from any origin. */
   progressAt: Ms;
   readonly #byPeer = new Map<PeerNumber, Neighbour>();

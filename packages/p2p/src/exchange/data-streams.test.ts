@@ -21,6 +21,7 @@ import { featuresOf } from "../wire/features.ts";
 import { encodeGreeting } from "../wire/stream-messages.ts";
 import { createDialer } from "../wire/tls-link.ts";
 import { InboundStreams, streamIdleMs } from "./inbound-streams.ts";
+import { OutboundStreams, streamsMax } from "./outbound-streams.ts";
 import { Peer } from "./peer-session.ts";
 import { streamKeys } from "./stream-keys.ts";
 import { startTlsNode, type TlsNodeDeps } from "./testing/tls-node.ts";
@@ -334,3 +335,26 @@ test("streams take only the places that control links leave", built, async (cont
   streams.sweep();
   assert.equal(stream.isOpen, false);
 });
+
+test(
+  "at its limit, a sender refuses a stream or closes the one idle longest",
+  built,
+  async (context) => {
+    const { env, skipped, dialSupernode } = await startSwarm(context);
+    const { link } = await dialSupernode();
+    const streams = new OutboundStreams({
+      ...env,
+      clock: { ...env.clock, monotonic: () => skipped.ms },
+    });
+    const add = (number: number) => streams.get(new Peer(number, link), number);
+    for (let number = 0; number < streamsMax; number++) assert.ok(add(number));
+    assert.equal(add(streamsMax), null);
+    skipped.ms = 3_000;
+    const { mock } = context.mock.method(link, "send");
+    assert.ok(add(streamsMax));
+    assert.deepEqual(
+      mock.calls.flatMap((call) => call.arguments),
+      [{ type: "stream-closed", stream: 0, byReceiver: false }],
+    );
+  },
+);

@@ -8,7 +8,7 @@ import { type Env, errorMessage } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
 import { runBytesMax } from "../core/runs.ts";
 import { BufferPool } from "../transfer/buffer-pool.ts";
-import { DataStream } from "../transfer/data-stream.ts";
+import { DataStream, type Ending } from "../transfer/data-stream.ts";
 import { streamAddon, streamAllocator } from "../transfer/stream-addon.ts";
 import { StreamReceiver } from "../transfer/stream-receiver.ts";
 import { parseAddress } from "../wire/address.ts";
@@ -25,7 +25,8 @@ export const streamIdleMs = 30_000;
 /** Requests are waiting, and a firewall may drop the connection silently. This allows for one lost packet. */
 const dialMs = 1_500;
 const redialBackoff = { firstMs: 1_000, maxMs: 300_000 };
-const idle = "idle";
+/** A stream that was used within this time is not replaced, or each piece might need a handshake. */
+const recentMs = 5_000;
 
 export interface InboundStreamsDeps {
   readonly node: NodeId;
@@ -33,7 +34,7 @@ export interface InboundStreamsDeps {
   readonly controlLinks: () => number;
   readonly ban: (peer: Peer, reason: string) => void;
   /** The owner must cancel the pieces that the receiver expects. */
-  readonly onClosed: (receiver: StreamReceiver) => void;
+  readonly onClosed: (receiver: StreamReceiver, ending: Ending) => void;
 }
 
 export interface StreamNeed {
@@ -92,20 +93,27 @@ export class InboundStreams {
     return found?.peer === peer ? found.receiver : null;
   }
 
+  /** Handles the sender's `stream-closed`. A sender with many streams closes the idle ones. */
+  closed(peer: Peer, number: StreamNumber): void {
+    const receiver = this.find(peer, number);
+    if (receiver?.expectedBytes === 0 && receiver.stream.isOpen) receiver.stream.retire();
+    else receiver?.stream.close("the sender closed it");
+  }
+
   delivered(peer: Peer): void {
     this.#failures.delete(peer);
   }
 
   gone(gone: Peer): void {
     for (const { peer, receiver } of this.#streams.values())
-      if (peer === gone) receiver.stream.close(idle);
+      if (peer === gone) receiver.stream.retire();
   }
 
   sweep(): void {
     for (const { receiver } of this.#streams.values()) {
       const { expectedBytes, stream } = receiver;
       stream.sweep();
-      if (expectedBytes === 0 && stream.idleMs > streamIdleMs) stream.close(idle);
+      if (expectedBytes === 0 && stream.idleMs > streamIdleMs) stream.retire();
     }
     if (this.#streams.size > 0) this.#makeRoom(0);
     this.#buffers.sweep();
@@ -115,7 +123,9 @@ export class InboundStreams {
   #makeRoom(added: number): boolean {
     const places = dialedMax - this.#deps.controlLinks() - added;
     for (const { receiver } of this.#streams.values()) {
-      if (this.#streams.size > places && receiver.expectedBytes === 0) receiver.stream.close(idle);
+      const isUnused =
+        receiver.expectedBytes === 0 && (added === 0 || receiver.stream.idleMs > recentMs);
+      if (this.#streams.size > places && isUnused) receiver.stream.retire();
     }
     return this.#streams.size <= places;
   }
@@ -142,9 +152,9 @@ export class InboundStreams {
       setImmediate(() => socket.connecting && stream.close("the connection timed out"));
     });
     socket.once("close", () => timer.cancel());
-    const onClosed = (reason: string): void => {
+    const onClosed = (reason: string, ending: Ending): void => {
       socket.destroy();
-      this.#onClosed({ peer, receiver }, reason);
+      this.#onClosed({ peer, receiver }, reason, ending);
     };
     const stream = new DataStream(clock, { addon, number, key: keys.key, onClosed });
     const onViolation = (reason: string): void => {
@@ -159,12 +169,12 @@ export class InboundStreams {
     return receiver;
   }
 
-  #onClosed({ peer, receiver }: Inbound, reason: string): void {
+  #onClosed({ peer, receiver }: Inbound, reason: string, ending: Ending): void {
     const { clock, log } = this.#env;
     const { number } = receiver.stream;
     this.#streams.delete(number);
     peer.link.send({ type: "stream-closed", stream: number, byReceiver: true });
-    if (reason !== idle) {
+    if (ending !== "unneeded") {
       const count = this.#failures.get(peer)?.count ?? 0;
       this.#failures.set(peer, {
         count: count + 1,
@@ -175,6 +185,6 @@ export class InboundStreams {
         reason,
       });
     }
-    this.#deps.onClosed(receiver);
+    this.#deps.onClosed(receiver, ending);
   }
 }

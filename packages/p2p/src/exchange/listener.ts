@@ -54,7 +54,7 @@ export class Listener {
   #streamClosed(peer: Peer, { byReceiver, stream }: MessageOf<"stream-closed">): void {
     const { outbound, requests } = this.#deps;
     if (byReceiver) outbound.closed(peer, stream);
-    else requests.streams.find(peer, stream)?.stream.close("the sender closed it");
+    else requests.streams.closed(peer, stream);
   }
 
   #aboutSwarm(peer: Peer, message: SwarmMessage): void {

@@ -13,15 +13,20 @@ import { streamKeys } from "./stream-keys.ts";
 
 /** A new connection can overtake the message that closed an earlier one. */
 const perPeerMax = 2 * streamsPerPeerMax;
-/** Each handshake has a thread. Further connections are closed, and their nodes use the control link. */
-const handshakesMax = 256;
+/**
+ * The limit for all peers, which also bounds the threads. At it, the stream that has been idle longest gives
+ * way. If all were used within `recentMs`, the new one is refused, and its node uses the control link.
+ */
+export const streamsMax = 1024;
+const recentMs = 2_000;
 /** The receiver normally closes a stream first, because only it knows whether a request is on its way. */
 const idleMs = 2 * streamIdleMs;
 
 export class OutboundStreams {
   readonly #env: Env;
   readonly #byPeer = new Map<Peer, Map<StreamNumber, DataStream>>();
-  #handshakes = 0;
+  /** The least recently requested comes first. */
+  readonly #all = new Set<DataStream>();
 
   constructor(env: Env) {
     this.#env = env;
@@ -31,15 +36,9 @@ export class OutboundStreams {
   accept(peer: Peer, socket: Socket, { stream: number, token }: StreamGreeting): void {
     const keys = streamKeys(peer.link, peer.link.node, number);
     const isValid = keys !== null && timingSafeEqual(keys.token, token);
-    const stream = isValid && this.#handshakes < handshakesMax ? this.get(peer, number) : null;
-    if (stream === null) {
-      socket.destroy();
-      return;
-    }
-    this.#handshakes += 1;
-    void stream.connect(socket, new Uint8Array(0)).then(() => {
-      this.#handshakes -= 1;
-    });
+    const stream = isValid ? this.get(peer, number) : null;
+    if (stream === null) socket.destroy();
+    else void stream.connect(socket, new Uint8Array(0));
   }
 
   /** A request can overtake its stream's connection, so either creates the stream. Null at the limit. */
@@ -47,18 +46,25 @@ export class OutboundStreams {
     const { link } = peer;
     const streams = this.#byPeer.get(peer) ?? new Map<StreamNumber, DataStream>();
     const known = streams.get(number);
-    if (known !== undefined) return known;
+    if (known !== undefined) {
+      this.#all.delete(known);
+      this.#all.add(known);
+      return known;
+    }
     const addon = streamAddon();
     const keys = streamKeys(link, link.node, number);
-    if (addon === null || keys === null || streams.size >= perPeerMax) return null;
+    if (addon === null || keys === null || streams.size >= perPeerMax || !this.#makeRoom())
+      return null;
     const onClosed = (reason: string): void => {
       streams.delete(number);
+      this.#all.delete(stream);
       if (streams.size === 0) this.#byPeer.delete(peer);
       link.send({ type: "stream-closed", stream: number, byReceiver: false });
       this.#env.log.debug("a data stream closed", { address: link.address, reason });
     };
     const stream = new DataStream(this.#env.clock, { addon, number, key: keys.key, onClosed });
     this.#byPeer.set(peer, streams.set(number, stream));
+    this.#all.add(stream);
     return stream;
   }
 
@@ -72,11 +78,17 @@ export class OutboundStreams {
   }
 
   sweep(): void {
-    for (const streams of this.#byPeer.values()) {
-      for (const stream of streams.values()) {
-        stream.sweep();
-        if (stream.idleMs > idleMs) stream.close("idle");
-      }
+    for (const stream of this.#all) {
+      stream.sweep();
+      if (stream.idleMs > idleMs) stream.retire();
     }
+  }
+
+  #makeRoom(): boolean {
+    for (const stream of this.#all) {
+      if (this.#all.size < streamsMax) break;
+      if (stream.idleMs > recentMs) stream.retire();
+    }
+    return this.#all.size < streamsMax;
   }
 }

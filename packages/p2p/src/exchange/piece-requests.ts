@@ -73,7 +73,7 @@ export class PieceRequests {
     });
     this.streams = new InboundStreams(env, {
       ...deps,
-      onClosed: (receiver) => this.#abortAll(receiver),
+      onClosed: (receiver, ending) => this.#abortAll(receiver, ending === "never-opened"),
     });
   }
 
@@ -206,7 +206,7 @@ export class PieceRequests {
   }
 
   /** Makes the mesh request again what a closed data stream has not delivered. */
-  #abortAll(receiver: Receiver): void {
+  #abortAll(receiver: Receiver, isBlameless: boolean): void {
     for (const { session, expected } of [...this.#open].filter(
       (run) => run.receiver === receiver,
     )) {
@@ -214,7 +214,13 @@ export class PieceRequests {
       for (const piece of expected.keys()) {
         peer.link.send({ type: "cancel", channel: swarm.number, piece });
         this.cancel(session, [piece]);
-        this.#deps.dispatch({ type: "abort", swarm: swarm.number, peer: peer.number, piece });
+        this.#deps.dispatch({
+          type: "abort",
+          swarm: swarm.number,
+          peer: peer.number,
+          piece,
+          isBlameless,
+        });
       }
     }
   }

@@ -76,7 +76,7 @@ export class Uploads {
     }
   }
 
-  /** Stops immediately. Data not yet passed to the link is not sent. */
+  /** A link sends no further frame. A data stream completes what it has announced. */
   stop({ uploads }: PeerSession, piece: PieceIndex): void {
     const upload = uploads.get(piece);
     if (upload !== undefined) upload.stopped = true;

@@ -2,8 +2,11 @@
 
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
+import { errorMessage } from "@sampan/env";
 
 let loaded: unknown;
+/** Why the addon is missing, once `transferAddon` has returned null. */
+export let loadFailure = "SAMPAN_TRANSFER_ADDON is off";
 
 /**
  * Returns null if the addon is switched off, was not built, or was built for another system. Each caller
@@ -19,7 +22,8 @@ function load(named: string | undefined): unknown {
   const built = new URL("../../build/sampan_transfer.node", import.meta.url);
   try {
     return createRequire(built)(named || fileURLToPath(built));
-  } catch {
+  } catch (error) {
+    loadFailure = errorMessage(error).replace(/\n.*/s, "");
     return null;
   }
 }

@@ -12,12 +12,14 @@ export const connectMs = 10_000;
 /** A transfer that was cancelled gets this long to end, so that the stream can be used again. */
 export const drainMs = 5_000;
 
+export type Ending = "unneeded" | "never-opened" | "failed";
+
 export interface DataStreamDeps {
   readonly addon: StreamAddon;
   readonly number: StreamNumber;
   readonly key: Uint8Array;
   /** Called once. */
-  readonly onClosed: (reason: string) => void;
+  readonly onClosed: (reason: string, ending: Ending) => void;
 }
 
 export interface StreamTransfer {
@@ -119,12 +121,21 @@ export class DataStream {
     else if (this.idleMs > drainMs) this.close("a cancelled transfer has stalled");
   }
 
+  /** Closes a stream that has not failed. */
+  retire(): void {
+    this.#end("it is no longer needed", "unneeded");
+  }
+
   close(reason: string): void {
+    this.#end(reason, this.isOpen ? "failed" : "never-opened");
+  }
+
+  #end(reason: string, ending: Ending): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
     if (this.#native !== null) this.#deps.addon.closeStream(this.#native);
     this.#startQueue();
-    this.#deps.onClosed(reason);
+    this.#deps.onClosed(reason, ending);
   }
 
   async #call<Value>(

@@ -118,7 +118,7 @@ test(
     ]) {
       const { socket, connected } = await open(context, "sender");
       void nodeReceiver(socket, options);
-      await assert.rejects(connected, /handshake|closed/);
+      await assert.rejects(connected, /handshake|cannot receive/);
     }
   },
 );
@@ -136,7 +136,7 @@ test("misuse throws, and closing ends an operation that is waiting", built, asyn
   assert.throws(() => addon.openStream(0, greeting), /a key/);
   const waiting = addon.receive(stream, into, nothing, 0);
   addon.closeStream(stream);
-  await assert.rejects(waiting, /closed/);
+  await assert.rejects(waiting, /cannot receive/);
   assert.throws(() => addon.send(stream, into), /closed/);
 });
 

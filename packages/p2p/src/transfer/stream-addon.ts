@@ -1,6 +1,7 @@
 // The functions of native/streams.c.
 
-import { transferAddon } from "./addon.ts";
+import type { Log } from "@sampan/env";
+import { loadFailure, transferAddon } from "./addon.ts";
 import type { Allocator } from "./buffer-pool.ts";
 
 export type NativeStream = { readonly brand: "NativeStream" };
@@ -21,8 +22,8 @@ export interface StreamAddon {
   sendFile(stream: NativeStream, file: number, position: number, bytes: number): Promise<unknown>;
   /**
    * Fills `into`, and `hashes` with the SHA-256 of each piece unless `pieceBytes` is 0. Resolves with the
-   * milliseconds spent waiting for the network. They leave out the longest wait, which is usually for the
-   * sender's disk or CPU: a slow link causes many.
+   * milliseconds spent waiting for the network. They leave out up to 50 of the longest wait, which is
+   * usually for the sender's disk or CPU: a slow link causes many.
    */
   receive(
     stream: NativeStream,
@@ -39,9 +40,13 @@ export function streamAddon(): StreamAddon | null {
   return transferAddon<StreamAddon>();
 }
 
-/** Returns true if this node may announce the feature `data-streams`. */
-export function hasDataStreams(): boolean {
-  return streamAddon() !== null;
+/** Returns true if this node may announce the feature `data-streams`, and otherwise logs why not. */
+export function hasDataStreams(log?: Log): boolean {
+  if (streamAddon() !== null) return true;
+  log?.info("the transfer addon is not loaded, so one core limits P2P transfers", {
+    reason: loadFailure,
+  });
+  return false;
 }
 
 /**

@@ -1,6 +1,7 @@
 // Receives pieces on a data stream. A thread of the addon decrypts a whole run into a reused buffer and
 // hashes its pieces, so the main thread only passes references on. This is a hot path.
 
+import { errorMessage } from "@sampan/env";
 import { pieceBytesMax, pieceHashBytes } from "@sampan/oci/model";
 import { threadHasher } from "../hashing/thread-hasher.ts";
 import { type Codec, codecs } from "../wire/features.ts";
@@ -54,13 +55,14 @@ export class StreamReceiver implements Receiver {
     else if (bufferBytes === undefined || !isValid(header, codec, requests)) {
       onViolation(`sent piece ${header.piece} with an invalid size or codec`);
     } else {
-      void this.stream.enqueue({
+      const received = this.stream.enqueue({
         run: () =>
           codec === null
             ? this.#receivePlain(header, requests, bufferBytes)
             : this.#receiveCompressed(header, requests[0], codec),
         isCancelled: () => !requests.some((request) => this.#expected.has(request)),
       });
+      received.catch((error: unknown) => this.stream.close(errorMessage(error)));
     }
   }
 

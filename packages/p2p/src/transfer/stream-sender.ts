@@ -10,7 +10,7 @@ import { BlockReader } from "./block-reader.ts";
 import type { DataStream } from "./data-stream.ts";
 import { type SenderDeps, stopPollMs, type Upload } from "./sender.ts";
 
-/** Under a rate limit, one call sends what the limit allows in this time, which keeps the rate smooth. */
+/** Under a rate limit, one call sends what the limit allows in this time, but at least 64 KiB. */
 const sliceMs = 10;
 const sampleBytes = 64 * 1024;
 

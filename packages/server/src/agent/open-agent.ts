@@ -109,7 +109,7 @@ export async function openAgent(
   let address = "";
   const identity = () => member.identity();
   const zone = config.zone ?? "";
-  const features = featuresOf({ ...config, hasDataStreams: hasDataStreams() }).filter(
+  const features = featuresOf({ ...config, hasDataStreams: hasDataStreams(env.log) }).filter(
     (name) => name !== "preheat" || parts.acceptsPreheat,
   );
   const introduction = (): Introduction => ({ name: hostname(), address, zone, features });
@@ -137,13 +137,14 @@ export async function openAgent(
       mountKey: parts.mountKey,
       exchange: (owner) => {
         const seed = env.random.int(2 ** 32);
-        const measuresLinks = hasDataStreams() && config.downloadLimit === null;
+        const measuresLinks = features.includes("data-streams") && config.downloadLimit === null;
         const mesh = createMesh({
           seed,
           superSeeds: false,
           sendingMax,
           neighboursAim,
           measuresLinks,
+          uploadRate: config.uploadLimit,
         });
         const deps = { ...owner, node, mesh, dialer, verifier, signer: null };
         const { downloadLimit, uploadLimit } = config;

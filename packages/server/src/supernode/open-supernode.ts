@@ -113,7 +113,7 @@ export async function openSupernode(
 
   let address = "";
   const identity = () => cluster.identity();
-  const features = featuresOf({ ...config, hasDataStreams: hasDataStreams() });
+  const features = featuresOf({ ...config, hasDataStreams: hasDataStreams(env.log) });
   const introduction = (): Introduction => ({ name: hostname(), address, zone: "", features });
   const { signer, verifier } = cluster;
   const { grants } = privateContent;

@@ -50,6 +50,7 @@ export async function startTlsNode(env: Env, deps: TlsNodeDeps): Promise<TlsNode
     superSeeds: signer !== null,
     sendingMax: 64,
     neighboursAim: 24,
+    measuresLinks: signer === null && features.includes("data-streams"),
   });
   const exchange = createExchange(
     env,
