@@ -24,6 +24,8 @@ export interface CheckedRecords extends Records {
 type Ask<Wanted, Value> = (wanted: Wanted) => Promise<Result<Value, Refusal>>;
 
 const lateMs = 15_000;
+/** A suspension may be wrong, so it only keeps a record from standing in for the registry's answer. */
+const anyRecord = { evenSuspended: true };
 
 /** Returns the answer, or the result of `recall` if the registry is down and that is not null. */
 export async function orDuringOutage<Value>(
@@ -98,7 +100,7 @@ export function recordedManifest(
     else await recordRefusal(records, wanted, answer.error, askedMs);
     return answer;
   };
-  const isPublic = (): boolean => publicContent.findManifest(request) !== null;
+  const isPublic = (): boolean => publicContent.findManifest(request, anyRecord) !== null;
   return orWithoutToken(request, isPublic, (wanted) =>
     orWhenLate<FoundManifest>(publicContent.clock, record(wanted), async () => {
       const known =
@@ -132,7 +134,7 @@ export function recordedBlob<Value extends Pick<BlobFacts, "bytes"> & Partial<Bl
     return answer;
   };
   const usable = (known: PublicRecord | null | undefined) => (known ? recall(known) : null);
-  const isPublic = (): boolean => publicContent.findBlob(request) !== null;
+  const isPublic = (): boolean => publicContent.findBlob(request, anyRecord) !== null;
   return orWithoutToken(request, isPublic, (wanted) =>
     orWhenLate(publicContent.clock, record(wanted), async () => {
       return (
@@ -164,7 +166,7 @@ export function withProofs(source: Source, { privateContent, publicContent }: Re
   return {
     ...source,
     hasProved: (wanted) =>
-      publicContent.findBlob(wanted)?.proved === true ||
+      publicContent.findBlob(wanted, anyRecord)?.proved === true ||
       privateContent?.authorizedBlob(wanted)?.proved === true,
     markProved: (wanted) => {
       publicContent.markProved(wanted);
@@ -199,7 +201,8 @@ export function withPublicContent(
     read: async (wanted, range, signal) => {
       const { start, end } = range;
       const content =
-        publicContent.findBlob(wanted)?.content ?? privateContent?.authorizedBlob(wanted)?.content;
+        publicContent.findBlob(wanted, anyRecord)?.content ??
+        privateContent?.authorizedBlob(wanted)?.content;
       if (content && end <= content.length) return ok(once(content.subarray(start, end)));
       const read = await source.read(wanted, range, signal);
       const isSmall = start === 0 && end <= inlineBytesMax;

@@ -122,13 +122,13 @@ export class PublicContent {
     if (known?.proved === false) this.#put({ ...known, proved: true });
   }
 
-  findBlob(wanted: BlobRequest): PublicRecord | null {
+  findBlob(wanted: BlobRequest, { evenSuspended = false } = {}): PublicRecord | null {
     if (this.#hidden.has(canonicalName(wanted))) return null;
     const found = this.#unexpired(this.#get(wanted, "blob", wanted.digest), this.#options.maxAgeMs);
-    return found?.isSuspended ? null : found;
+    return found?.isSuspended && !evenSuspended ? null : found;
   }
 
-  findManifest(wanted: ManifestRequest): FoundManifest | null {
+  findManifest(wanted: ManifestRequest, { evenSuspended = false } = {}): FoundManifest | null {
     if (this.#hidden.has(canonicalName(wanted))) return null;
     const { maxAgeMs, tagMaxAgeMs } = this.#options;
     let { reference } = wanted;
@@ -139,8 +139,8 @@ export class PublicContent {
       reference = tag.digest;
     }
     const found = this.#unexpired(this.#get(wanted, "manifest", reference), maxAgeMs);
-    if (found === null || found.isSuspended || (found.content === null && !wanted.head))
-      return null;
+    if (found === null || (found.isSuspended && !evenSuspended)) return null;
+    if (found.content === null && !wanted.head) return null;
     const { bytes, content, digest, mediaType } = found;
     return { bytes, digest, mediaType, content: wanted.head ? null : content };
   }

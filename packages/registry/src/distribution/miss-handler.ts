@@ -38,9 +38,10 @@ async function handleDeleted(
     // Running containers keep their layers.
     if (route.handle === getBlob && isRangeRead(call)) return getBlob(context, call);
     // To a client, a 404 for referrers means that the registry lacks that API.
-    return route.handle === getReferrers
-      ? jsonReply(200, JSON.stringify(indexOf([])), [], mediaTypes.ociIndex)
-      : failureReply("name-unknown", { detail: { name: repository } });
+    if (route.handle === getReferrers)
+      return jsonReply(200, JSON.stringify(indexOf([])), [], mediaTypes.ociIndex);
+    const reply = failureReply("name-unknown", { detail: { name: repository } });
+    return isProbe(call.request) ? withProbeMiss(reply, "absent") : reply;
   }
   return afterDeletion(context, repository, () => handle(context, route, call));
 }

@@ -69,10 +69,12 @@ async function createScene(cluster: VirtualCluster, clock: Clock) {
       await clock.sleep(5_000);
     },
     /** Returns a function that ends the refusals, and any outage. */
-    refuse(repositories: readonly string[], refusal: Refusal): () => void {
+    refuse(repositories: readonly string[], refusal: Refusal, toGet = refusal): () => void {
       const { manifest } = source;
       source.manifest = async (wanted, signal) =>
-        repositories.includes(wanted.repository) ? err(refusal) : manifest(wanted, signal);
+        repositories.includes(wanted.repository)
+          ? err(wanted.head ? refusal : toGet)
+          : manifest(wanted, signal);
       return () => {
         source.manifest = manifest;
       };
@@ -263,7 +265,6 @@ const team = names.slice(0, 3);
 const misses: readonly (readonly [string, readonly string[], Refusal, readonly string[]])[] = [
   ["a blocked project", team, blocked, ["open/a"]],
   ["a deleted image", ["team/a"], notFound, names.slice(1)],
-  ["a bare 404", ["team/a"], sourceFailure("unconfirmed", 404, ""), names.slice(1)],
   ["an emptied project of Sampan", team, { ...notFound, miss: "absent" }, ["open/a"]],
   ["a proxy cache without its upstream", team, notFound, names],
   ["a miss of Sampan's proxy cache", ["team/a"], { ...notFound, miss: "upstream-failed" }, names],
@@ -283,6 +284,33 @@ for (const [name, repositories, refusal, served] of misses) {
     },
   );
 }
+
+for (const toGet of [notFound, sourceFailure("outage", 404, "a proxy's error page")]) {
+  const isGone = toGet === notFound;
+  scenario(
+    `a bare 404 ${isGone ? "counts if a" : "does not count if no"} GET confirms it`,
+    async (scene) => {
+      scene.refuse(["team/a"], sourceFailure("unconfirmed", 404, ""), toGet);
+      await scene.clock.sleep(11 * minuteMs);
+      if (isGone) deepEqual(await scene.servedInOutage(), names.slice(1));
+      else ok(await isServed(scene.a, "team/a"));
+    },
+  );
+}
+
+scenario(
+  "a suspended image that is back is served at once, even with an expired token",
+  async (scene) => {
+    const { manifest } = scene.source;
+    scene.refuse(["team/a"], notFound);
+    await scene.clock.sleep(11 * minuteMs);
+    scene.source.manifest = async (wanted, signal) =>
+      wanted.credential === ""
+        ? manifest(wanted, signal)
+        : err(sourceFailure("denied", 401, "expired"));
+    ok(await isServed(scene.a, "team/a", { authorization: "Bearer expired" }));
+  },
+);
 
 for (const refusal of [notFound, blocked]) {
   scenario(

@@ -8,7 +8,9 @@
 // suspects, and each is probed in turn.
 //
 // A 404 may mean that the image is deleted, but a proxy cache also sends it while its upstream is down. A
-// Sampan registry says which. Any other must serve another image of the project, or keep it up for a day.
+// Sampan registry says which. With any other, the 404 counts if the registry serves another image of the
+// project (a witness), or has answered 404 for a day. A proxy cache may have the witness cached, so a GET must
+// also show that the registry itself refuses the image, in which case a pull would fail anyway.
 
 import { type Env, errorMessage } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
@@ -64,7 +66,7 @@ interface Watched extends ImageName {
   isGone: boolean;
 }
 
-type Outcome = "served" | "not-denied" | "failed" | "rate-limited";
+type Outcome = "served" | "not-denied" | "failed" | "rate-limited" | "denied";
 
 export interface PublicProbesDeps {
   readonly source: Pick<Source, "manifest">;
@@ -210,28 +212,42 @@ export class PublicProbes {
   async #probeAll(host: string, queue: Watched[]): Promise<void> {
     if (this.#queues.size >= busyRegistriesMax) return;
     this.#queues.set(host, queue);
-    const count = (): number => this.#probesInRound.get(host) ?? 0;
     for (let watched = queue.shift(); watched !== undefined; watched = queue.shift()) {
       if (!this.#watched.has(imageKey(watched))) continue;
       if (this.#failed.has(host)) {
         if (this.#isDoubtful(watched)) this.#closeUnchecked(watched);
         continue;
       }
-      if (count() >= probesPerRoundMax) break;
-      const isDenied = (await this.#check(watched)) === "denied";
-      this.#probesInRound.set(host, count() + (isDenied ? denialWeight : 1));
+      if (!this.#mayProbe(host)) break;
+      this.#count(host, await this.#check(watched));
     }
     this.#queues.delete(host);
   }
 
-  async #check(watched: Watched): Promise<Outcome | "denied"> {
-    const isDoubtful = this.#isDoubtful(watched);
-    const result = await this.#probe(watched);
+  #mayProbe(host: string): boolean {
+    return (this.#probesInRound.get(host) ?? 0) < probesPerRoundMax;
+  }
+
+  #count(host: string, result: Refusal | Outcome): void {
+    const weight = result === "denied" ? denialWeight : 1;
+    this.#probesInRound.set(host, (this.#probesInRound.get(host) ?? 0) + weight);
+  }
+
+  async #check(watched: Watched): Promise<Outcome> {
+    const miss = await this.#ask(watched);
+    if (typeof miss === "string") return miss;
     watched.isSuspect = false;
-    if (typeof result === "object" && !isDenial(result)) {
-      await this.#takeMiss(watched, result);
-      return "not-denied";
-    }
+    const result = isCertain(miss) || watched.isGone ? miss : await this.#confirm(watched, miss);
+    if (typeof result === "object") this.#takeGone(watched, result);
+    return result === "rate-limited" ? result : "not-denied";
+  }
+
+  /** Probes the image, and acts on any answer but a miss, which it returns. */
+  async #ask(watched: Watched, { head = true } = {}): Promise<Refusal | Outcome> {
+    const isDoubtful = this.#isDoubtful(watched);
+    const result = await this.#probe(watched, head);
+    if (typeof result === "object" && !isDenial(result)) return result;
+    watched.isSuspect = false;
     if (typeof result === "object") {
       this.#takeDenial(watched, result);
       return "denied";
@@ -242,29 +258,41 @@ export class PublicProbes {
     return result;
   }
 
-  async #takeMiss(watched: Watched, refusal: Refusal): Promise<void> {
-    const isCertain = isBlock(refusal) || refusal.miss === "absent";
+  /** Returns a refusal if the 404 counts as a deletion. */
+  async #confirm(watched: Watched, miss: Refusal): Promise<Refusal | Outcome> {
     const now = this.#env.clock.monotonic();
-    const isLasting = now - (watched.missingSince ?? now) >= missingMsMax;
-    if (!(isCertain || isLasting || watched.isGone || (await this.#hasWitness(watched)))) return;
+    if (now - (watched.missingSince ?? now) < missingMsMax) {
+      const witness = await this.#askWitnesses(watched);
+      if (witness !== "served") return witness;
+    }
+    const result = watched.isBlob ? miss : await this.#ask(watched, { head: false });
+    if (!watched.isBlob) this.#count(watched.host, result);
+    return typeof result === "object" && isUnconfirmed(result) ? "not-denied" : result;
+  }
+
+  #takeGone(watched: Watched, refusal: Refusal): void {
     // A client may have pulled the image meanwhile.
     if (watched.missingSince === null) return;
     watched.isGone = true;
-    this.#deps.onGone(watched, isCertain);
+    this.#deps.onGone(watched, isCertain(refusal));
   }
 
-  /** Returns true if the registry serves another image of the project now. */
-  async #hasWitness({ name, project }: Watched): Promise<boolean> {
+  /** Returns `served` if the registry serves another image of the project now. */
+  async #askWitnesses({ host, name, project }: Watched): Promise<Outcome> {
     const others = this.#all().filter(
       (each) => each.project === project && !each.isBlob && each.missingSince === null,
     );
     // A whole repository may have been deleted.
     others.sort((a, b) => Number(a.name === name) - Number(b.name === name));
     for (const other of others.slice(0, witnessesMax)) {
-      const result = await this.#probe(other);
-      if (result === "served" || result === "rate-limited") return result === "served";
+      if (!this.#mayProbe(host)) break;
+      if (!this.#watched.has(imageKey(other))) continue;
+      const result = await this.#ask(other);
+      this.#count(host, result);
+      if (result === "served" || result === "failed" || result === "rate-limited") return result;
+      if (typeof result === "object" && isCertain(result)) this.#takeGone(other, result);
     }
-    return false;
+    return "not-denied";
   }
 
   /** The whole repository may have closed, and the outage must not keep it public. */
@@ -293,13 +321,13 @@ export class PublicProbes {
   }
 
   /** Returns a refusal only if the registry has denied access, or may have deleted or blocked the image. */
-  async #probe(watched: Watched): Promise<Refusal | Outcome> {
+  async #probe(watched: Watched, head: boolean): Promise<Refusal | Outcome> {
     const { host, name, project, registry } = watched;
     watched.askedAt = this.#env.clock.monotonic();
     watched.probedAt = watched.askedAt;
     for (const key of [project, name]) this.#turns.set(key, watched.askedAt);
     try {
-      const answer = await this.#deps.source.manifest(probeOf(watched), this.#stopped);
+      const answer = await this.#deps.source.manifest({ ...probeOf(watched), head }, this.#stopped);
       if (answer.ok) {
         this.#deniedAt.delete(name);
         this.#failed.delete(host);
@@ -322,6 +350,10 @@ export class PublicProbes {
     }
     return "failed";
   }
+}
+
+function isCertain(refusal: Refusal): boolean {
+  return isBlock(refusal) || refusal.miss === "absent";
 }
 
 function markServed(watched: Watched): void {

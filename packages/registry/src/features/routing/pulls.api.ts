@@ -4,7 +4,13 @@
 // A client requests its token for the name that it knows, and without `ns`. The token must have that name
 // in its scope, and its account must be allowed to pull from the real repository.
 
-import { parseReference, parseTag, type RepositoryName, uncountedHeader } from "@sampan/oci/model";
+import {
+  parseReference,
+  parseTag,
+  probeHeader,
+  type RepositoryName,
+  uncountedHeader,
+} from "@sampan/oci/model";
 import { insufficientAccess } from "../../auth/failure.ts";
 import { grants, isAnonymous } from "../../auth/identity.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
@@ -22,8 +28,8 @@ import { getBlob } from "../../distribution/endpoints/blobs.ts";
 import { getPieceHashes } from "../../distribution/endpoints/piece-hashes.ts";
 import { getReferrers } from "../../distribution/endpoints/referrers.ts";
 import { getTags } from "../../distribution/endpoints/tags.ts";
-import { dispatch } from "../../distribution/miss-handler.ts";
-import { failureReply, type Reply } from "../../distribution/reply.ts";
+import { dispatch, withProbeMiss } from "../../distribution/miss-handler.ts";
+import { failureReply, type Reply, replyHeader } from "../../distribution/reply.ts";
 import { type Call, headerOf } from "../../distribution/request.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
@@ -106,32 +112,42 @@ export function throughVirtual(members: readonly Member[]): Resolution {
             ),
           )
         : await firstFound(context, route, calls, members);
-      if (reply !== null) return reply;
+      if (reply !== null && !Array.isArray(reply)) return reply;
       // The response does not show whether a member that the caller cannot read has the name.
       return allowed.length < candidates.length && needsLogin(call)
         ? refusal(call)
-        : notFound(route, call, await whyNoCopyIn(context, calls));
+        : withMarkOf(reply ?? [], notFound(route, call, await whyNoCopyIn(context, calls)));
     },
   };
 }
 
-/** Returns null if every source returns 404. A refusal by a pull policy is final. */
+/** Passes on what the members have told a probe, so that an upstream's outage does not look like a deletion. */
+function withMarkOf(misses: readonly Reply[], reply: Reply): Reply {
+  const marks = misses.map((miss) => replyHeader(miss, probeHeader));
+  if (marks.includes("upstream-failed")) return withProbeMiss(reply, "upstream-failed");
+  const isAbsent = marks.length > 0 && marks.every((mark) => mark === "absent");
+  return isAbsent ? withProbeMiss(reply, "absent") : reply;
+}
+
+/** Returns all the responses if every source misses. A refusal by a pull policy is final. */
 async function firstFound(
   context: DistributionContext,
   route: RepositoryRoute,
   calls: readonly Call[],
   members: readonly Member[],
-): Promise<Reply | null> {
+): Promise<Reply | Reply[]> {
   const stored =
     calls.length > 1 ? await filter(calls, (call) => isStored(context, route, call)) : [];
   // A digest names the same content everywhere, so a stored copy saves the requests to upstreams.
   const isDigest = calls[0]?.argument.includes(":");
+  const misses: Reply[] = [];
   let outage: Reply | null = null;
   for (const call of isDigest ? new Set([...stored, ...calls]) : calls) {
     // An outage of one upstream must not let a later one introduce a tag.
     if (outage !== null && !isDigest && !stored.includes(call)) continue;
     if (await isCopyOfHiddenTag(context, call, calls)) continue;
     const reply = await dispatch(context, route, call);
+    misses.push(reply);
     if (reply.upstreamFailure === undefined) {
       if (reply.status === 404 && reply.reason === undefined) continue;
       return reply;
@@ -142,7 +158,7 @@ async function firstFound(
     // Many registries refuse an unknown name, so only the health check reveals an expired login.
     if (reply.upstreamFailure === "outage" || !member?.upstream?.isHealthy) outage ??= reply;
   }
-  return outage;
+  return outage ?? misses;
 }
 
 /** `TAG-esgz` must not come from a later member than `TAG` does, or it would be another image. */

@@ -311,7 +311,7 @@ test("a probe finds an image that is not cached, and none of a private member", 
 });
 
 test("the 404 to a probe says whether the image is absent or its upstream has failed", async (context) => {
-  const { api, push, send, token, upstream } = await open(context);
+  const { api, create, push, send, token, upstream } = await open(context);
   await push("corp/team/own", inside);
   await api(200, "PUT", "/projects/corp", { public: true });
   const missOf = async (name: string) => {
@@ -320,10 +320,15 @@ test("the 404 to a probe says whether the image is absent or its upstream has fa
     equal(reply.status, 404);
     return reply.headers[probeHeader];
   };
+  await create("all", { virtual_members: ["corp", "hub"], public: true });
+  await create("local", { virtual_members: ["corp"], public: true });
   equal(await missOf("corp/team/own"), "absent");
+  equal(await missOf("local/team/own"), "absent");
+  equal(await missOf("all/team/app"), undefined);
   equal(await missOf("hub/team/app"), undefined);
   upstream.intercept = (_, response) => Boolean(response.writeHead(500).end());
   equal(await missOf("hub/team/app"), "upstream-failed");
+  equal(await missOf("all/team/app"), "upstream-failed");
 });
 
 test("a virtual project refuses rules that would have no effect, and says why", async (context) => {
