@@ -10,6 +10,7 @@ import type { OutboundStreams } from "./outbound-streams.ts";
 import { type Claim, type Peer, type PeerSession, plainDelivery } from "./peer-session.ts";
 import type { Peers } from "./peers.ts";
 import type { PieceRequests } from "./piece-requests.ts";
+import { noteProgress } from "./sent-pieces.ts";
 
 export interface ListenerDeps extends Pick<ExchangeDeps, "word" | "others"> {
   readonly dispatch: (event: MeshEvent) => void;
@@ -102,6 +103,7 @@ export class Listener {
   ): void {
     const swarm = this.#deps.peers.swarmOf(session);
     const about = { swarm: swarm.number, peer: session.peer.number };
+    if (message.type === "progress") noteProgress(session, message);
     switch (message.type) {
       case "offer":
       case "offer-run": {

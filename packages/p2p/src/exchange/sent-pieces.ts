@@ -2,10 +2,12 @@
 //
 // No message reports a wrong piece. An agent of any release that gets one from a supernode leaves its
 // swarms, and enters them again soon after. The supernode therefore hashes what it has sent to an agent that
-// leaves, unless the agent has announced it. No agent can make it hash more than it sends.
+// leaves, unless the agent has announced it or reported the whole blob.
+// No agent can make it hash more than it sends.
 
 import { PieceSet, type SwarmNumber } from "../core/index.ts";
 import type { HeldBlob } from "../pieces/piece-store.ts";
+import type { MessageOf } from "../wire/messages.ts";
 import type { PeerSession, TransferHost } from "./peer-session.ts";
 
 interface SendingSwarm extends Pick<TransferHost, "keepOpen"> {
@@ -13,6 +15,15 @@ interface SendingSwarm extends Pick<TransferHost, "keepOpen"> {
   readonly held: HeldBlob;
   readonly sessions: ReadonlyMap<unknown, PeerSession>;
   leave(): void;
+}
+
+/**
+ * In a large swarm, members announce nothing to a complete supernode. Their progress counts only the pieces
+ * that they have accepted, so a member that reports the whole blob has no wrong piece to leave over.
+ */
+export function noteProgress({ sent, swarm }: PeerSession, progress: MessageOf<"progress">): void {
+  if (progress.fromPeers + progress.fromSupernode + progress.fromSource < swarm.held.bytes) return;
+  for (const piece of [...sent]) sent.delete(piece);
 }
 
 /** If the blob is damaged, this ends its downloads and leaves the swarm. Never rejects. */
