@@ -15,7 +15,8 @@ import {
   pieceRange,
 } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "../core/index.ts";
-import { type Hasher, hashPieces, markAt, readFully } from "../hashing/hasher.ts";
+import { runsOf } from "../core/runs.ts";
+import { type Hasher, hashPieces, markAt, piecesPerCall, readFully } from "../hashing/hasher.ts";
 import { threadHasher } from "../hashing/thread-hasher.ts";
 import { DigestCheck } from "./digest-check.ts";
 import type { DataFile, HeldBlob } from "./piece-store.ts";
@@ -32,6 +33,8 @@ export interface BlobFileDeps {
   onHashed(hashes: Uint8Array): Promise<void>;
   /** The file is unreadable, or does not match its digest or its list. */
   onDamaged(): Promise<void>;
+  /** See `HeldBlob`. */
+  isStale(): Promise<boolean>;
 }
 
 export class BlobFile implements HeldBlob {
@@ -47,10 +50,14 @@ export class BlobFile implements HeldBlob {
   readonly #hashes: Uint8Array;
   /** Null if the registry had a list. */
   readonly #digestCheck: DigestCheck | null = null;
-  /** The file's status time at the start. Null after a failed read, when members may supply pieces. */
+  /**
+   * The file's ctime when it was opened. A failed read sets it to null, which counts as a change: members
+   * may then supply pieces, whose hashes say nothing about the file.
+   */
   #changedMs: number | null;
   #proof: Promise<boolean> | null = null;
   #report: Promise<void> | null = null;
+  #staleCheck: Promise<boolean> | null = null;
   /** The digest's latest use of the descriptor, which the file handle does not know of. */
   #scan: Promise<unknown> = Promise.resolve();
   #isReleased = false;
@@ -112,6 +119,13 @@ export class BlobFile implements HeldBlob {
     return isIntact || (await this.#reportDamage());
   }
 
+  isStale(): Promise<boolean> {
+    this.#staleCheck ??= this.#deps.isStale().finally(() => {
+      this.#staleCheck = null;
+    });
+    return this.#staleCheck;
+  }
+
   async writeWith(): Promise<void> {
     throw new IoError("io", `cannot write ${this.digest}: the file belongs to the registry`);
   }
@@ -158,16 +172,25 @@ export class BlobFile implements HeldBlob {
 
   async #match(pieces: Iterable<PieceIndex>): Promise<boolean> {
     const { file } = this.#deps;
-    for (const piece of pieces) {
-      const hash = await hashPieces(this, { ...pieceRange(this.bytes, piece), file });
-      if (Buffer.compare(hash, markAt(this.#hashes, piece)) !== 0) return false;
+    const step = piecesPerCall(this.bytes);
+    for (const run of runsOf(pieces)) {
+      for (let first = run.first; first < run.first + run.count; first += step) {
+        const next = Math.min(first + step, run.first + run.count);
+        const { start } = pieceRange(this.bytes, first);
+        const { end } = pieceRange(this.bytes, next - 1);
+        const expected = this.#hashes.subarray(first * pieceHashBytes, next * pieceHashBytes);
+        if (Buffer.compare(await hashPieces(this, { start, end, file }), expected) !== 0)
+          return false;
+      }
     }
     return (await file.stat()).size >= this.bytes;
   }
 
   async #reportDamage(): Promise<false> {
     this.#report ??= this.#deps.onDamaged();
-    await this.#report;
+    // With a list, agents reject the damaged pieces, so the registry gets time to mark the blob before they
+    // turn to it. Without one, the signed hashes may be wrong, and must be revoked at once.
+    if (this.#digestCheck === null) await this.#report;
     return false;
   }
 }

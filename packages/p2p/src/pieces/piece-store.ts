@@ -96,7 +96,15 @@ export interface HeldBlob extends HasHasher {
    * blob is damaged, which its store cannot repair. Never rejects.
    */
   recheck?(pieces: Iterable<PieceIndex>): Promise<boolean>;
-  /** Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts. */
+  /**
+   * For a file that belongs to a registry: returns true if it must no longer be served, because it may be
+   * damaged or has been replaced. Never rejects.
+   */
+  isStale?(): Promise<boolean>;
+  /**
+   * Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts.
+   * @deprecated Use `write` or `writeAll`.
+   */
   writeWith(
     piece: PieceIndex,
     mark: Uint8Array,

@@ -58,7 +58,10 @@ export interface FoundBlob {
 export interface PieceHashesRequest {
   /** The size of the blob. */
   readonly bytes: number;
-  /** Keeps the registry from reading the blob if it has not stored the hashes yet. */
+  /**
+   * Keeps the registry from reading the blob if it has not stored the hashes yet.
+   * @deprecated Nodes request hashes only when they need them, and do not set this.
+   */
   readonly onlyStored?: boolean;
 }
 

@@ -8,12 +8,14 @@ import { locateBlob } from "../content/blobs/blob-links.ts";
 import { pieceHashesKey } from "../content/blobs/piece-hashes.ts";
 import { changeConfiguration } from "../features/configuration/configuration.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
+import { PieceHashing } from "./piece-hashing.ts";
 import {
   manifestOf,
   ociManifest,
   type RegistryWorld,
   worldTest,
 } from "./testing/registry-world.ts";
+import { HashPool } from "./uploads/hash-pool.ts";
 
 const repository = "library/app";
 const layer = Buffer.alloc(1_500_001, createSimulatedRandom(1, "layer").bytes(4099));
@@ -96,7 +98,7 @@ check("without a swarm, only the push of a lazy layer hashes it", async (world, 
   assert.equal(reads(), 1);
 });
 
-check("a request that finds no list has the pushed layers hashed", async (world) => {
+check("a request that finds no list has no other layer hashed", async (world, reads) => {
   const config = Buffer.from("{}");
   await world.pushBlob(repository, config);
   await world.expect(201, "PUT", `/v2/${repository}/manifests/v1`, {
@@ -105,8 +107,8 @@ check("a request that finds no list has the pushed layers hashed", async (world)
   });
   const other = await world.pushBlob(repository, layer.subarray(1));
   await world.send("GET", path.replace(digest, other));
-  while ((await world.send("GET", path, onlyStored)).status === 404);
-  assert.deepEqual(await hashesOf(world), expected);
+  await world.expect(404, "GET", path, onlyStored);
+  assert.equal(reads(), 0);
 });
 
 check("a damaged record is computed again", async (world) => {
@@ -130,4 +132,59 @@ check("in read-only mode the hashes stay in memory", async (world, reads) => {
   await changeConfiguration(world.store, { change: { read_only: true }, actor: "admin", nowMs: 0 });
   assert.deepEqual([await hashesOf(world), await hashesOf(world)], [expected, expected]);
   assert.deepEqual([await recordOf(world), reads()], [null, 1]);
+});
+
+/** Its reports mark nothing, like a verification that has not finished. */
+function createHashing({ blobs, env, store }: RegistryWorld): PieceHashing {
+  const damage = { report: async () => undefined };
+  return new PieceHashing(env, {
+    blobs,
+    store,
+    damage,
+    hashes: new HashPool(env, { workersMax: 0 }),
+  });
+}
+
+check("a suspect keeps its hashes, and stays one until it matches its digest", async (world) => {
+  const hashing = createHashing(world);
+  await hashesOf(world);
+  const blob = await withSnapshot(world.store, (reader) => locateBlob(reader, digest));
+  const body = blob && world.blobs.body(blob.location, { start: 0, end: 1 });
+  assert.ok(body?.type === "file");
+  for (const content of [Buffer.from(layer).fill(0, 0, 100), layer]) {
+    await writeFile(body.path, content);
+    await hashing.reportDamage(digest, "digest");
+    assert.deepEqual((await world.expect(200, "GET", path, onlyStored)).body, expected);
+    await hashing.verify(digest);
+    assert.equal(hashing.isSuspect(digest), content !== layer);
+  }
+});
+
+check("wrong hashes of an intact blob are replaced", async (world) => {
+  const hashing = createHashing(world);
+  await hashing.add({ digest, bytes: layer.length }, Buffer.alloc(expected.length));
+  await hashing.reportDamage(digest, "digest");
+  while (hashing.isSuspect(digest)) await hashing.verify(digest);
+  assert.deepEqual(await hashesOf(world), expected);
+});
+
+check("a failed stat keeps the hashes, and reads nothing", async (world, reads) => {
+  const hashing = createHashing(world);
+  await hashesOf(world);
+  await hashing.reportDamage(digest, "size");
+  assert.deepEqual(
+    [hashing.isSuspect(digest), await hashesOf(world), reads()],
+    [false, expected, 1],
+  );
+});
+
+check("a lazy layer does not wait for one that is hashed ahead", async (world) => {
+  const hashing = createHashing(world);
+  const other = layer.subarray(1);
+  await world.pushBlob(repository, other);
+  const ahead = hashing.get(computeDigest(other), "ahead");
+  const lazy = hashing.get(digest, "background");
+  hashing.pushed.yieldToUploads = async () => void (await lazy);
+  assert.deepEqual(await Promise.race([ahead, lazy]), expected);
+  await ahead;
 });

@@ -2,7 +2,7 @@
 // meant for lazy pulls, after any push while a swarm is in use (pushed-layers.ts), or else on request.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
-import { Semaphore, SingleFlight } from "@sampan/env/async";
+import { Semaphore, SingleFlight, waitAtMost } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Descriptor, Digest, Manifest } from "@sampan/oci/model";
@@ -11,23 +11,30 @@ import { locateBlob } from "../content/blobs/blob-links.ts";
 import {
   findPieceHashes,
   hasPieceHashes,
-  pieceHashesKey,
   type SizedBlob,
   storePieceHashes,
 } from "../content/blobs/piece-hashes.ts";
 import { isReadOnly } from "../features/configuration/configuration.store.ts";
+import type { Depth } from "../features/storage/verification.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { DamageChecks } from "./damage-checks.ts";
 import { hashBody } from "./piece-pass.ts";
 import { PushedLayers } from "./pushed-layers.ts";
 import type { HashPool } from "./uploads/hash-pool.ts";
 
-/** Blobs that are read at once. Pushes get only one of these turns, so that requests need not wait. */
+/**
+ * Blobs that are read at once, besides the one that is hashed ahead. Pushes get only one of these turns, so
+ * that requests need not wait.
+ */
 const readsMax = 2;
 /** Further blobs are hashed at a later request. */
 const queuedMax = 256;
 /** Limit on the hashes that could not be stored, as in read-only mode. */
 const unstoredBytesMax = 16 * 1024 * 1024;
+/** Beyond this, the oldest suspicion is forgotten. */
+const suspectsMax = 10_000;
+/** A longer verification goes on without its caller. */
+const verifyWaitMs = 5_000;
 
 /** The annotations of eStargz and zstd:chunked layers. */
 const lazyAnnotations = [
@@ -52,8 +59,15 @@ export interface PieceLists {
   find(digest: Digest): Promise<Uint8Array | null>;
   /** Keeps the hashes of bytes that have matched the digest. */
   add(blob: SizedBlob, hashes: Uint8Array): Promise<void>;
-  /** Verifies a blob that is unreadable or seems wrong. Deletes its hashes, which may be at fault. */
-  reportDamage(digest: Digest): Promise<void>;
+  /**
+   * Has a blob checked, and marked if it is damaged. With `digest`, it becomes a suspect at once. Its
+   * hashes are kept, because they are what stops readers from accepting the damaged pieces.
+   */
+  reportDamage(digest: Digest, depth: Depth): Promise<void>;
+  /** Returns true if the blob has seemed wrong, and has not been found intact or marked since. */
+  isSuspect(digest: Digest): boolean;
+  /** Reads a suspect again, and waits a few seconds for the result. A match also corrects its hashes. */
+  verify(digest: Digest): Promise<void>;
   /** Hashes the layers that were pushed recently, and those of the next hour. */
   expectPulls(): void;
   /** Leaves the hashing of a pushed layer to the caller, unless it has begun. */
@@ -77,8 +91,10 @@ export class PieceHashing implements PieceLists {
     sizeOf: ({ length }) => length,
   });
   readonly #closing = new AbortController();
-  /** The calls of `get` that must not wait for uploads, even behind a layer that is hashed ahead. */
-  #urgent = 0;
+  readonly #suspects = new BoundedCache<Digest, true>({ max: suspectsMax });
+  readonly #verifications = new SingleFlight<Digest, unknown>();
+  /** The blobs whose hashes somebody needs. Their passes do not give way to uploads. */
+  readonly #urgent = new Set<Digest>();
 
   constructor(env: Env, deps: PieceHashingDeps) {
     this.#env = env;
@@ -91,7 +107,7 @@ export class PieceHashing implements PieceLists {
     const stored = await withSnapshot(this.#deps.store, (reader) =>
       findPieceHashes(reader, digest),
     );
-    return stored ?? this.#unstored.get(digest) ?? null;
+    return this.#unstored.get(digest) ?? stored;
   }
 
   async add(blob: SizedBlob, hashes: Uint8Array): Promise<void> {
@@ -107,15 +123,25 @@ export class PieceHashing implements PieceLists {
     }
   }
 
-  async reportDamage(digest: Digest): Promise<void> {
-    const { damage, store } = this.#deps;
-    this.#unstored.delete(digest);
-    await store
-      .transact(async (transaction) => transaction.delete(pieceHashesKey(digest)))
-      .catch((error: unknown) =>
-        this.#warn("cannot delete the piece hashes of a blob", digest, error),
-      );
-    await damage.report(digest, "digest");
+  async reportDamage(digest: Digest, depth: Depth): Promise<void> {
+    if (depth === "digest") this.#suspects.set(digest, true);
+    await this.#deps.damage.report(digest, depth);
+    void this.verify(digest);
+  }
+
+  isSuspect(digest: Digest): boolean {
+    return this.#suspects.has(digest);
+  }
+
+  async verify(digest: Digest): Promise<void> {
+    const { signal } = this.#closing;
+    if (!this.isSuspect(digest) || signal.aborted) return;
+    const pass = this.#verifications.run(digest, () =>
+      this.#reads
+        .run(1, () => this.#compute(digest), { key: "suspect", signal })
+        .catch((error: unknown) => this.#warn("cannot verify a blob", digest, error)),
+    );
+    await waitAtMost(this.#env, verifyWaitMs, pass);
   }
 
   expectPulls(): void {
@@ -130,16 +156,16 @@ export class PieceHashing implements PieceLists {
   async get(digest: Digest, turn: Turn): Promise<Uint8Array | null> {
     const { signal } = this.#closing;
     const options = turn === "request" ? { signal } : { key: "background", signal };
-    if (turn !== "ahead") this.#urgent++;
+    const read = async () => (await this.find(digest)) ?? (await this.#compute(digest));
+    if (turn !== "ahead") this.#urgent.add(digest);
     const hashes = await this.#flights.run(digest, () =>
-      this.#reads
-        .run(1, () => this.#compute(digest), options)
-        .catch((error: unknown) => {
-          this.#warn("cannot hash the pieces of a blob", digest, error);
-          return null;
-        }),
+      // PushedLayers hashes one layer at a time. That may take minutes, so it holds no turn.
+      (turn === "ahead" ? read() : this.#reads.run(1, read, options)).catch((error: unknown) => {
+        this.#warn("cannot hash the pieces of a blob", digest, error);
+        return null;
+      }),
     );
-    if (turn !== "ahead") this.#urgent--;
+    this.#urgent.delete(digest);
     return hashes;
   }
 
@@ -157,21 +183,22 @@ export class PieceHashing implements PieceLists {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#flights.settled();
+    await Promise.all([this.#flights.settled(), this.#verifications.settled()]);
   }
 
   async #compute(digest: Digest): Promise<Uint8Array | null> {
     const { blobs, damage, store } = this.#deps;
-    const known = await this.find(digest);
-    if (known !== null) return known;
     const blob = await withSnapshot(store, (reader) => locateBlob(reader, digest));
-    if (blob === null || !hasPieceHashes(blob.bytes) || blob.isDamaged === true) {
+    if (blob === null || blob.isDamaged === true) {
+      this.#suspects.delete(digest);
       return null;
     }
+    const isSuspect = this.isSuspect(digest);
+    if (!hasPieceHashes(blob.bytes) && !isSuspect) return null;
     const { bytes, location } = blob;
     const { signal } = this.#closing;
     const beforeStep = async (): Promise<void> => {
-      if (this.#urgent === 0) await this.pushed.yieldToUploads();
+      if (!isSuspect && !this.#urgent.has(digest)) await this.pushed.yieldToUploads();
       signal.throwIfAborted();
     };
     const pass = {
@@ -186,10 +213,15 @@ export class PieceHashing implements PieceLists {
     });
     if (hashes === null) {
       this.#env.log.error("a blob in the blob store does not match its digest", { digest });
+      this.#suspects.set(digest, true);
       await damage.report(digest, "digest");
       return null;
     }
-    await this.add({ digest, bytes }, hashes);
+    const known = await this.find(digest);
+    if (known === null || Buffer.compare(known, hashes) !== 0)
+      await this.add({ digest, bytes }, hashes);
+    // A pass that began before the suspicion may have read the bytes before they changed.
+    if (isSuspect) this.#suspects.delete(digest);
     return hashes;
   }
 

@@ -68,7 +68,8 @@ export class PushedLayers {
     if (this.#isWorking) return;
     this.#isWorking = true;
     while (this.#clock.monotonic() < this.#inUseUntilMs && !this.#signal.aborted) {
-      // The newest image is the likeliest to be pulled. A pull that has begun works from its other end.
+      // The newest image is the likeliest to be pulled. Its last layer comes first, because a pull that
+      // has already begun makes the supernode hash the first ones.
       const digest = [...this.#layers.keys()].at(-1);
       if (digest === undefined) break;
       this.delete(digest);

@@ -1,8 +1,8 @@
 // `sampan up` with real components: a registry over HTTP, a supernode over TLS, a node that joins
 // with a token and receives a blob that it may read, and none that it may not.
 
-import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { chmod, mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { chmod, mkdtemp, open, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -13,7 +13,7 @@ import { buildImage, content as contentOf } from "@sampan/oci/testing";
 import { createMesh } from "@sampan/p2p/core";
 import { createExchange, type Exchange, type Membership } from "@sampan/p2p/exchange";
 import { joinCluster } from "@sampan/p2p/identity";
-import { createMemoryPieces } from "@sampan/p2p/pieces";
+import { BlobFile, createMemoryPieces } from "@sampan/p2p/pieces";
 import { createRegistrySource } from "@sampan/p2p/source";
 import type { SupernodeStatus } from "@sampan/p2p/supernode";
 import {
@@ -110,6 +110,7 @@ async function push({ registry }: World, content: Uint8Array): Promise<Digest> {
 }
 
 interface Node {
+  readonly link: Link;
   readonly exchange: Exchange;
   readonly pieces: ReturnType<typeof createMemoryPieces>;
   find(wanted: BlobRequest, type?: "find-part"): Promise<MessageOf<"found"> | MessageOf<"refused">>;
@@ -162,6 +163,7 @@ async function joinWith(context: TestContext, world: World): Promise<Node> {
     await running;
   });
   return {
+    link,
     exchange,
     pieces: createMemoryPieces(env, { bytesMax: 64 * 1024 * 1024 }),
     find: async (wanted, type) => {
@@ -372,12 +374,107 @@ for (const when of ["changed before", "changed after", "truncated after"]) {
     );
     equal(await (await download(world, node, digest)).complete, false);
     while ((await statusOf(world, `blobs/${digest}`)) === 200);
-    equal(await statusOf(world, `_sampan/pieces/${digest}`), 404);
+    equal(await statusOf(world, `_sampan/pieces/${digest}`), when === "changed before" ? 404 : 200);
 
     await push(world, content);
     equal(await (await download(world, node, digest)).complete, true);
   });
 }
+
+async function readFirstPiece(context: TestContext, world: World, node: Node, digest: Digest) {
+  const wanted = { registry: world.registry.host, repository: "team/app", credential: basic };
+  const found = await node.find({ ...wanted, digest }, "find-part");
+  ok(found.type === "found", JSON.stringify(found));
+  const held = await node.pieces.open(digest, found.bytes);
+  const membership = node.exchange.enter({
+    held,
+    ticket: found.ticket,
+    shared: true,
+    isOnDemand: true,
+  });
+  membership.wantOnly({ first: 0, count: 1 });
+  await membership.wait(0, context.signal);
+  return membership;
+}
+
+for (const hasList of [true, false]) {
+  test(`a suspected blob ${hasList ? "keeps its list" : "without a list serves no range"} until it is verified`, async (context) => {
+    const world = await start(context);
+    const content = Buffer.alloc(2_200_000, "layer");
+    const digest = await push(world, content);
+    const node = await joinWith(context, world);
+    if (hasList) await awaitList(world, digest, "no-cache");
+    await overwrite(world, content.length, Buffer.from(content).fill(0, 0, 4));
+    // Only the registry reads into shared memory, so this keeps its verification from finishing.
+    const file = await open(process.execPath);
+    await file.close();
+    const { read } = file;
+    context.mock.method(
+      Object.getPrototypeOf(file),
+      "read",
+      function (this: unknown, ...given: [Uint8Array]) {
+        if (given[0].buffer instanceof SharedArrayBuffer)
+          return Promise.reject(new Error("timeout"));
+        return Reflect.apply(read, this, given);
+      },
+    );
+    equal(await (await download(world, node, digest)).complete, false);
+    equal(await statusOf(world, `_sampan/pieces/${digest}`), hasList ? 200 : 404);
+    if (hasList) return rejects(readFirstPiece(context, world, node, digest), /revoked/);
+    await rejects(readFirstPiece(context, world, node, digest), /may be damaged/);
+  });
+}
+
+for (const event of ["marked", "replaced"]) {
+  test(`the swarm of a blob that is ${event} closes, and its pieces are revoked`, async (context) => {
+    const world = await start(context);
+    const content = Buffer.alloc(2_200_000, "layer");
+    const digest = await push(world, content);
+    await overwrite(world, content.length, Buffer.from(content).fill(0, 0, 4));
+    const first = await readFirstPiece(context, world, await joinWith(context, world), digest);
+    // The pass for the list finds the damage.
+    while ((await statusOf(world, `_sampan/pieces/${digest}`, "no-cache")) !== 404);
+    if (event === "replaced") {
+      await push(world, content);
+      const other = await joinWith(context, {
+        ...world,
+        directory: join(world.directory, "other"),
+      });
+      const { held } = await readFirstPiece(context, world, other, digest);
+      equal(Buffer.from(await held.read(0, 5)).toString(), "layer");
+    }
+    equal(await first.complete, false);
+  });
+}
+
+test("a member that has reported the whole blob leaves without a recheck", async (context) => {
+  const recheck = context.mock.method(BlobFile.prototype, "recheck");
+  const world = await start(context);
+  const node = await joinWith(context, world);
+  // Like a member of a large swarm, this one announces no pieces.
+  const send = node.link.send.bind(node.link);
+  context.mock.method(
+    node.link,
+    "send",
+    (message: Parameters<Link["send"]>[0]) => message.type === "have" || send(message),
+  );
+  for (const missing of [0, 1]) {
+    const digest = await push(world, Buffer.alloc(2_200_000, `layer ${missing}`));
+    const membership = await download(world, node, digest);
+    equal(await membership.complete, true);
+    const counts = { fromPeers: 0, fromSource: 0, fromSupernode: 2_200_000 - missing, sent: 0 };
+    membership.send(node.link, { type: "progress", ...counts });
+    membership.leave();
+    await node.find({
+      registry: world.registry.host,
+      repository: "team/app",
+      digest,
+      credential: basic,
+    });
+    equal(recheck.mock.callCount(), missing);
+  }
+  equal(await recheck.mock.calls[0]?.result, true);
+});
 
 test("a preheat policy loads a private image through the built-in supernode", async (context) => {
   const world = await start(context);

@@ -2,6 +2,7 @@
 // twice. Authorization still goes through /v2/, so permissions are checked in one place. Only the
 // blob contents are read directly.
 
+import { fstatSync } from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
@@ -62,15 +63,28 @@ export function createOwnSource(deps: OwnBlobsDeps): Source {
 export function createOwnPieces(env: Env, deps: OwnBlobsDeps): PieceStore {
   const { lists, pieces } = deps;
   const openOwn = async (digest: Digest, bytes: number | null): Promise<HeldBlob | null> => {
+    if (lists.isSuspect(digest) && (await lists.find(digest)) === null) await lists.verify(digest);
+    // A mark ends the suspicion, so the suspicion is read first.
+    const isSuspect = lists.isSuspect(digest);
     const [blobFile, hashes] = await Promise.all([locate(deps, digest), lists.find(digest)]);
     if (blobFile === null || (bytes !== null && blobFile.bytes !== bytes)) return null;
+    // Without a list, the supernode would sign whatever the file contains.
+    if (isSuspect && hashes === null) {
+      if (bytes === null) return null;
+      throw new IoError("busy", `cannot serve ${digest}: it may be damaged, and is being verified`);
+    }
+    const file = await open(blobFile.path);
+    const { ino } = fstatSync(file.fd);
     return new BlobFile(env.log, {
       ...blobFile,
       digest,
       hashes,
-      file: await open(blobFile.path),
+      file,
       onHashed: (computed) => lists.add({ digest, bytes: blobFile.bytes }, computed),
-      onDamaged: () => lists.reportDamage(digest),
+      onDamaged: () => lists.reportDamage(digest, "digest"),
+      isStale: async () =>
+        (hashes === null && lists.isSuspect(digest)) ||
+        (await isMarkedOrReplaced(deps, digest, ino).catch(() => false)),
     });
   };
   return {
@@ -103,15 +117,32 @@ async function locate(
   { blobs, store, lists }: OwnBlobsDeps,
   digest: Digest,
 ): Promise<LocatedFile | null> {
-  const snapshot = await store.snapshot();
-  const found = await locateBlob(snapshot, digest).finally(() => snapshot.release());
+  const found = await findRecord(store, digest);
   if (found === null || found.isDamaged) return null;
   const body = blobs.body(found.location, { start: 0, end: found.bytes });
   if (body.type !== "file") return null;
   if ((await stat(body.path).catch(() => null))?.size === found.bytes)
     return { path: body.path, bytes: found.bytes };
-  await lists.reportDamage(digest);
+  await lists.reportDamage(digest, "size");
   return null;
+}
+
+async function findRecord(store: OwnBlobsDeps["store"], digest: Digest) {
+  const snapshot = await store.snapshot();
+  return await locateBlob(snapshot, digest).finally(() => snapshot.release());
+}
+
+/** A scrub, a repair or another replica may have done either. A deleted blob's open file stays valid. */
+async function isMarkedOrReplaced(
+  { blobs, store }: OwnBlobsDeps,
+  digest: Digest,
+  inode: number,
+): Promise<boolean> {
+  const found = await findRecord(store, digest);
+  if (found === null) return false;
+  if (found.isDamaged) return true;
+  const body = blobs.body(found.location, { start: 0, end: found.bytes });
+  return body.type === "file" && (await stat(body.path)).ino !== inode;
 }
 
 async function* stream(

@@ -121,6 +121,8 @@ export class Swarms {
       );
     }
     await this.#deps.search.find(digest);
+    const open = this.#open.get(digest);
+    if (open?.membership.held.isStale !== undefined) await this.#closeIfStale(open);
     let swarm: Swarm;
     try {
       swarm = await this.#opened(digest, bytes, { reader: part && { caller, found: part } });
@@ -263,6 +265,8 @@ export class Swarms {
         const { read, sent } = swarm.sweep();
         moved.add(read, { way: "read" });
         moved.add(sent, { way: "sent" });
+        // An idle swarm is checked at its next admission.
+        if (sent > 0 || this.#isWanted(swarm)) void this.#closeIfStale(swarm);
       }
       for (const swarm of [...this.#open.values()]) {
         // Idle members must not reserve a layer for a registry that has proved nothing.
@@ -377,6 +381,14 @@ export class Swarms {
     if (registry !== null) this.#denySources(new Set([registry]), digest);
     else this.#env.log.warn("pieces read from upstream do not belong to their layer", { digest });
     this.#parts.revoke(swarm.trust.opening);
+    swarm.membership.revoke();
+    this.close(swarm);
+  }
+
+  /** Members drop their unverified pieces too, whose hashes may have been computed from damaged bytes. */
+  async #closeIfStale(swarm: Swarm): Promise<void> {
+    const { held } = swarm.membership;
+    if (!(await held.isStale?.()) || this.#open.get(held.digest) !== swarm) return;
     swarm.membership.revoke();
     this.close(swarm);
   }

@@ -26,7 +26,6 @@ export async function getPieceHashes(context: DistributionContext, call: Call): 
   const { env, pieceHashing } = context;
   const known = await pieceHashing.find(digest);
   const onlyStored = /\bonly-if-cached\b/.test(headerOf(call.request, "cache-control") ?? "");
-  if (known === null && !onlyStored && isOffered(blob)) pieceHashing.expectPulls();
   const hashes =
     known !== null || onlyStored || !isOffered(blob)
       ? known
