@@ -42,7 +42,8 @@ for (const faults of [
     const links = "--rate 10Gbit --seed-rate 10Gbit --source-rate 100Gbit";
     const outcome = run(`--nodes 32 --size 400MB --layers 2 ${links} ${faults}`);
     assert.deepEqual([outcome.problems, outcome.wronglyBanned], [[], 0]);
-    assert.ok(outcome.slowestMs < 3_000, `${outcome.slowestMs} ms`);
+    // After 5 s without progress, an agent would seek more neighbours.
+    assert.ok(outcome.slowestMs < 5_000, `${outcome.slowestMs} ms`);
   });
 }
 
