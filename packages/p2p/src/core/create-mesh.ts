@@ -28,6 +28,8 @@ import { type Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** Interval between timeout checks while pieces are missing or in flight. */
 const sweepEveryMs = 100;
+/** Requests that take long on a fast link show a lack of CPU time. The interval then follows them, up to this. */
+const sweepEveryMsMax = 400;
 /** A tick that is this late shows that the process did not run. */
 const pausedMsMin = 250;
 
@@ -51,12 +53,14 @@ class NodeMesh implements Mesh {
     if (now - this.#sweepAt > pausedMsMin) excludePause(state, now - this.#sweepAt);
     state.now = now;
     handle(state, event);
+    const { speed, usual } = state.down;
+    const everyMs = Math.min(Math.max(speed.isFast ? usual.ms : 0, sweepEveryMs), sweepEveryMsMax);
     // The event may have ended an idle period.
-    if (this.#sweepAt > now + sweepEveryMs) this.#sweepAt = now;
+    if (this.#sweepAt > now + (speed.isFast ? sweepEveryMsMax : sweepEveryMs)) this.#sweepAt = now;
     const isDue = now >= this.#sweepAt;
     if (isDue) sweep(state);
     fillUplink(state);
-    if (isDue) this.#sweepAt = Math.max(now + sweepEveryMs, idleUntil(state));
+    if (isDue) this.#sweepAt = Math.max(now + everyMs, idleUntil(state));
     if (state.actions.length === 0) return nothing;
     const { actions } = state;
     state.actions = [];

@@ -28,7 +28,7 @@ export const neighboursMax = 56;
  */
 const aims = {
   many: { serving: 26, holders: holdersMin, rareDials: 4 },
-  few: { serving: 5, holders: 2, rareDials: 2 },
+  few: { serving: 4, holders: 1, rareDials: 1 },
 };
 /** Dials for one response. If all nodes start together, each accepts as many again. */
 const commonDialsMax = 16;
@@ -100,6 +100,13 @@ export class Neighbourhood<Node> {
   }
 
   /** While this is true, call `tick` every 100 ms. Otherwise once a second is enough. */
+  isSearching(now: Ms): boolean {
+    const serving = this.#serving(now);
+    return [...this.#needs.keys()].some(
+      (swarm) => serving < this.#aim.serving || this.#isRare(swarm, serving),
+    );
+  }
+
   get isDownloading(): boolean {
     return this.#needs.size > 0;
   }
@@ -139,7 +146,11 @@ export class Neighbourhood<Node> {
   ): NeighbourhoodAction<Node>[] {
     // If the blob is already complete, its members probably have the other layers too.
     const isNeeded = swarm !== null && this.isDownloading;
-    const wanted = isNeeded ? this.#linksWanted(swarm, now) : idleLinks - this.#links.size;
+    // Nodes that start together accept as many links as they dial. The next search adds what is missing.
+    const idleDials = Math.ceil(
+      (idleLinks - this.#links.size) / (this.#mesh.needsFewNeighbours ? 2 : 1),
+    );
+    const wanted = isNeeded ? this.#linksWanted(swarm, now) : idleDials;
     this.#dialsPaidAt = Math.max(this.#dialsPaidAt, now);
     const allowed = neighboursMax - Math.ceil((this.#dialsPaidAt - now) / dialEveryMs);
     const unknown = candidates.filter(({ node }) => !this.#links.has(node));

@@ -32,6 +32,9 @@ const snubBackoff = { firstMs: 1_000, maxMs: 64_000 };
 const firstCopiesMin = 2;
 /** In endgame mode, a piece is requested again after this multiple of the average time. */
 const duplicateFactor = 2;
+/** Agents get the time of this many requests to supply the next run, which may be several hops away. */
+const peerHops = 16;
+const peersMsMax = 4_000;
 /** This many flows nearly fill a link. */
 const busyFlows = 4;
 /**
@@ -121,7 +124,7 @@ export function isLeftToPeers(
   { down, now }: NodeState,
   { isSupernode, swarm }: Neighbour,
 ): boolean {
-  const isSupplied = now - swarm.suppliedAt < Math.max(lateMsMin, lateFactor * down.usual.ms);
+  const isSupplied = now - swarm.suppliedAt < Math.min(peerHops * down.usual.ms, peersMsMax);
   return isSupernode && isSupplied && down.speed.isFast && swarm.neighbours.length > 1;
 }
 

@@ -108,7 +108,7 @@ test("a node declines a supernode's second copies only while agents supply it qu
   assert.notEqual(receive(supernode, 10 * gbit), 0);
   receive(1, 10 * gbit);
   assert.equal(receive(supernode, 10 * gbit), 0);
-  wait(2_000);
+  wait(4_000);
   assert.notEqual(receive(supernode, 10 * gbit), 0);
 });
 
@@ -117,7 +117,7 @@ test("a layer that no neighbour has comes from the supernode while agents supply
   step({ type: "open", swarm: 2, have: new PieceSet(pieces), pieceBytes });
   step({ ...joined, swarm: 2, peer: supernode, isSupernode: true });
   step({ ...joined, swarm: 2, peer: 1, isSupernode: false, have: new PieceSet(pieces) });
-  receive(1, 10 * gbit);
+  for (let run = 0; run < 8; run++) receive(1, 10 * gbit);
   const actions = step({ type: "offer", swarm: 2, peer: supernode, piece: null });
   assert.ok(actions.some(({ type }) => type === "take"));
 });

@@ -148,8 +148,8 @@ export class SwarmState {
   readonly atSource = new Set<PieceIndex>();
   /** When the next `seek` action is due. */
   seekAt: Ms = 0;
-  /** When an agent last sent a quick run. */
-  suppliedAt: Ms = Number.NEGATIVE_INFINITY;
+  /** When an agent last sent a quick run, or else when the swarm opened. */
+  suppliedAt: Ms;
   /** When the last piece arrived, from any origin. */
   progressAt: Ms;
   readonly #byPeer = new Map<PeerNumber, Neighbour>();
@@ -169,6 +169,7 @@ export class SwarmState {
     this.unavailable = at.have.length;
     this.hinted = new Uint8Array(at.have.length);
     this.progressAt = at.now;
+    this.suppliedAt = at.now;
     this.seeded = new PieceSet(at.have.length);
     this.headStart = { older: at.have.count, newer: at.have.count, nextAt: 0 };
     this.unseeded = [...at.have];

@@ -13,7 +13,7 @@ import type { Swarm } from "./membership.ts";
 import { NeighbourDialing } from "./neighbour-dialing.ts";
 import type { Peer, PeerSession } from "./peer-session.ts";
 
-const downloadingTickMs = 100;
+const searchingTickMs = 100;
 
 export interface AgentLinksDeps {
   readonly mesh: Mesh;
@@ -109,8 +109,8 @@ export class AgentLinks {
   }
 
   #setTimer(): void {
-    if (this.#timer !== null || !this.#neighbourhood.isDownloading) return;
-    this.#timer = this.#env.clock.timer(downloadingTickMs, () => {
+    if (this.#timer !== null || !this.#neighbourhood.isSearching(this.#now)) return;
+    this.#timer = this.#env.clock.timer(searchingTickMs, () => {
       this.#timer = null;
       this.tick();
     });
