@@ -56,7 +56,7 @@ const p2pFolders: readonly Area[] = [
     why: "the cache does not know where pieces come from",
   }),
   p2pFolder("source", {
-    values: ["wire/messages.ts"],
+    values: ["core/runs.ts", "wire/messages.ts"],
     types: ["core", "pieces", "files/file-source.ts"],
     why: "a registry is read in the same way with or without a swarm",
   }),

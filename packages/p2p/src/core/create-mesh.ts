@@ -28,7 +28,7 @@ import { type Neighbour, SwarmState } from "./swarm-state.ts";
 
 /** Interval between timeout checks while pieces are missing or in flight. */
 const sweepEveryMs = 100;
-/** Requests that take long on a fast link show a lack of CPU time. The interval then follows them, up to this. */
+/** Slow requests on a fast link show a lack of CPU time. The interval then follows them, up to this. */
 const sweepEveryMsMax = 400;
 /** A tick that is this late shows that the process did not run. */
 const pausedMsMin = 250;

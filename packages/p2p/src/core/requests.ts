@@ -119,7 +119,7 @@ export function pickToRequest(state: NodeState, from: Neighbour, named: PieceInd
   return piece === noPiece && swarm.wanted.count === 0 ? pickDuplicate(state, from) : piece;
 }
 
-/** Returns true if the node declines this supernode's second copies, because agents supply the blob quickly. */
+/** Returns true if the node declines this supernode's second copies, as agents supply the blob quickly. */
 export function isLeftToPeers(
   { down, now }: NodeState,
   { isSupernode, swarm }: Neighbour,

@@ -14,7 +14,7 @@ const loneRunMax = 64;
 const readsMax = 2;
 /** Delay after a failed read. */
 const retryMs = 1_000;
-/** A node requests a grant after this long without progress, or after two usual requests if that is longer. */
+/** A node requests a grant after this long without progress, or two usual requests if that is longer. */
 const askAfterMs = 1_000;
 
 export function readSource(state: NodeState, swarm: SwarmState): void {

@@ -8,7 +8,7 @@ import type { Closers } from "../closers.ts";
 import type { PeerOptions } from "./temporary-peer.ts";
 
 export interface RouteOptions {
-  /** Where to look for an agent. It is `required` if the user has named it, and its absence is then reported. */
+  /** Where to look for an agent. It is `required` if the user named it. Its absence is then reported. */
   readonly agent: { readonly address: string; readonly required: boolean } | null;
   /** How to join the swarm if there is no agent. */
   readonly peer: PeerOptions | null;

@@ -398,7 +398,8 @@ async function readFirstPiece(context: TestContext, world: World, node: Node, di
 }
 
 for (const hasList of [true, false]) {
-  test(`a suspected blob ${hasList ? "keeps its list" : "without a list serves no range"} until it is verified`, async (context) => {
+  const behaviour = hasList ? "keeps its list" : "without a list serves no range";
+  test(`a suspected blob ${behaviour} until it is verified`, async (context) => {
     const world = await start(context);
     const content = Buffer.alloc(2_200_000, "layer");
     const digest = await push(world, content);

@@ -188,7 +188,7 @@ test("setup writes nothing if pods could not start afterwards", async (context) 
   deepEqual(await host.list(), before);
 });
 
-test("--fuse-manager enables a manager that outlasts the snapshotter, and later runs keep it", async (context) => {
+test("--fuse-manager enables a lasting manager, and later runs keep it", async (context) => {
   const host = await createHost(context);
   const dropIn = `etc/systemd/system/${unit}.d/50-sampan.conf`;
   await host.configure("r.test");

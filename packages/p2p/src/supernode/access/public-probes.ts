@@ -9,7 +9,7 @@
 //
 // A 404 may mean that the image is deleted, but a proxy cache also sends it while its upstream is down. A
 // Sampan registry says which. With any other, the 404 counts if the registry serves another image of the
-// project (a witness), or has answered 404 for a day. A proxy cache may have the witness cached, so a GET must
+// project (a witness), or has answered 404 for a day. A proxy cache may hold the witness, so a GET must
 // also show that the registry itself refuses the image, in which case a pull would fail anyway.
 
 import { type Env, errorMessage } from "@sampan/env";

@@ -121,7 +121,7 @@ export function throughVirtual(members: readonly Member[]): Resolution {
   };
 }
 
-/** Passes on what the members have told a probe, so that an upstream's outage does not look like a deletion. */
+/** Passes on the members' answers to a probe, so that an upstream's outage does not look like a deletion. */
 function withMarkOf(misses: readonly Reply[], reply: Reply): Reply {
   const marks = misses.map((miss) => replyHeader(miss, probeHeader));
   if (marks.includes("upstream-failed")) return withProbeMiss(reply, "upstream-failed");
