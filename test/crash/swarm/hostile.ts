@@ -140,7 +140,10 @@ class MaliciousPeer {
     } else if (message.type === "take") this.#misbehave(link, { channel, piece: message.piece });
     else if (message.type === "pass") this.#later(() => this.#offer(link, channel));
     else if (message.type === "got") this.#offer(link, channel);
-    else if (message.type === "offer" && this.#misbehaviour === "steals") {
+    else if (
+      (message.type === "offer" || message.type === "offer-run") &&
+      this.#misbehaviour === "steals"
+    ) {
       link.send({ type: "take", channel, piece: Math.max(message.piece, 0) });
     } else if (message.type === "data") this.stolenBytes += message.content.length;
   }

@@ -28,7 +28,8 @@ if (check === "hashes") {
   const { keep } = Claims.prototype;
   // Every peer that enters a swarm may receive pieces, without expiry.
   const all = { isSure: true, endsMs: Number.MAX_SAFE_INTEGER };
-  Claims.prototype.keep = function keepAll(peer, enter, have, right) {
-    return keep.call(this, peer, enter, have, { ...(right as object), ...all });
+  Claims.prototype.keep = function keepAll(peer, enter, have, opening) {
+    const claim = keep.call(this, peer, enter, have, opening);
+    return Object.defineProperty(claim, "right", { get: () => ({ opening, ...all }), set() {} });
   };
 }
