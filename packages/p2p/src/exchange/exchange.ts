@@ -207,8 +207,8 @@ export interface Membership {
   readonly complete: Promise<boolean>;
   /** Aborts when the membership ends, which may be long after `complete`. */
   readonly ended?: AbortSignal;
-  /** On a supernode: revokes the signed hashes, deletes the blob and leaves the swarm. */
-  revoke(): void;
+  /** On a supernode: revokes the signed hashes, deletes the blob and leaves the swarm, for this reason. */
+  revoke(reason?: Error): void;
   /** Leaves the swarm and releases `held`. Idempotent. */
   leave(): void;
 }

@@ -307,11 +307,12 @@ export class Swarm implements Membership, TransferHost {
     this.#close(leftError());
   }
 
-  revoke(): void {
+  revoke(reason?: Error): void {
     this.#revoke();
     this.held.forget();
     this.#close(
-      new IoError("digest-mismatch", `stored pieces do not belong to ${this.held.digest}`),
+      reason ??
+        new IoError("digest-mismatch", `stored pieces do not belong to ${this.held.digest}`),
     );
   }
 

@@ -126,6 +126,10 @@ export class BlobFile implements HeldBlob {
     return this.#staleCheck;
   }
 
+  async isUnlinked(): Promise<boolean> {
+    return (await this.#deps.file.stat().catch(() => null))?.nlink === 0;
+  }
+
   async writeWith(): Promise<void> {
     throw new IoError("io", `cannot write ${this.digest}: the file belongs to the registry`);
   }

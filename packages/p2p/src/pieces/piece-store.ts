@@ -101,6 +101,8 @@ export interface HeldBlob extends HasHasher {
    * damaged or has been replaced. Never rejects.
    */
   isStale?(): Promise<boolean>;
+  /** For such a blob: returns true if its owner has deleted the file. Never rejects. */
+  isUnlinked?(): Promise<boolean>;
   /**
    * Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts.
    * @deprecated Use `write` or `writeAll`.

@@ -163,3 +163,28 @@ test("blobs that were asked for and not fetched hold up no other", async () => {
   };
   await world.drive(play());
 });
+
+test("a file that the registry has deleted is closed, although a node still seeds it", async () => {
+  const registry = new Registry();
+  const { world, cluster } = registry;
+  const file = { isUnlinked: false, isClosed: false };
+  const { open } = cluster.pieces;
+  cluster.pieces.open = async (...args) => ({
+    ...(await open(...args)),
+    isUnlinked: async () => file.isUnlinked,
+    release() {
+      file.isClosed = true;
+    },
+  });
+  const play = async () => {
+    const node = await cluster.node("node");
+    assert.equal(await registry.fetches(node, registry.put(MiB).digest), true);
+    await world.env.clock.sleep(300_000);
+    assert.equal(file.isClosed, false);
+    file.isUnlinked = true;
+    await world.env.clock.sleep(62_000);
+    assert.equal(file.isClosed, true);
+    await cluster.stop(node);
+  };
+  await world.drive(play());
+});

@@ -31,6 +31,8 @@ const fileSwarmsMax = 1_024;
  */
 const idleMs = ticketLifeMs + clockSkewMs;
 const sweepMs = 2_000;
+/** Idle swarms are checked for deleted files at every such number of sweeps. */
+const unlinkedSweeps = 30;
 /** A node that was admitted reports its progress within this time. */
 const startMs = 10_000;
 /** Members enter a swarm again within this time after the supernode has left it. */
@@ -259,7 +261,7 @@ export class Swarms {
       help: "Blob bytes by direction: read from upstream registries, or sent to nodes.",
       labels: ["way"],
     });
-    while (!signal.aborted) {
+    for (let sweeps = 1; !signal.aborted; sweeps++) {
       await this.#env.clock.sleep(sweepMs, signal).catch(() => undefined);
       for (const swarm of this.#open.values()) {
         const { read, sent } = swarm.sweep();
@@ -267,6 +269,7 @@ export class Swarms {
         moved.add(sent, { way: "sent" });
         // An idle swarm is checked at its next admission.
         if (sent > 0 || this.#isWanted(swarm)) void this.#closeIfStale(swarm);
+        else if (sweeps % unlinkedSweeps === 0) void this.#closeIfUnlinked(swarm);
       }
       for (const swarm of [...this.#open.values()]) {
         // Idle members must not reserve a layer for a registry that has proved nothing.
@@ -389,8 +392,17 @@ export class Swarms {
   async #closeIfStale(swarm: Swarm): Promise<void> {
     const { held } = swarm.membership;
     if (!(await held.isStale?.()) || this.#open.get(held.digest) !== swarm) return;
-    swarm.membership.revoke();
+    const reason = "the registry has replaced the blob's file, or found it damaged";
+    this.#env.log.info("closing a swarm", { digest: held.digest, reason });
+    swarm.membership.revoke(new IoError("left", reason));
     this.close(swarm);
+  }
+
+  /** Seeders keep a swarm open for days, and its open file would keep a collected blob's disk space. */
+  async #closeIfUnlinked(swarm: Swarm): Promise<void> {
+    if (!(await swarm.membership.held.isUnlinked?.())) return;
+    await this.#closeIfStale(swarm);
+    if (!this.#isWanted(swarm)) this.close(swarm);
   }
 
   #sourceOf({ bytes, digest }: HeldBlob, onChanged: () => void): Source {
