@@ -97,8 +97,13 @@ function earnedBy({ credit, isSupernode }: Neighbour): number {
 }
 
 /** Returns true if a download slot is free. */
-export function hasFreeSlot({ down }: NodeState, { downloadSlots, have }: SwarmState): boolean {
-  if (have.isFull || down.expectedBytes >= windowBytes) return false;
+export function hasFreeSlot(
+  { down }: NodeState,
+  { downloadSlots, have, pieceBytes }: SwarmState,
+): boolean {
+  // A slow link needs all its flows, however large the pieces are.
+  const bytesMax = Math.max(windowBytes, down.speed.isFast ? 0 : flowsFull * pieceBytes);
+  if (have.isFull || down.expectedBytes >= bytesMax) return false;
   return downloadSlots < flowsFor(have.count) && down.expected < flowsFull;
 }
 

@@ -91,8 +91,7 @@ export class PieceRequests {
     const bytesFrom = (piece: PieceIndex): number => swarm.held.bytes - piece * each;
     const bytes = Math.min(count * each, bytesFrom(first));
     // A new peer counts as slow: on a fast link, that wastes only a few milliseconds.
-    const isFast =
-      (peer.receivedBytes > 0 || count > 1) && this.#speed.bytesPerMs >= compressedBytesPerMsMax;
+    const isFast = peer.receivedBytes > 0 && this.#speed.bytesPerMs >= compressedBytesPerMsMax;
     // A process is waiting for each piece of a range, so those do not wait for a handshake.
     const mayWait = !swarm.isOnDemand;
     const inbound = this.streams.forRequest(peer, { isFast, mayWait });

@@ -1,14 +1,16 @@
 // A pool of large buffers. A fresh buffer costs a page fault for every 4 KiB. This is a hot path.
 
-/** Limit on idle buffers of all sizes. */
-const spareBytesMax = 32 * 1024 * 1024;
 const idleSweepsMax = 5;
 
 export interface Allocator {
+  /** Limit on idle buffers of all sizes. */
+  readonly spareBytesMax: number;
   allocate(bytes: number): Uint8Array;
   /** Without this, a buffer is left to the garbage collector. */
   free?(buffer: Uint8Array): void;
 }
+
+const ordinary: Allocator = { spareBytesMax: 16 * 1024 * 1024, allocate: Buffer.allocUnsafeSlow };
 
 export class BufferPool {
   readonly #spare = new Map<number, Uint8Array[]>();
@@ -16,7 +18,7 @@ export class BufferPool {
   #idleSweeps = 0;
   readonly #allocator: Allocator;
 
-  constructor(allocator: Allocator = { allocate: Buffer.allocUnsafeSlow }) {
+  constructor(allocator: Allocator = ordinary) {
     this.#allocator = allocator;
   }
 
@@ -32,7 +34,7 @@ export class BufferPool {
   /** The pool may free the buffer, so no operation may still be using it. */
   give(buffer: Uint8Array): void {
     const bytes = buffer.byteLength;
-    if (this.#spareBytes + bytes > spareBytesMax) {
+    if (this.#spareBytes + bytes > this.#allocator.spareBytesMax) {
       this.#allocator.free?.(buffer);
       return;
     }

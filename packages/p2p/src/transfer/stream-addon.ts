@@ -54,6 +54,7 @@ export function hasDataStreams(log?: Log): boolean {
  * It does not count shared ones, and so is in no hurry to free them either.
  */
 export const streamAllocator: Allocator = {
+  spareBytesMax: 32 * 1024 * 1024,
   allocate: (bytes) => new Uint8Array(new SharedArrayBuffer(bytes)),
   free: (buffer) => streamAddon()?.discard(buffer),
 };

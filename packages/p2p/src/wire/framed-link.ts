@@ -5,6 +5,7 @@ import { nextTick } from "node:process";
 import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
 import { assert, type Env, errorMessage, IoError, type Timer } from "@sampan/env";
+import { createChunkRelease } from "@sampan/env/chunk-release";
 import type { CertifiedNode } from "../identity/certificate.ts";
 import { type ControlMessage, encode, encodeDataHead } from "./codec.ts";
 import { Decoder, type DecoderOptions } from "./decoder.ts";
@@ -26,6 +27,7 @@ export interface Introduction extends Omit<MessageOf<"hello">, "type" | "version
   readonly features?: readonly Feature[];
 }
 
+const { release } = createChunkRelease();
 const defaultFeatures = featuresOf({ peerCompression: false });
 
 /** Limit on the send queue. A control message that would exceed it closes the link. */
@@ -115,7 +117,11 @@ export class FramedLink implements Link {
     // TLS copies the parts of a gathered write. For large frames, separate writes are cheaper.
     if (this.isDataLink) Object.assign(stream, { _writev: null });
     stream.on("error", (error) => this.#setReason(errorMessage(error)));
-    stream.on("data", (chunk: Buffer) => this.take(chunk));
+    stream.on("data", (chunk: Buffer) => {
+      this.take(chunk);
+      // An accepted socket allocates every record, and V8 would let over 64 MiB of them pile up.
+      if (stream instanceof TLSSocket) release(chunk);
+    });
     // An end without `bye` means that the peer died or the network dropped the connection.
     stream.on("end", () => this.#setReason("the other side closed the connection"));
   }

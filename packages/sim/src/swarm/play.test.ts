@@ -47,6 +47,11 @@ for (const faults of [
   });
 }
 
+test("the largest pieces keep slow links busy", () => {
+  const { ratio } = run("--nodes 40 --size 2GB --seed-rate 200Mbit");
+  assert.ok(ratio <= 1.25, `${ratio} × the bound`);
+});
+
 test("a small swarm soon gets the pieces that only a killed agent had", () => {
   const { ratio } = run("--nodes 16 --seed-rate 200Mbit --kill 30%");
   assert.ok(ratio <= 1.3, `${ratio} × the bound`);
