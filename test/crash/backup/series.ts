@@ -8,12 +8,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { errorMessage } from "@sampan/env";
+import { errorMessage, type Random } from "@sampan/env";
 import { createSimulatedRandom } from "@sampan/env/simulated";
 import { freePort } from "@sampan/env/testing/ports";
 import type { Child } from "../../harness/command.ts";
 import type { PlainOptions } from "../command-line.ts";
-import { createContentSource } from "../content.ts";
+import { type ContentSource, digestOf } from "../content.ts";
 import { inTime } from "../kv/series.ts";
 import { createClient } from "../registry/client.ts";
 import { Ledger } from "../registry/ledger.ts";
@@ -131,7 +131,7 @@ class BackupSeries {
     const counts = { requests: 0, acknowledged: 0, busy: 0 };
     const retries = { isOver: false, untilMs: Number.POSITIVE_INFINITY, longestMs: 0 };
     const common = { client, ledger: this.#ledger, counts, retries, pauseMsMax };
-    const content = createContentSource(random, 0);
+    const content = mixedContent(random);
     const own = { ...common, content, random, shared: [], name: "own", isKilled: () => true };
     const pushing = startPushers({ ...common, seed });
     try {
@@ -242,6 +242,17 @@ class BackupSeries {
     );
     rmSync(data, { recursive: true });
   }
+}
+
+/** A backup reads blobs of up to 64 KiB in batches, which pass the gate, so every other blob is larger. */
+function mixedContent(random: Random): ContentSource {
+  let count = 0;
+  return {
+    blob() {
+      const bytes = Buffer.from(random.bytes(count++ % 2 === 0 ? 65 * 1024 : 1024));
+      return { bytes, digest: digestOf(bytes) };
+    },
+  };
 }
 
 /** Each image has at least one new blob. */
