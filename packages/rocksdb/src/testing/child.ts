@@ -287,6 +287,13 @@ const scenarios: Record<string, () => Promise<void>> = {
     const cursor = database.iterate("default", everything);
     await cursor.next();
     await database.flush();
+    // A released snapshot would start a compaction of the new file. That case is not covered here: the
+    // compaction waits for the hung WAL with RocksDB's mutex, which blocks reads and snapshots too.
+    await database.compact(
+      "default",
+      { lower: Buffer.of(0), upper: Buffer.of(255) },
+      { rewrite: true },
+    );
     writeFileSync(failingDisk, "1 hang");
     let count = 1;
     let pending: Promise<void> | null = null;
