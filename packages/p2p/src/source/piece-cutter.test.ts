@@ -94,7 +94,7 @@ for (const [name, stream, expected] of cases) {
   test(name, async () => assert.deepEqual(await cut(stream), expected));
 }
 
-test("of large chunks, only a piece that lies in two of them is copied", async () => {
+test("of large chunks, only a piece that spans two of them is copied", async () => {
   const { env } = createSimulatedWorld(1);
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield content.subarray(0, 20 * size + 1);

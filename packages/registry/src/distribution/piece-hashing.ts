@@ -74,7 +74,7 @@ export interface PieceLists {
   dequeue(digest: Digest): void;
 }
 
-/** `ahead` is for a layer that nobody may need, and gives way to uploads. */
+/** `ahead` is for a layer that nobody may need, and has lower priority than uploads. */
 type Turn = "request" | "background" | "ahead";
 
 export class PieceHashing implements PieceLists {
@@ -93,7 +93,7 @@ export class PieceHashing implements PieceLists {
   readonly #closing = new AbortController();
   readonly #suspects = new BoundedCache<Digest, true>({ max: suspectsMax });
   readonly #verifications = new SingleFlight<Digest, unknown>();
-  /** The blobs whose hashes somebody needs. Their passes do not give way to uploads. */
+  /** The blobs whose hashes somebody needs. Hashing them does not wait for uploads. */
   readonly #urgent = new Set<Digest>();
 
   constructor(env: Env, deps: PieceHashingDeps) {
