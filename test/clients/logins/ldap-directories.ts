@@ -135,7 +135,7 @@ export function directoryChecks(site: Site): Check[] {
   ];
 }
 
-/** A recheck must find the moved entry by its GUID to see the new group.. */
+/** A recheck must find the moved entry by its GUID to see the new group. */
 async function checkWindowsUser(site: Site, name: string): Promise<void> {
   const form = new URLSearchParams({ principal: name, password });
   const login = await fetch(`${site.url}/c/login`, { method: "POST", body: form });
@@ -146,7 +146,8 @@ async function checkWindowsUser(site: Site, name: string): Promise<void> {
     });
     return { status: response.status, text: await response.text(), json: null };
   };
-  expectStatus(await session("/projects/team-a"), 200);
+  // A user who signed in just before the group was adopted joins it at the next recheck.
+  await awaitStatus(() => session("/projects/team-a"), 200);
   const moved = `cn=${name} Moved,${windowsUsers}`;
   await site.directory.change((client) =>
     client.modifyDN(`cn=Doe\\2C ${name},${windowsUsers}`, moved),
