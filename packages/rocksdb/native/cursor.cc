@@ -68,7 +68,8 @@ Filled Cursor::FillCached(const Page& page) {
   // If a cache-only read stopped here before, it would stop here again.
   const bool needs_disk = tombstones_ == Tombstones::kThreadOnly || place_ == Place::kAfter ||
                           (place_ == Place::kIterator && at_ == ReadTier::kFull);
-  if (needs_disk) {
+  // Only the creation of an iterator can need RocksDB's mutex.
+  if (needs_disk || (cached_.iterator == nullptr && database_->Rocks().IsWalStalled())) {
     Filled filled;
     filled.failure = Failure(Code::kIncomplete, "");
     return filled;

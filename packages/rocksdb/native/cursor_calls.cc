@@ -208,6 +208,7 @@ napi_value ReadVisibleCached(napi_env env, napi_callback_info info) {
   arguments.Bytes(6, &page.data, &page.bytes);
   if (!arguments.Ok()) return nullptr;
   if (const Failure closed = call.database->Usable()) return Throw(env, *call.database, closed);
+  if (call.database->Rocks().IsWalStalled()) return nullptr;
   const Filled filled = ReadVisible(call.Source(ReadTier::kCached), call.request, page);
   if (filled.needed > 0 || filled.failure.code == Code::kIncomplete) return nullptr;
   if (filled.failure) return Throw(env, *call.database, filled.failure);

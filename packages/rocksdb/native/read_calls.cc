@@ -230,6 +230,7 @@ napi_value GetCached(napi_env env, napi_callback_info info) {
   const size_t key_bytes = arguments.Number(4);
   if (!arguments.Ok() || key_bytes > scratch_bytes) return nullptr;
   if (const Failure closed = place.database->Usable()) return Throw(env, *place.database, closed);
+  if (place.database->Rocks().IsWalStalled()) return nullptr;
 
   PinnedValues value(1);
   const Key key = {reinterpret_cast<const char*>(scratch), key_bytes};
@@ -292,6 +293,7 @@ napi_value FirstCached(napi_env env, napi_callback_info info) {
   const size_t upper_bytes = arguments.Number(5);
   if (!arguments.Ok() || lower_bytes + upper_bytes > scratch_bytes) return nullptr;
   if (const Failure closed = place.database->Usable()) return Throw(env, *place.database, closed);
+  if (place.database->Rocks().IsWalStalled()) return nullptr;
 
   const char* lower = reinterpret_cast<const char*>(scratch);
   const SearchRange range(place, {lower, lower_bytes}, {lower + lower_bytes, upper_bytes});
@@ -349,6 +351,7 @@ napi_value GetManyCached(napi_env env, napi_callback_info info) {
   std::vector<Key> keys;
   if (!UnpackKeys(packed_keys.data(), packed_bytes, count, &keys)) return nullptr;
   if (const Failure closed = place.database->Usable()) return Throw(env, *place.database, closed);
+  if (place.database->Rocks().IsWalStalled()) return nullptr;
 
   if (place.snapshot == nullptr) place.snapshot = std::make_shared<Snapshot>(place.database);
   PackedWriter neighbours(scratch, scratch_bytes);

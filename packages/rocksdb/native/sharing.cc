@@ -48,14 +48,14 @@ struct BorrowerThread {
 
 }  // namespace
 
-SharedSnapshot::SharedSnapshot(std::shared_ptr<DatabaseCore> core, ReadView view)
-    : core_(std::move(core)), view_(view) {
+SharedSnapshot::SharedSnapshot(std::shared_ptr<DatabaseCore> core, RocksSnapshot rocks, ReadView view)
+    : core_(std::move(core)), rocks_(std::move(rocks)), view_(view) {
   core_->Add(this);
 }
 
 SharedSnapshot::~SharedSnapshot() { core_->Free(this); }
 
-void SharedSnapshot::Free() { rocksdb_release_snapshot(core_->store.Handle(), view_.snapshot); }
+void SharedSnapshot::Free() { rocks_.reset(); }
 
 Token IssueToken(const std::shared_ptr<SharedSnapshot>& snapshot) {
   const std::lock_guard<std::mutex> lock(Tokens().mutex);

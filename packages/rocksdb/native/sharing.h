@@ -22,7 +22,7 @@ namespace sampan {
 // Owns a RocksDB snapshot on behalf of the Snapshot objects of all threads.
 class SharedSnapshot : public Resource {
  public:
-  SharedSnapshot(std::shared_ptr<DatabaseCore> core, ReadView view);
+  SharedSnapshot(std::shared_ptr<DatabaseCore> core, RocksSnapshot rocks, ReadView view);
   ~SharedSnapshot() override;
   SharedSnapshot(const SharedSnapshot&) = delete;
   SharedSnapshot& operator=(const SharedSnapshot&) = delete;
@@ -34,6 +34,7 @@ class SharedSnapshot : public Resource {
 
  private:
   const std::shared_ptr<DatabaseCore> core_;
+  RocksSnapshot rocks_;
   const ReadView view_;
 };
 

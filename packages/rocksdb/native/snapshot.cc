@@ -6,7 +6,8 @@ namespace sampan {
 
 Snapshot::Snapshot(std::shared_ptr<Database> database, bool fill_cache)
     : database_(std::move(database)),
-      view_{rocksdb_create_snapshot(database_->Rocks().Handle()), fill_cache},
+      rocks_(database_->Rocks().TakeSnapshot()),
+      view_{rocks_.get(), fill_cache},
       tiers_(view_) {
   database_->Add(this);
 }
@@ -25,7 +26,7 @@ Snapshot::~Snapshot() {
 }
 
 Token Snapshot::Share() {
-  if (shared_ == nullptr) shared_ = std::make_shared<SharedSnapshot>(database_->Core(), view_);
+  if (!shared_) shared_ = std::make_shared<SharedSnapshot>(database_->Core(), rocks_, view_);
   if (token_ == 0) token_ = IssueToken(shared_);
   return token_;
 }
@@ -34,8 +35,6 @@ void Snapshot::Unshare() {
   if (token_ != 0) RevokeToken(std::exchange(token_, 0));
 }
 
-void Snapshot::Free() {
-  if (shared_ == nullptr) rocksdb_release_snapshot(database_->Rocks().Handle(), view_.snapshot);
-}
+void Snapshot::Free() { rocks_.reset(); }
 
 }  // namespace sampan

@@ -35,9 +35,10 @@ class Snapshot : public Resource {
 
  private:
   const std::shared_ptr<Database> database_;
+  // Null in a borrower's snapshot, which `shared_` keeps alive.
+  RocksSnapshot rocks_;
   const ReadView view_;
   const ReadTiers tiers_;
-  // If set, it owns the RocksDB snapshot.
   std::shared_ptr<SharedSnapshot> shared_;
   Token token_ = 0;
 };

@@ -18,6 +18,9 @@ constexpr unsigned char kRewriteLastLevel = 3;
 // step, because even cached data can block the JavaScript thread for too long.
 constexpr uint64_t kSkippedCachedMax = 256;
 
+// Longer than a healthy disk takes, so that cached reads normally stay on the JavaScript thread.
+constexpr auto kWalStall = std::chrono::milliseconds(20);
+
 }  // namespace
 
 rocksdb_readoptions_t* CreateReadOptions(ReadTier tier, ReadView view) {
@@ -52,25 +55,36 @@ PinnedValues::~PinnedValues() {
   }
 }
 
-// Marks IO on a buffered WAL. RocksDB holds a lock during it, which the last iterator over a flushed
-// memtable takes when it is destroyed, together with the mutex that every snapshot needs. So that a
-// hung disk blocks no reader, older iterators are destroyed afterwards.
+// Marks IO on a buffered WAL. RocksDB holds a lock during it. A flush, a compaction and the last
+// iterator over a flushed memtable each wait for that lock while they hold RocksDB's main mutex. So that
+// a hung disk does not block the JavaScript thread, that thread avoids the mutex meanwhile: snapshots
+// share one that was taken before, and older snapshots and iterators are freed afterwards.
 class Store::WalIo {
  public:
   explicit WalIo(Store* store) : store_(store) {
     if (!store_->is_wal_buffered_) return;
+    const uint64_t sequence = rocksdb_get_latest_sequence_number(store_->db_);
+    RocksSnapshot before = store_->TakeSnapshot();
     const std::lock_guard<std::mutex> lock(store_->wal_phase_mutex_);
+    store_->before_wal_io_ = std::move(before);
+    store_->sequence_before_wal_io_ = sequence;
+    store_->wal_io_began_ = std::chrono::steady_clock::now();
     store_->wal_phase_ += 1;
   }
   ~WalIo() {
     if (!store_->is_wal_buffered_) return;
+    RocksSnapshot before;
     std::vector<rocksdb_iterator_t*> iterators;
+    std::vector<const rocksdb_snapshot_t*> snapshots;
     {
       const std::lock_guard<std::mutex> lock(store_->wal_phase_mutex_);
       store_->wal_phase_ += 1;
+      before.swap(store_->before_wal_io_);
       iterators.swap(store_->undestroyed_);
+      snapshots.swap(store_->unreleased_);
     }
     for (rocksdb_iterator_t* iterator : iterators) rocksdb_iter_destroy(iterator);
+    for (const auto* snapshot : snapshots) rocksdb_release_snapshot(store_->db_, snapshot);
   }
   WalIo(const WalIo&) = delete;
   WalIo& operator=(const WalIo&) = delete;
@@ -78,6 +92,28 @@ class Store::WalIo {
  private:
   Store* const store_;
 };
+
+bool Store::IsWalStalled() const {
+  return wal_phase_ % 2 == 1 && std::chrono::steady_clock::now() - wal_io_began_.load() > kWalStall;
+}
+
+RocksSnapshot Store::TakeSnapshot() {
+  const std::lock_guard<std::mutex> lock(wal_phase_mutex_);
+  // A write becomes visible only after its IO.
+  if (before_wal_io_ && rocksdb_get_latest_sequence_number(db_) == sequence_before_wal_io_) {
+    return before_wal_io_;
+  }
+  return {rocksdb_create_snapshot(db_), [this](const auto* taken) { ReleaseSnapshot(taken); }};
+}
+
+void Store::ReleaseSnapshot(const rocksdb_snapshot_t* snapshot) {
+  const std::lock_guard<std::mutex> lock(wal_phase_mutex_);
+  if (wal_phase_ % 2 == 1) {
+    unreleased_.push_back(snapshot);
+  } else {
+    rocksdb_release_snapshot(db_, snapshot);
+  }
+}
 
 void Store::DestroyIterator(rocksdb_iterator_t* iterator, uint64_t created) {
   if (!is_wal_buffered_) return rocksdb_iter_destroy(iterator);

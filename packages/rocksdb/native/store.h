@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -29,6 +30,9 @@ struct Key {
 
 // kCached reads only memory and may fail with kIncomplete. kFull may block on the disk.
 enum class ReadTier { kCached, kFull };
+
+// The last reference must be dropped before the store is closed.
+using RocksSnapshot = std::shared_ptr<const rocksdb_snapshot_t>;
 
 // What a read sees, and whether the blocks that it loads are added to the block cache.
 struct ReadView {
@@ -122,6 +126,10 @@ class Store {
 
   // Rises before and after each write to a buffered WAL's file, so it is odd during one.
   uint64_t WalPhase() const { return wal_phase_; }
+  // True if such a write is taking long. Even a cache-only read may then block; see WalIo.
+  bool IsWalStalled() const;
+  // Never waits for the disk, and neither does dropping the result.
+  RocksSnapshot TakeSnapshot();
   // For an iterator that may outlive a flush. `created` is WalPhase from before it was created.
   void DestroyIterator(rocksdb_iterator_t* iterator, uint64_t created);
 
@@ -145,6 +153,7 @@ class Store {
  private:
   class WalIo;
 
+  void ReleaseSnapshot(const rocksdb_snapshot_t* snapshot);
   DeletedRanges FindFileTombstones(size_t family);
   Failure FlushFamily(size_t family);
   Failure WriteWith(const rocksdb_writeoptions_t* options, std::string_view bytes);
@@ -163,7 +172,12 @@ class Store {
   std::shared_mutex flushing_;
   bool is_wal_buffered_ = false;
   std::atomic<uint64_t> wal_phase_{0};
+  std::atomic<std::chrono::steady_clock::time_point> wal_io_began_{};
   std::mutex wal_phase_mutex_;
+  // The state at the start of the current IO on the WAL, and its sequence number.
+  RocksSnapshot before_wal_io_;
+  uint64_t sequence_before_wal_io_ = 0;
+  std::vector<const rocksdb_snapshot_t*> unreleased_;
   std::vector<rocksdb_iterator_t*> undestroyed_;
   bool write_failed_ = false;
   rocksdb_writeoptions_t* synced_;

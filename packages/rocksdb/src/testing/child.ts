@@ -287,24 +287,26 @@ const scenarios: Record<string, () => Promise<void>> = {
     const cursor = database.iterate("default", everything);
     await cursor.next();
     await database.flush();
-    // A released snapshot would start a compaction of the new file. That case is not covered here: the
-    // compaction waits for the hung WAL with RocksDB's mutex, which blocks reads and snapshots too.
-    await database.compact(
-      "default",
-      { lower: Buffer.of(0), upper: Buffer.of(255) },
-      { rewrite: true },
-    );
     writeFileSync(failingDisk, "1 hang");
     let count = 1;
     let pending: Promise<void> | null = null;
     while (pending === null) pending = writeSmall(database, count++);
     while (!existsSync(`${failingDisk}.hung`)) await setTimeout(5);
     cursor.close();
-    database.snapshot().release();
+    // The addon must have noticed the stall. The compaction then waits for it with RocksDB's mutex.
+    await setTimeout(50);
+    const key = Buffer.from(numbered(0));
+    const compacted = database.compact("default", { lower: key, upper: key }, { rewrite: true });
+    for (let round = 0; round < 20; round++) {
+      await setTimeout(5);
+      database.snapshot().release();
+    }
     const later = writeSmall(database, count++);
-    const read = (await database.get("default", Buffer.from(numbered(0)), null))?.length;
+    const value = database.get("default", key, null);
+    const rows = countRows(database);
     rmSync(failingDisk);
-    await Promise.all([pending, later]);
+    await Promise.all([pending, later, compacted, rows]);
+    const read = (await value)?.length;
     print({ read, waited: later !== null, lost: count - (await countRows(database)) });
     await database.close();
   },
