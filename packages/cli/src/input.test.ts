@@ -8,7 +8,6 @@ import { test } from "node:test";
 import { findCredentials } from "./admin/client/credentials.ts";
 import { serverUrl } from "./admin/client/server-client.ts";
 import { parseLimit } from "./admin/client/sizes.ts";
-import { parseTime } from "./admin/client/times.ts";
 import { parseHostPort, readAll, readPem } from "./input.ts";
 import { showBytes } from "./kv/text.ts";
 import { withHubMirror } from "./node/docker/daemon-json.ts";
@@ -17,23 +16,6 @@ import { created, done, scriptedApi } from "./testing/scripted-api.ts";
 import { createTestTerminal } from "./testing/terminal.ts";
 
 const bodyOf = (request = "") => JSON.parse(request.slice(request.indexOf("{")));
-
-test("a time without a zone is UTC in any time zone, with a warning", async (context) => {
-  const zone = process.env["TZ"];
-  context.after(() => {
-    if (zone === undefined) delete process.env["TZ"];
-    else process.env["TZ"] = zone;
-  });
-  process.env["TZ"] = "Etc/GMT-14";
-  for (const text of ["2026-01-31", "2026-01-31 00:00", "2026-01-31T01:00+01:00"]) {
-    equal(parseTime(text).toISOString(), "2026-01-31T00:00:00.000Z", text);
-  }
-  equal(Math.round((Date.now() - parseTime("1h30m ago").getTime()) / 1_800_000), 3);
-  const run = await scriptedApi(context, {});
-  const since = async (text: string) => (await run(["audit", "list", "--since", text])).err;
-  match(await since("2026-01-31 09:00"), /^warning: 2026-01-31 09:00 is read as UTC/);
-  doesNotMatch((await since("2026-01-31")) + (await since("2026-01-31T09:00+01:00")), /warning/);
-});
 
 test("sizes and addresses are accepted in their usual spellings", () => {
   deepEqual(["50Gi", " 50 g ", "-1"].map(parseLimit), [50 * 1024 ** 3, 50 * 1024 ** 3, -1]);

@@ -4,6 +4,7 @@ import { type ApiAccessRow, accessCsvHeader, accessCsvLine } from "@sampan/regis
 import { rejectUnused } from "../input.ts";
 import { pagesOf, printRows } from "./client/lists.ts";
 import { api, withQuery } from "./client/paths.ts";
+import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 
 const report = verb<{ project?: string; csv?: boolean }>({
@@ -43,7 +44,7 @@ const report = verb<{ project?: string; csv?: boolean }>({
         ROLE: ({ via, role }) => (via === "administrator" ? via : role),
         CREATOR: (row) => (row.creator_inactive ? `${row.creator} (inactive)` : row.creator),
         "LAST USED": (row) => row.last_used_at?.slice(0, 10),
-        EXPIRES: (row) => row.expires_at?.slice(0, 10),
+        EXPIRES: (row) => wholeSeconds(row.expires_at),
       },
     });
   },

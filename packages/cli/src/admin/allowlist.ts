@@ -1,6 +1,5 @@
 // `sampan allowlist`: edits the CVE allowlist of the system or of a project.
 
-import { looksLikeDate, parseDuration, parsePrintedDate } from "@sampan/env/parse";
 import {
   type AllowlistEntry,
   type ApiCveAllowlist,
@@ -14,8 +13,10 @@ import {
   projectSetting,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import { expectParsed, invalidValue } from "../input.ts";
+import { invalidValue } from "../input.ts";
 import { printable } from "../output.ts";
+import type { Terminal } from "../terminal.ts";
+import { readTime } from "../time-input.ts";
 import { readAllowlistFile } from "./allowlist-file.ts";
 import { api } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
@@ -178,7 +179,7 @@ const expire = verb<ScopeOptions>({
   options: [projectOption],
   examples: ["sampan allowlist expire 90d", "sampan allowlist expire never --project team-a"],
   async run(call, when) {
-    const expiry = parseExpiry(when);
+    const expiry = parseExpiry(when, undefined, call.terminal);
     const expiresS = expiry === "never" ? null : expiry;
     const before = await readAllowlist(call);
     await writeAllowlist(call, before, { ...before, expiresS });
@@ -296,12 +297,10 @@ function parseReason(text: string): string {
 }
 
 /** Returns seconds since the epoch. */
-function parseExpiry(text: string): number | "never" {
+function parseExpiry(text: string, _: unknown, terminal: Terminal): number | "never" {
   if (/^\s*never\s*$/i.test(text)) return "never";
   const expected = "a duration such as 30d, a future date such as 2027-01-31, or never";
-  const expiresMs = looksLikeDate(text)
-    ? expectParsed(text, parsePrintedDate(text), expected)
-    : Date.now() + expectParsed(text, parseDuration(text, { bareUnit: "d" }), expected);
+  const expiresMs = readTime(text, terminal, { expected, direction: "future", bareUnit: "d" }).ms;
   if (expiresMs <= Date.now()) throw invalidValue(text, "is not in the future", expected);
   return Math.ceil(expiresMs / 1000);
 }

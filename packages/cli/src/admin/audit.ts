@@ -2,7 +2,6 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
-import { looksLikeDate } from "@sampan/env/parse";
 import {
   type ApiAuditCheck,
   type ApiEvent,
@@ -15,13 +14,14 @@ import { CommandFailure } from "../failure.ts";
 import { warn, warnUnused } from "../ignored-flags.ts";
 import { jsonText, openTable, printJson } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
+import { timeOption } from "../time-input.ts";
 import { printList, textOf } from "./client/lists.ts";
 import { api, conditions, withQuery } from "./client/paths.ts";
 import { recurringVerbs } from "./client/recurring.ts";
 import { printDone } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { eventsOf } from "./client/server-events.ts";
-import { parseTime, parseWholeUnits, wholeSeconds } from "./client/times.ts";
+import { parseWholeUnits, wholeSeconds } from "./client/times.ts";
 import { type Call, type Noun, type VerbOption, verb } from "./client/verb.ts";
 
 interface Filters {
@@ -51,9 +51,9 @@ const filterOptions: readonly VerbOption[] = [
   {
     flags: "--since <TIME>",
     means: "start of the range: an age (2h, 7d) or a date (2026-01-31)",
-    parse: parseBound,
+    parse: timeOption,
   },
-  { flags: "--until <TIME>", means: "end of the range, in the same format", parse: parseBound },
+  { flags: "--until <TIME>", means: "end of the range, in the same format", parse: timeOption },
 ];
 
 const list = verb<ListOptions>({
@@ -188,20 +188,12 @@ function parseId(text: string): number {
 /** Formats a time range for Harbor's `q` parameter. */
 function rangeOf(since: Date | undefined, until: Date | undefined): string | undefined {
   if (since === undefined && until === undefined) return undefined;
-  const text = (time: Date | undefined) => time?.toISOString().slice(0, 19).replace("T", " ") ?? "";
+  const text = (time: Date | undefined) =>
+    time
+      ?.toISOString()
+      .replace(/(?:\.000)?Z$/, "")
+      .replace("T", " ") ?? "";
   return `[${text(since)}~${text(until)}]`;
-}
-
-/** The portal prints local times without a zone, and release 0.1.0 read them as local. */
-function parseBound(text: string, _: unknown, terminal: Terminal): Date {
-  const time = parseTime(text);
-  const lacksZone =
-    looksLikeDate(text) &&
-    /(?<![+\d:-])\d\d?:\d\d(?::[\d.,]+)?(?:\s*[ap]m)?(?: \d{4})?\s*$/i.test(text);
-  if (lacksZone && time.getTimezoneOffset() !== 0) {
-    warn(terminal, `${text} is read as UTC; add the offset, such as +01:00, for local time`);
-  }
-  return time;
 }
 
 function parseCount(text: string): number {

@@ -1,6 +1,8 @@
 // `sampan clock confirm`: ends the wait after a leap of the registry's clock.
 
 import { printJson } from "../output.ts";
+import type { Terminal } from "../terminal.ts";
+import { readTime } from "../time-input.ts";
 import { api } from "./client/paths.ts";
 import { confirm, yesOption } from "./client/results.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
@@ -16,7 +18,11 @@ export const clockNoun: Noun = {
         "it skipped, without waiting for a day. Requires an administrator.",
       notes: "It fails if the registry's clock differs from the given time by over a minute.",
       options: [
-        { flags: "--time <time>", means: "the right time (default: this machine's)" },
+        {
+          flags: "--time <time>",
+          means: "the right time (default: this machine's)",
+          parse: parseClockTime,
+        },
         yesOption,
       ],
       examples: ["sampan clock confirm", "sampan clock confirm --time 2027-01-31T12:00:00Z"],
@@ -24,6 +30,18 @@ export const clockNoun: Noun = {
     }),
   ],
 };
+
+/** The registry reads a time without a zone in its own zone, so such a time is sent without one. */
+function parseClockTime(text: string, _: unknown, terminal: Terminal): string {
+  const { ms, lacksZone } = readTime(text, terminal, {
+    expected: "a time such as 2027-01-31T12:00:00Z",
+    withoutZone: "in the registry's time zone",
+  });
+  return new Date(ms)
+    .toISOString()
+    .replace(".000", "")
+    .replace("Z", lacksZone ? "" : "Z");
+}
 
 async function confirmClock({
   options,

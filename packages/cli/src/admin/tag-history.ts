@@ -8,11 +8,12 @@ import type {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { warn } from "../ignored-flags.ts";
+import type { Terminal } from "../terminal.ts";
+import { timeOption } from "../time-input.ts";
 import { printList } from "./client/lists.ts";
 import { parseArtifact, repositoryPath } from "./client/names.ts";
 import { withQuery } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
-import { parseTime } from "./client/times.ts";
 import { type Call, verb } from "./client/verb.ts";
 
 const words = { "<TAG>": "PROJECT/REPOSITORY:TAG; the tag may have been deleted" } as const;
@@ -24,7 +25,7 @@ export const history = verb<{ at?: Date }>({
   words,
   description: "List the digests that a tag has pointed at. The newest change comes first.",
   options: [
-    { flags: "--at <TIME>", means: "print only the digest at that time", parse: parseTime },
+    { flags: "--at <TIME>", means: "print only the digest at that time", parse: timeOption },
   ],
   quiet: "the digests (- for a deletion)",
   notes: timeNote,
@@ -111,9 +112,11 @@ async function firstEntry({ server }: Call, path: string): Promise<TagHistoryEnt
 }
 
 /** Accepts a digest as a pull command has it. Shorter hexadecimal text, such as `30d`, is an age. */
-function parseTarget(text: string): TagRollbackRequest {
+function parseTarget(text: string, before: unknown, terminal: Terminal): TagRollbackRequest {
   const digest = /(?<=^|@)sha\d+:.*$|^[\da-f]{6,}$/i.exec(text.trim())?.[0];
-  return digest === undefined ? { time: parseTime(text).toISOString() } : { digest };
+  return digest === undefined
+    ? { time: timeOption(text, before, terminal).toISOString() }
+    : { digest };
 }
 
 export function causeText({ type, execution_id: id, remote }: ChangeCause): string {

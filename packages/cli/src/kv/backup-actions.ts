@@ -108,7 +108,10 @@ export async function restore(
 ): Promise<void> {
   const mode = modeOf(options);
   const { access } = await readTarget(terminal, text, storageOptions(options));
-  const interrupted = "the restore was interrupted; run it again to resume";
+  // An age such as "10m ago" would be another time in the next run.
+  const { to, isTimeOfDay } = options.to ?? {};
+  const how = isTimeOfDay && typeof to === "bigint" ? ` with --to ${formatTimestamp(to)}` : "";
+  const interrupted = `the restore was interrupted; run it again${how} to resume`;
   const { passphrase } = access;
   const point = pointOf(options);
   const { backup, result } = await withDestination(

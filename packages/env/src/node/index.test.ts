@@ -50,7 +50,7 @@ function check(log: (env: NodeEnv) => void, expected: RegExp): void {
 }
 
 test("a pretty line is one line: time, level, message, fields", () => {
-  const time = /^\[\d\d:\d\d:\d\d\.\d{3}\] /.source;
+  const time = /^\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} [+-]\d{4}\] /.source;
   check((env) => env.log.info("listening"), new RegExp(`${time}INFO: listening\n$`));
   check(
     (env) => env.log.warn("slow", { bytes: 7, name: "a b", path: "/v2/", on: true }),

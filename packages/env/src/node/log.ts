@@ -69,14 +69,17 @@ export function createNodeLog(
   return { log: wrap(logger), flush: standardError.flush, recentWarnings };
 }
 
-/** The pretty format is always one line per event: `12:03:04.123 INFO: message key="two words"`. */
+/**
+ * The pretty format is always one line per event, with a time that commands accept:
+ * `[2026-01-31 12:03:04.123 +0100] INFO: message key="two words"`.
+ */
 function prettyLines(lines: LogStream, color: boolean): LogStream {
   // Loaded on demand, so that a service with JSON logs starts faster.
   const { prettyFactory } = require("pino-pretty") as typeof pinoPretty;
   const render = prettyFactory({
     colorize: color,
     colorizeObjects: false,
-    translateTime: "SYS:HH:MM:ss.l",
+    translateTime: "SYS:yyyy-mm-dd HH:MM:ss.l o",
     hideObject: true,
     // pino-pretty would print these before the message. Here all fields follow it.
     ignore: "name,pid,hostname,caller",

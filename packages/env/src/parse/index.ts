@@ -18,3 +18,4 @@ export { looksLikeDate, parsePrintedDate } from "./printed-date.ts";
 export { separatorProblem } from "./separators.ts";
 export { parseSize, type SizeOptions } from "./size.ts";
 export { decodeText, isWholePem, parseSecret } from "./text.ts";
+export { type ParsedTime, parseTime, type RelativeTimeOptions, tsoLogicalBits } from "./time.ts";

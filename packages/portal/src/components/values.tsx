@@ -30,7 +30,7 @@ export function Time({ value }: { readonly value: string | null | undefined }): 
   const time = new Date(value ?? 0);
   if (!(time.getTime() > 0)) return <NoValue />;
   return (
-    <time dateTime={time.toISOString()} title={format.dateTime(time)} className="nowrap">
+    <time dateTime={time.toISOString()} title={format.exactTime(time)} className="nowrap">
       {format.relative(time, new Date())}
     </time>
   );

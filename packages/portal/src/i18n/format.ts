@@ -7,7 +7,10 @@ export interface Formats {
   duration(ms: number): string;
   /** A configured duration, such as "45 days". It is not rounded. */
   period(ms: number): string;
+  /** The local time with its offset, so that it means the same moment in any command. */
   dateTime(time: Date): string;
+  /** The same with milliseconds, which tell a change from the state just before it. */
+  exactTime(time: Date): string;
   /** For example "3 hours ago". */
   relative(time: Date, now: Date): string;
 }
@@ -22,10 +25,22 @@ const timeUnits = [
   ["second", 1_000],
 ] as const;
 
+/** Returns `UTC`, `UTC+8` or `UTC-3:30`. The browser's own names, such as CST, can be ambiguous. */
+function zoneOf(time: Date): string {
+  const offset = -time.getTimezoneOffset();
+  if (offset === 0) return "UTC";
+  const [hours, minutes] = [Math.floor(Math.abs(offset) / 60), Math.abs(offset) % 60];
+  const rest = minutes === 0 ? "" : `:${String(minutes).padStart(2, "0")}`;
+  return `UTC${offset < 0 ? "-" : "+"}${hours}${rest}`;
+}
+
 export function createFormats(language: string): Formats {
   const numbers = new Intl.NumberFormat(language, { maximumFractionDigits: 1 });
   const dates = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeStyle: "medium" });
-  const relatives = new Intl.RelativeTimeFormat(language, { numeric: "auto" });
+  // Commands read "1 day ago", but not "yesterday", which names no moment.
+  const relatives = new Intl.RelativeTimeFormat(language, { numeric: "always" });
+  const justNow = new Intl.RelativeTimeFormat(language, { numeric: "auto" }).format(0, "second");
+  const dateTime = (time: Date) => `${dates.format(time)} ${zoneOf(time)}`;
   const unitOf = (ms: number) => timeUnits.find(([, size]) => Math.abs(ms) >= size) ?? timeUnits[5];
   return {
     number: (value) => numbers.format(value),
@@ -45,12 +60,16 @@ export function createFormats(language: string): Formats {
       const [unit, size] = timeUnits.slice(2).find(([, size]) => ms % size === 0) ?? timeUnits[5];
       return (ms / size).toLocaleString(language, { style: "unit", unit, unitDisplay: "long" });
     },
-    dateTime: (time) => dates.format(time),
+    dateTime,
+    exactTime(time) {
+      const fraction = String(time.getMilliseconds()).padStart(3, "0");
+      return dateTime(time).replace(/:\d\d:\d\d/, `$&.${fraction}`);
+    },
     relative(time, now) {
       const ms = time.getTime() - now.getTime();
       const [unit, size] = unitOf(ms);
       // The server's clock may differ from the browser's by some seconds.
-      return relatives.format(unit === "second" ? 0 : Math.trunc(ms / size), unit);
+      return unit === "second" ? justNow : relatives.format(Math.trunc(ms / size), unit);
     },
   };
 }

@@ -2,6 +2,7 @@
 // The command line and the portal share this. An entry never exempts more than it does in the file: a
 // restriction that an allowlist cannot hold is a problem.
 
+import { parseTime } from "@sampan/env/parse/time";
 import type { ApiAllowlistChange } from "./allowlist.ts";
 import { type ApiCveAllowlist, allowlistReasonCharsMax } from "./project.ts";
 
@@ -148,7 +149,7 @@ function readLine(
   }
   // Other words are a remark, unless they look like an id or an expiry that was mistyped.
   const remark = rest.filter((word) => !isId(word));
-  const expiresS = dates[0] === undefined ? null : parseDate(dates[0]);
+  const expiresS = dates[0] === undefined ? null : expirySeconds(dates[0]);
   const isMistyped = remark.some((word) =>
     /^exp(?:ir|\W|$)|\d[-/.]\d\d?[-/.]\d{4}|\d{4}[-/.]\d\d?[-/.]\d/i.test(word),
   );
@@ -211,7 +212,7 @@ function yamlEntryOf(
   if (!isVulnerabilityId(id)) return { code: "invalid-id", text: id };
   const isSet = (list: unknown) => (Array.isArray(list) ? list.length > 0 : Boolean(list));
   if (isSet(paths) || isSet(purls)) return { code: "restricted", text: id };
-  const expiresS = date === undefined || date === null ? null : parseDate(textOf(date));
+  const expiresS = date === undefined || date === null ? null : expirySeconds(textOf(date));
   if (expiresS === undefined) return { code: "invalid-expiry", text: textOf(date) };
   const reason = [...textOf(statement ?? "")].slice(0, allowlistReasonCharsMax).join("");
   return { id: spelled(id), expiresS, ...(reason !== "" && { reason }) };
@@ -240,14 +241,7 @@ function spelled(id: string): string {
 }
 
 /** Returns undefined for an invalid date. As in Trivy, a day means its start in UTC. */
-function parseDate(text: string): number | undefined {
-  const [, year, month = "", day = "", time = "00:00:00", zone = "Z"] =
-    /^(\d{4})[-/.](\d\d?)[-/.](\d\d?)(?:[T ](\d\d:\d\d(?::\d\d)?)(?:\.\d+)? ?(Z|[+-]\d\d:\d\d)?)?$/.exec(
-      text.replace(/[\p{Pd}\u2212]/gu, "-").replace(/[,;]$/, ""),
-    ) ?? [];
-  const date = `${year}-${month.padStart(2, "0")}-${day.padStart(2, "0")}`;
-  // Date turns February 30 into a day of March.
-  if (!new Date(date).toJSON()?.startsWith(date)) return undefined;
-  const ms = Date.parse(`${date}T${time}${zone}`);
-  return Number.isNaN(ms) ? undefined : Math.max(0, ms / 1000);
+function expirySeconds(text: string): number | undefined {
+  const time = parseTime(text.replace(/[\p{Pd}\u2212]/gu, "-"));
+  return time.ok ? Math.max(0, Math.floor(time.value.ms / 1000)) : undefined;
 }

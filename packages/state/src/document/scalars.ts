@@ -1,7 +1,7 @@
 // Values as people type them, each with one canonical spelling.
 
 import { err, ok, type Result } from "@sampan/env";
-import { parseBoolean, parseDuration, parsePrintedDate, parseSize } from "@sampan/env/parse";
+import { parseBoolean, parseDuration, parseSize, parseTime } from "@sampan/env/parse";
 import { parseCron } from "@sampan/registry/checks";
 import { about, type Field, scalar, suggest } from "./field.ts";
 
@@ -130,10 +130,10 @@ export function dateText(seconds: number): string {
 }
 
 export const date = scalar(string, (given) => {
-  const ms = parsePrintedDate(given);
-  return ms.ok
-    ? ok(dateText(ms.value / 1000))
-    : invalid(given, `${ms.error}; expected a date such as 2027-01-31`);
+  const time = parseTime(given);
+  return time.ok
+    ? ok(dateText(time.value.ms / 1000))
+    : invalid(given, `${time.error}; expected a date such as 2027-01-31`);
 });
 
 /** The canonical form has five fields. */

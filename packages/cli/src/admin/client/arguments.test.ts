@@ -1,11 +1,11 @@
 // Parsing and formatting of names, paths, sizes and times.
 
-import { deepEqual, equal, ok, throws } from "node:assert/strict";
+import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { parseArtifact, parseRepository } from "./names.ts";
 import { api, conditions, fuzzy, withQuery } from "./paths.ts";
 import { binarySize, limitSize, parseLimit } from "./sizes.ts";
-import { parseLifetime, parseTime, wholeSeconds } from "./times.ts";
+import { parseLifetime, wholeSeconds } from "./times.ts";
 
 const url = "https://r.example.com:8443";
 
@@ -88,14 +88,7 @@ test("sizes are read in binary and decimal units, and written in binary ones", (
   equal(binarySize(1536), "1.5 KiB");
 });
 
-test("a time is an age or a date", () => {
-  const ago = Date.now() - parseTime("2h").getTime();
-  ok(ago > 7_199_000 && ago < 7_260_000, String(ago));
-  equal(parseTime("2026-01-31").toISOString(), "2026-01-31T00:00:00.000Z");
-  equal(parseTime("2026-01-31T10:00:00Z").toISOString(), "2026-01-31T10:00:00.000Z");
-  for (const text of ["", "2", "2y", "yesterday", "2026-13-01", "2020-02-30", "01/02/2026"]) {
-    throws(() => parseTime(text), /; expected an age/, text);
-  }
+test("a lifetime is a whole number of days", () => {
   deepEqual(["never", "Never", "7", "7d", "2w", "48h"].map(parseLifetime), [-1, -1, 7, 7, 14, 2]);
   throws(() => parseLifetime("36h"), /not a positive whole number of days/);
 });

@@ -1,21 +1,11 @@
-// Parses and formats the times and lifetimes of the admin verbs.
+// Formats the times of the admin verbs, and parses their lifetimes.
 
-import { looksLikeDate, parseDuration, parsePrintedDate } from "@sampan/env/parse";
+import { parseDuration } from "@sampan/env/parse";
 import { expectParsed, invalidValue } from "../../input.ts";
 
 /** Drops the milliseconds from an ISO 8601 time. Returns undefined for Harbor's zero time. */
 export function wholeSeconds(time: string | undefined): string | undefined {
   return time === undefined || time.startsWith("0001-") ? undefined : time.replace(/\.\d+Z$/, "Z");
-}
-
-const earliestMs = Date.parse("0001-01-01T00:00:00Z");
-
-/** Parses an age such as `2h`, or a date with an optional time, which is UTC by default. */
-export function parseTime(text: string): Date {
-  const expected = "an age such as 2h or 7d, or a date such as 2026-01-31";
-  if (looksLikeDate(text)) return new Date(expectParsed(text, parsePrintedDate(text), expected));
-  const ageMs = expectParsed(text, parseDuration(text.replace(/(?:\s+ago|前)\s*$/i, "")), expected);
-  return new Date(Math.max(earliestMs, Date.now() - ageMs));
 }
 
 const units = {

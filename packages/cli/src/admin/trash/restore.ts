@@ -15,12 +15,13 @@ import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { rejectUnused } from "../../input.ts";
 import { printJson, printTable } from "../../output.ts";
+import { timeOption } from "../../time-input.ts";
 import { stateOf, warnIfPaused } from "../client/executions.ts";
 import { findIn } from "../client/lists.ts";
 import { artifactPath, parseArtifact, parseRepository, repositoryPath } from "../client/names.ts";
 import { api } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
-import { parseTime, wholeSeconds } from "../client/times.ts";
+import { wholeSeconds } from "../client/times.ts";
 import { type Call, verb } from "../client/verb.ts";
 import { counted } from "../retention/policy.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "../scanning/wait.ts";
@@ -59,7 +60,7 @@ export const restoreVerb = verb<Options>({
     {
       flags: "--at <TIME>",
       means: "put the repository or project back as it was then, such as '2h ago'",
-      parse: parseTime,
+      parse: timeOption,
     },
     { flags: "--overwrite", means: "also move tags that now point at another artifact" },
     deletedProjectOption,

@@ -4,6 +4,7 @@ import { type SecondFactorStep, secondFactorStepIn } from "@sampan/registry/sche
 import { ApiError, request } from "../../api/client.ts";
 import { queryClient, sessionKey } from "../../api/queries.ts";
 import { loadSession } from "../../api/session.ts";
+import { createFormats } from "../../i18n/format.ts";
 import { text } from "./messages.ts";
 import { factorText } from "./second-factor-messages.ts";
 
@@ -43,8 +44,10 @@ function explain(error: ApiError): Error {
   }
   if (error.message.startsWith("cross-site ")) return new Error(text("unknownAddress"));
   const time = /^the code is wrong .* (\S+)$/.exec(error.message)?.[1];
-  if (time !== undefined)
-    return new Error(factorText("wrongCode", { time: new Date(time).toLocaleString() }));
+  if (time !== undefined) {
+    const { dateTime } = createFormats(document.documentElement.lang);
+    return new Error(factorText("wrongCode", { time: dateTime(new Date(time)) }));
+  }
   if (error.status !== 401) return error;
   if (error.message.startsWith("wrong ")) return new Error(text("wrongPassword"));
   return /^the user .* is disabled/.test(error.message) ? new Error(text("userDisabled")) : error;

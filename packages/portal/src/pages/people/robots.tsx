@@ -11,8 +11,7 @@ import { contains, useListState } from "../../components/list-state.ts";
 import { PageHeader } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { RowMenu, Toolbar } from "../../components/toolbar.tsx";
-import { Time } from "../../components/values.tsx";
-import { useLanguage } from "../../i18n/messages.ts";
+import { Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 import { type RobotChange, RobotChangeDialog } from "./robot-change-dialog.tsx";
@@ -46,7 +45,7 @@ function Robots({
 }): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const language = useLanguage();
+  const { dateTime } = useFormats();
   const list = useListState({ defaultSort: "name" });
   const scope = project ? `Level=project,ProjectID=${project.project_id}` : "Level=system";
   // The API searches names without their prefix, which is `robot$` by default.
@@ -83,8 +82,9 @@ function Robots({
       title: t("expires"),
       visibleFrom: "sm",
       cell: ({ expires_at: seconds }) => {
-        const date = new Date(seconds * 1000).toLocaleDateString(language, { dateStyle: "medium" });
-        return seconds === -1 ? t("neverExpires") : <span className="nowrap">{date}</span>;
+        if (seconds === -1) return t("neverExpires");
+        const expiry = new Date(seconds * 1000);
+        return Number.isNaN(expiry.getTime()) ? "∞" : dateTime(expiry);
       },
     },
     {

@@ -138,7 +138,7 @@ interface ChangeProps {
 
 function Change({ repository, entry, isCurrent }: ChangeProps): ReactNode {
   const t = useText();
-  const { dateTime } = useFormats();
+  const { exactTime } = useFormats();
   const { time, action, digest, artifact, cause, user } = entry;
   const short = digest && <ShortDigest digest={digest} />;
   return (
@@ -157,7 +157,7 @@ function Change({ repository, entry, isCurrent }: ChangeProps): ReactNode {
         {artifact === "gone" && <Badge color="gray">{t("purged")}</Badge>}
       </Group>
       <Text size="xs" c="dimmed" className="wrap-anywhere">
-        {[dateTime(new Date(time)), cause && causeText(cause), user].filter(Boolean).join(" · ")}
+        {[exactTime(new Date(time)), cause && causeText(cause), user].filter(Boolean).join(" · ")}
       </Text>
     </div>
   );
