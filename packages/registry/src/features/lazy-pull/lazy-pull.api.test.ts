@@ -72,7 +72,7 @@ test("with the setting, a pushed image is served and listed as TAG-esgz", async 
   assert.doesNotMatch(await (await upload()).text(), /eStargz/);
 });
 
-test("a pushed TAG-esgz gives way to the copy once TAG has moved", async (t) => {
+test("a pushed TAG-esgz gives way to the copy once TAG has moved, even without the bin", async (t) => {
   const site = await openSite(t);
   const served = (reference: string) => site.digestOf(app, reference);
   await site.push(`${app}:latest`, "old");
@@ -80,7 +80,7 @@ test("a pushed TAG-esgz gives way to the copy once TAG has moved", async (t) => 
   const copy = await attachCopy(site.store, app, await site.push(`${app}:v2`, "new"));
   const current = await site.push(`${app}:v2-esgz`, "also converted in CI");
   await site.api("PUT", "/projects/library", {
-    metadata: { lazy_pull: "estargz", trash_retention: "7d" },
+    metadata: { lazy_pull: "estargz", trash_retention: "off" },
   });
   await site.push(`${app}:latest`, "new");
   await until(async () => (await served("latest-esgz")) === copy.digest);

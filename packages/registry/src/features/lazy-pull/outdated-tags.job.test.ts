@@ -14,7 +14,7 @@ for (const [situation, steps, isDeleted] of [
   ["the pipeline still converts", ["turnOn", "convert", "turnOn"], false],
   ["release 0.4.0 stored the setting", ["convert", "storeSetting", "turnOn"], false],
   ["the setting is off", ["convert", "turnOn", "turnOff"], false],
-  ["the recycle bin is off", ["convert", "turnOn", "turnBinOff"], false],
+  ["the recycle bin is off", ["convert", "turnOn", "turnBinOff"], true],
 ] as const) {
   test(`an outdated TAG-esgz ${isDeleted ? "goes" : "stays"} if ${situation}`, () =>
     withMeta({}, async (meta) => {

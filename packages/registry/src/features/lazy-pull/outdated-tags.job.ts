@@ -1,5 +1,5 @@
 // Deletes a pushed tag `TAG-esgz` that belongs to an earlier image of `TAG`. It would hide the copy of the
-// current image, and go on serving the old one. The tag goes to the recycle bin, and its image stays.
+// current image, and go on serving the old one. Its image stays, as it does when a push moves a tag.
 // Only a tag from before `lazy_pull` was turned on is a leftover. A later one comes from a pipeline that
 // still converts, and may sign, its own images.
 
@@ -14,7 +14,6 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { recentStates } from "../tag-history/timeline.store.ts";
-import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { tagCleanupJobName } from "./lazy-pull.core.ts";
 import { isOutdated } from "./outdated-tags.core.ts";
 import { readOnlyWaitMs } from "./run.ts";
@@ -42,12 +41,11 @@ export async function findOutdatedTags(
   return (await Promise.all(outdated)).flat();
 }
 
-/** Returns the outdated tags that may be deleted: none if the deletion could not be undone. */
+/** Returns the outdated tags that may be deleted. */
 export async function findLeftoverTags(reader: Reader, original: Original): Promise<Tag[]> {
   const project = await findProjectById(reader, original.projectId);
   if (project?.lazyPullSinceMs === undefined) return [];
-  const tags = await findOutdatedTags(reader, original, project.lazyPullSinceMs);
-  return tags.length > 0 && (await readTrashPeriod(reader, project)).periodMs > 0 ? tags : [];
+  return findOutdatedTags(reader, original, project.lazyPullSinceMs);
 }
 
 export function createTagCleanupJob(env: Env, store: Store): JobKind {
