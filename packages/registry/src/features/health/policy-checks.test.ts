@@ -13,7 +13,7 @@ import { createAdvisories } from "../advisories/advisories.job.ts";
 import { listOutdatedTags } from "../lazy-pull/outdated-tags.store.ts";
 import { setLocalName } from "../routing/local-names.store.ts";
 import { declaredHostsKey, heldHostKey } from "../routing/names.store.ts";
-import { json, open } from "../routing/testing/routing-world.ts";
+import { inside, json, open, outside } from "../routing/testing/routing-world.ts";
 import { check, type ScanWorld, waitFor } from "../scanning/testing/scan-world.ts";
 import {
   advisories,
@@ -171,5 +171,19 @@ test("a mirror as release 0.4.0 stored it has findings until its names are decla
   ]);
   await api(200, "PUT", "/configurations", { host_aliases: "registry.example" });
   await api(200, "PUT", "/overrides?name=corp");
+  deepEqual(await findings(), []);
+});
+
+test("a public project has a finding once the mirror also has images under its name", async (context) => {
+  const { api, create, publish, push, resolve, stored } = await open(context);
+  const findings = async () => named(json(await api(200, "GET", healthPath)), "mirror");
+  await create("team", { shared_name: true });
+  await push("team/own", inside);
+  deepEqual(await findings(), []);
+  publish("team/app", outside);
+  await resolve("hub/team/app");
+  await stored("v1");
+  deepEqual(await findings(), ["warning mirror-shares-name team"]);
+  await api(200, "PUT", "/overrides?name=team/own");
   deepEqual(await findings(), []);
 });

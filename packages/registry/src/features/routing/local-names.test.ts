@@ -75,7 +75,9 @@ test("no project answers for a mirror that was turned off, moved or deleted", as
   const login = await addUser({});
   await createAs(login, "vendor");
   match(await push("vendor/db", inside, "v1", { login, status: 403 }), /release docker.io/);
-  for (const host of ["docker.io", "quay.io", "r.example:8443"]) {
+  const hosts = ["docker.io", "quay.io", "r.example:8443"];
+  await api(200, "PUT", "/configurations", { host_aliases: hosts.join() });
+  for (const host of hosts) {
     equal(await resolve("corp/app", `v1?ns=${host}`, adminLogin), 404);
     await api(200, "DELETE", `/reserved-names?name=${host}`);
     equal(await resolve("corp/app", `v1?ns=${host}`, adminLogin), insideDigest);
@@ -222,5 +224,67 @@ test("a project that Harbor's replication creates has a shared name", async (con
     const body = JSON.stringify({ project_name, metadata: { public: "true" }, ...fields });
     await send("POST", "/api/v2.0/projects", { headers, body });
     equal(json(await api(200, "GET", `/projects/${project_name}`)).shared_name, isShared);
+  }
+});
+
+test("beside a mirror, an undeclared host gets 404, unless 0.5.0 was installed", async (context) => {
+  const { api, store, create, publish, push, resolve } = await open(context);
+  await create("all", { virtual_members: ["corp"] });
+  for (const name of ["corp/app", "library/app"]) await push(name, inside);
+  publish("team/app", inside);
+  async function expectFor(host: string, expected: unknown) {
+    for (const name of ["corp/app", "library/app", "all/app", "hub/team/app"])
+      equal(await resolve(name, `v1?ns=${host}`, adminLogin), expected, `${host}/${name}`);
+  }
+  await expectFor("other.example", 404);
+  await expectFor("own.example", insideDigest);
+  await create("cache", { registry_id: 1 });
+  const { host } = new URL(json(await api(200, "GET", "/registries/1")).url);
+  equal(await resolve("cache/team/app", `v1?ns=${host}`), insideDigest);
+
+  await store.transact(async (transaction) => transaction.put(declaredHostsKey(), Buffer.alloc(0)));
+  await expectFor("other.example", insideDigest);
+  await api(200, "PUT", "/configurations", { host_aliases: "alias.example" });
+  await expectFor("other.example", 404);
+  await expectFor("alias.example", insideDigest);
+
+  await api(200, "PUT", "/projects/hub", { mirror: false });
+  await expectFor("other.example", 404);
+  await api(200, "DELETE", "/reserved-names?name=docker.io");
+  await expectFor("other.example", insideDigest);
+});
+
+test("Docker Hub does not answer for a name that a project with images lacks", async (context) => {
+  const { upstream, addUser, create, createAs, get, publish, push, resolve } = await open(context);
+  await createAs(await addUser({}), "mine");
+  await create("replica", { use_defaults: "settings" });
+  await create("imported", { shared_name: true });
+  for (const project of ["mine", "replica", "imported"]) {
+    const typo = `${project}/typo`;
+    publish(typo, outside);
+    await push(`${project}/app`, inside);
+    const sent = upstream.requests.length;
+    for (const path of ["manifests/v1", "tags/list", `blobs/${outside.config.digest}`])
+      equal((await get(typo, path)).status, 404);
+    match(String((await get(typo, "manifests/v1")).body), /has images of its own/);
+    equal(upstream.requests.length, sent);
+    await push(typo, inside, "v1", { status: 403 });
+    equal(await resolve(typo, "v1?ns=docker.io"), outsideDigest);
+  }
+});
+
+test("a push hides no namespace of Docker Hub that is known to be wanted", async (context) => {
+  const { api, create, publish, push, resolve, stored } = await open(context);
+  for (const project of ["team", "vendor"]) await create(project, { shared_name: true });
+  publish("team/app", outside);
+  await resolve("hub/team/app");
+  await stored("v1");
+  await api(200, "PUT", "/overrides?name=vendor/own");
+  await create("released");
+  await api(200, "DELETE", "/reserved-names?name=released");
+  for (const project of ["team", "vendor", "library", "released"]) {
+    await push(`${project}/own`, inside);
+    publish(`${project}/db`, outside);
+    equal(await resolve(`${project}/db`), outsideDigest);
   }
 });

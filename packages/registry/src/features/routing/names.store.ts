@@ -5,8 +5,9 @@
 //   routing 1  host:text   the project's name
 //   routing 2  name:text   (empty), or 1 if the name is VIRTUAL/PROJECT and stands for a former member
 //   routing 5  host:text   (empty) the host is held
-//   routing 6              (empty) hosts must be declared
+//   routing 6              hosts must be declared: 1 for all projects, (empty) for those of users
 //   routing 8  name:text   since when a reserved name is known to be unused (unused-names.store.ts)
+//   routing 9              (empty) in a virtual project, the refusal of an endpoint's login is no miss
 //
 // A host is held from when its mirror is turned on or off until it is released, because its clients may
 // still send their pulls here. The host of a mirror that 0.4.0 or earlier turned on is not held.
@@ -36,6 +37,8 @@ export const unusedSinceKey = (name: string): Key =>
 export const heldHostKey = (host: string): Key => bytes(heldPrefix + textSegment(host));
 
 export const declaredHostsKey = (): Key => bytes(featurePrefix("routing", 6));
+
+export const finalRefusalsKey = (): Key => bytes(featurePrefix("routing", 9));
 
 export async function isHeldHost(reader: Reader, host: string): Promise<boolean> {
   return (await reader.get(heldHostKey(host))) !== null;
@@ -69,13 +72,27 @@ export async function hasMirrorHosts(reader: Reader): Promise<boolean> {
   return (await Promise.all(scans)).flat().length > 0;
 }
 
-/** Returns true for an installation from 0.4.0 or earlier that has never set `host_aliases`. */
-export async function answersAnyHost(reader: Reader): Promise<boolean> {
-  return (await reader.get(declaredHostsKey())) === null;
+/**
+ * Returns whose projects answer for a host that was not declared, in a registry with a mirror. Until it
+ * changes `host_aliases`, an installation keeps the rule of its first release: `everyone` up to 0.4.0,
+ * and `administrators` in 0.5.0.
+ */
+export async function whoAnswersAnyHost(
+  reader: Reader,
+): Promise<"everyone" | "administrators" | "nobody"> {
+  const value = await reader.get(declaredHostsKey());
+  if (value === null) return "everyone";
+  return value.length === 0 ? "administrators" : "nobody";
 }
 
 export function requireDeclaredHosts(transaction: Transaction): void {
-  transaction.put(declaredHostsKey(), Buffer.alloc(0));
+  transaction.put(declaredHostsKey(), Uint8Array.of(1));
+}
+
+/** Turns on the rules that could stop working pulls in an upgraded installation. */
+export function installRouting(transaction: Transaction): void {
+  requireDeclaredHosts(transaction);
+  transaction.put(finalRefusalsKey(), Buffer.alloc(0));
 }
 
 export async function findMirror(reader: Reader, host: string): Promise<ProjectName | null> {

@@ -72,21 +72,34 @@ export function notForHost(host: string, isHeld: boolean): Resolution {
   };
 }
 
-/** Serves a local name, and explains why the mirror of Docker Hub does not answer for a miss. */
-export const insteadOfDockerHub: Resolution = {
-  isAlias: false,
-  async serve(context, route, call) {
-    const reply = await dispatch(context, route, call);
-    if (reply.status !== 404 || call.request.method === "HEAD" || isAboutBlob(route)) return reply;
-    if (await exists(context, call.repository)) return reply;
-    const project = projectOf(call.repository);
-    const message =
-      `${call.repository} not found; ${project} is a local name, so the mirror of Docker Hub does ` +
-      "not answer for it; if the project is empty or deleted, an administrator can change that " +
-      `with: sampan project release ${project}`;
-    return failureReply("name-unknown", { message, detail: { name: call.repository } });
-  },
-};
+/** Serves a local name. */
+export const insteadOfDockerHub = explainingMisses(
+  (project) =>
+    `${project} is a local name, so the mirror of Docker Hub does not answer for it; if the project ` +
+    `is empty or deleted, an administrator can change that with: sampan project release ${project}`,
+);
+
+/** Serves a shared name under which only the project's images are in use. */
+export const besideOwnImages = explainingMisses(
+  (project) =>
+    `the project ${project} has images of its own, so the mirror of Docker Hub does not answer for ` +
+    "it; if you mean Docker Hub's image, put the name of the proxy cache project in front",
+);
+
+/** Serves this registry's repository, and explains why Docker Hub does not answer for a missing one. */
+function explainingMisses(why: (project: string | null) => string): Resolution {
+  return {
+    isAlias: false,
+    async serve(context, route, call) {
+      const reply = await dispatch(context, route, call);
+      if (reply.status !== 404 || call.request.method === "HEAD" || isAboutBlob(route))
+        return reply;
+      if (await exists(context, call.repository)) return reply;
+      const message = `${call.repository} not found; ${why(projectOf(call.repository))}`;
+      return failureReply("name-unknown", { message, detail: { name: call.repository } });
+    },
+  };
+}
 
 export function throughVirtual(members: readonly Member[]): Resolution {
   return {
@@ -112,11 +125,11 @@ export function throughVirtual(members: readonly Member[]): Resolution {
             ),
           )
         : await firstFound(context, route, calls, members);
-      if (reply !== null && !Array.isArray(reply)) return reply;
+      if (reply !== null && !("misses" in reply)) return reply;
       // The response does not show whether a member that the caller cannot read has the name.
-      return allowed.length < candidates.length && needsLogin(call)
-        ? refusal(call)
-        : withMarkOf(reply ?? [], notFound(route, call, await whyNoCopyIn(context, calls)));
+      if (allowed.length < candidates.length && needsLogin(call)) return refusal(call);
+      const why = reply?.why ?? (await whyNoCopyIn(context, calls));
+      return withMarkOf(reply?.misses ?? [], notFound(route, call, why));
     },
   };
 }
@@ -135,16 +148,17 @@ async function firstFound(
   route: RepositoryRoute,
   calls: readonly Call[],
   members: readonly Member[],
-): Promise<Reply | Reply[]> {
+): Promise<Reply | { readonly misses: Reply[]; readonly why: string | null }> {
   const stored =
     calls.length > 1 ? await filter(calls, (call) => isStored(context, route, call)) : [];
   // A digest names the same content everywhere, so a stored copy saves the requests to upstreams.
   const isDigest = calls[0]?.argument.includes(":");
   const misses: Reply[] = [];
   let outage: Reply | null = null;
+  let refusing: Member | null = null;
   for (const call of isDigest ? new Set([...stored, ...calls]) : calls) {
-    // An outage of one upstream must not let a later one introduce a tag.
-    if (outage !== null && !isDigest && !stored.includes(call)) continue;
+    // An outage or a refusal of one upstream must not let a later one introduce a tag.
+    if ((outage ?? refusing) !== null && !isDigest && !stored.includes(call)) continue;
     if (await isCopyOfHiddenTag(context, call, calls)) continue;
     const reply = await dispatch(context, route, call);
     misses.push(reply);
@@ -157,8 +171,17 @@ async function firstFound(
     if (!isDigest && (member?.hasFilter || (await exists(context, call.repository)))) return reply;
     // Many registries refuse an unknown name, so only the health check reveals an expired login.
     if (reply.upstreamFailure === "outage" || !member?.upstream?.isHealthy) outage ??= reply;
+    else if (member.isRefusalFinal && !isDigest && call !== calls.at(-1)) refusing ??= member;
   }
-  return outage ?? misses;
+  return outage ?? { misses, why: refusing && whyNotPassedOn(refusing) };
+}
+
+function whyNotPassedOn({ name }: Member): string {
+  return (
+    `the upstream of ${name} refused its login for this name, so later upstreams were not asked; ` +
+    "check the login's permissions, or limit that cache to its own names with: " +
+    `sampan project update ${name} --proxy-filter PATTERN`
+  );
 }
 
 /** `TAG-esgz` must not come from a later member than `TAG` does, or it would be another image. */

@@ -1,13 +1,14 @@
 // Finds the set-ups of mirrors in which local names and those of an upstream can be confused.
 
 import { findingsPerCheckMax, type HealthCheck, type Problem } from "@sampan/env/health";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import type { Project } from "../projects/projects.store.ts";
 import { sendsPrivateNames } from "./contested-names.ts";
 import { dockerHub } from "./hosts.core.ts";
 import { sharedProject } from "./local-names.store.ts";
-import { answersAnyHost, findMirror } from "./names.store.ts";
-import { allProjects, isDecidedLocal, isOrdinary } from "./sources.store.ts";
+import { findMirror, whoAnswersAnyHost } from "./names.store.ts";
+import { allProjects, findNameUse, isDecidedLocal, isOrdinary } from "./sources.store.ts";
 
 const intervalMs = 30 * 60_000;
 const projectsTogether = 250;
@@ -15,18 +16,19 @@ const projectsTogether = 250;
 export const mirrorAnswersAnyHost: HealthCheck<Store> = {
   name: "mirror-answers-any-host",
   severity: "warning",
-  description: "An upgraded registry has a mirror, and `host_aliases` has never been set.",
-  remedy: "Set `host_aliases`.",
+  description: "An upgraded registry has a mirror, and its projects answer for undeclared hosts.",
+  remedy: "Set or change `host_aliases`.",
   intervalMs,
   run: (store) =>
     withSnapshot(store, async (reader) => {
-      if (!(await answersAnyHost(reader)) || !(await hasMirror(reader))) return [];
+      const who = await whoAnswersAnyHost(reader);
+      if (who === "nobody" || !(await hasMirror(reader))) return [];
       const message =
         "If a client uses this registry as the mirror of a host that has no mirror project, any " +
-        "user's project can replace that host's images.";
+        `${who === "everyone" ? "user" : "administrator"}'s project can replace that host's images.`;
       const remedy =
         "List the names of this registry and of its replication sources with " +
-        "`sampan config set host_aliases HOST,HOST`.";
+        "`sampan config set host_aliases HOST,HOST`. If the list is complete, repeat one of its hosts.";
       return [{ object: "host_aliases", message, remedy }];
     }),
 };
@@ -39,37 +41,53 @@ async function hasMirror(reader: Reader): Promise<boolean> {
 export const mirrorSharesName: HealthCheck<Store> = {
   name: "mirror-shares-name",
   severity: "warning",
-  description: "A private project shares its name with the mirror of Docker Hub.",
+  description:
+    "A private project, or one whose name is in use at Docker Hub too, shares its name with the mirror.",
   remedy: "Make the name local with `sampan project override add`.",
   intervalMs,
   run: (store) =>
     withSnapshot(store, async (reader): Promise<Problem[]> => {
       if ((await findMirror(reader, dockerHub)) === null) return [];
-      const leak = (await sendsPrivateNames(reader))
-        ? " The names of its new repositories are also sent there."
-        : "";
-      return (await findSharedPrivate(reader)).map((name) => ({
-        object: name,
-        message:
-          `A pull of a repository that the private project ${name} lacks ` +
-          `goes to ${dockerHub}/${name}.${leak}`,
-        remedy: `Unless you use that namespace of Docker Hub, run \`sampan project override add ${name}\`.`,
-      }));
+      const sendsNames = await sendsPrivateNames(reader);
+      const problems: Problem[] = [];
+      for await (const { name, isPublic, use } of sharedProjects(reader)) {
+        if (isPublic && use !== "both") continue;
+        const sentences = [
+          `The project ${name} shares its name with ${dockerHub}/${name}.`,
+          use !== "local" && "A pull of a repository that it lacks goes there.",
+          !isPublic &&
+            (sendsNames
+              ? "The names of its new repositories are sent there."
+              : "It is private, so new repositories are refused."),
+        ];
+        problems.push({
+          object: name,
+          message: sentences.filter(Boolean).join(" "),
+          remedy:
+            `Unless you use that namespace of Docker Hub, run \`sampan project override add ${name}\`.` +
+            (isPublic ? " If you do, add an override for each of the project's repositories." : ""),
+        });
+        if (problems.length > findingsPerCheckMax) break;
+      }
+      return problems;
     }),
 };
 
-/** Stops once there are more than a check can list. */
-async function findSharedPrivate(reader: Reader): Promise<string[]> {
-  const names: string[] = [];
+async function* sharedProjects(reader: Snapshot) {
+  const projects: Project[] = [];
   for await (const project of allProjects(reader)) {
-    if (!project.public && isOrdinary(project) && project.name !== sharedProject)
-      names.push(project.name);
+    if (isOrdinary(project) && project.name !== sharedProject) projects.push(project);
   }
-  const shared: string[] = [];
-  while (names.length > 0 && shared.length <= findingsPerCheckMax) {
-    const page = names.splice(0, projectsTogether);
-    const areLocal = await Promise.all(page.map((name) => isDecidedLocal(reader, name)));
-    shared.push(...page.filter((_, index) => !areLocal[index]));
+  while (projects.length > 0) {
+    const page = projects.splice(0, projectsTogether);
+    const areLocal = await Promise.all(page.map(({ name }) => isDecidedLocal(reader, name)));
+    const shared = page.filter((_, index) => !areLocal[index]);
+    yield* await Promise.all(
+      shared.map(async ({ name, public: isPublic }) => ({
+        name,
+        isPublic,
+        use: await findNameUse(reader, name),
+      })),
+    );
   }
-  return shared;
 }

@@ -5,6 +5,7 @@ import { buildArtifact, content } from "@sampan/oci/testing";
 import { attachCopy } from "../lazy-pull/testing/attach-copy.ts";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
+import { finalRefusalsKey } from "./names.store.ts";
 import {
   inside,
   insideDigest,
@@ -273,6 +274,41 @@ test("an upstream that refuses a cached name is not replaced by a later one", as
     );
   }
 });
+
+for (const status of [401, 403]) {
+  test(`a ${status} to an endpoint's login passes no name to a later upstream`, async (context) => {
+    const { api, upstream, create, get, publish, resolve, store } = await open(context);
+    const second = await open(context);
+    const internal = second.upstream;
+    const { url } = json(await second.api(200, "GET", "/registries/1"));
+    const credential = { type: "basic", access_key: "robot", access_secret: "secret" };
+    const endpoint = { name: "internal", type: "docker-registry", url, credential };
+    await api(201, "POST", "/registries", endpoint);
+    await create("internal", { registry_id: 2 });
+    await create("all", { virtual_members: ["corp", "internal", "hub"] });
+    for (const name of ["team/app", "vendor/db", "vendor/tool"]) publish(name, outside);
+    equal(await resolve("all/vendor/db"), outsideDigest);
+
+    internal.intercept = (request, response) =>
+      request.includes("/manifests/") && Boolean(response.writeHead(status).end());
+    equal(await resolve("all/team/app", "v1", adminLogin), 404);
+    const { body } = await get("all/team/app", "manifests/v1", adminLogin);
+    match(String(body), /update internal --proxy-filter/);
+    // A repository of the private member gets the same response.
+    equal(await resolve("all/team/app"), 401);
+    equal(upstream.requests.filter((request) => request.includes("team/app")).length, 0);
+
+    const setFilter = (proxy_cache_filter_pattern: string) =>
+      api(200, "PUT", "/projects/internal", { metadata: { proxy_cache_filter_pattern } });
+    await setFilter("team/**");
+    equal(await resolve("all/vendor/tool"), outsideDigest);
+
+    // An installation from 0.5.0 or earlier lacks this record.
+    await store.transact(async (transaction) => transaction.delete(finalRefusalsKey()));
+    await setFilter("");
+    equal(await resolve("all/team/app"), outsideDigest);
+  });
+}
 
 test("a mirror does not reveal the repositories of a private library", async (context) => {
   const { api, get, push } = await open(context);

@@ -15,8 +15,14 @@ import { proxyNamesOf } from "../proxy-cache/names.core.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
 import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
-import { findLocalName, sharedProject } from "./local-names.store.ts";
-import { findMirror, formerMembers, hasMirrorClients, isReserved } from "./names.store.ts";
+import { findLocalName, isReleased, sharedProject } from "./local-names.store.ts";
+import {
+  finalRefusalsKey,
+  findMirror,
+  formerMembers,
+  hasMirrorClients,
+  isReserved,
+} from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
 
 const listedTogether = 1_000;
@@ -109,6 +115,26 @@ export async function isCachedNamespace(reader: Snapshot, name: ProjectName): Pr
   return names[0]?.startsWith(after) === true;
 }
 
+/**
+ * Returns which images are in use under a shared name: the project's, Docker Hub's, or both. A pull that
+ * names no host goes to the mirror unless the result is `local`. So nobody can publish a misspelled
+ * internal name at Docker Hub and have it served, and no push hides a namespace that clients pull from.
+ */
+export async function findNameUse(
+  reader: Snapshot,
+  project: ProjectName,
+): Promise<"local" | "mirror" | "both"> {
+  if (project === sharedProject) return "mirror";
+  for await (const name of repositoriesOf(reader, project)) {
+    // A repository with an override stands in for one of Docker Hub's.
+    if (await isOverridden(reader, name)) continue;
+    const isWanted =
+      (await isCachedNamespace(reader, project)) || (await isReleased(reader, project));
+    return isWanted ? "both" : "local";
+  }
+  return "mirror";
+}
+
 /** Returns the members of a virtual project in order, without the deleted ones. */
 export async function findMembers(reader: Reader, { virtualOf = [] }: Project): Promise<Project[]> {
   const members = await Promise.all(virtualOf.map(({ id }) => findProjectById(reader, id)));
@@ -137,26 +163,37 @@ export interface Member {
   /** Null for a local project. */
   readonly upstream: RemoteRegistry | null;
   readonly hasFilter: boolean;
+  /** True if a 401 or 403 may be about a private image, which a later member must not replace. */
+  readonly isRefusalFinal: boolean;
 }
 
 export async function readMembers(
   reader: Reader,
   { name: virtual, virtualOf = [] }: Project,
 ): Promise<Member[]> {
+  const areRefusalsFinal = (await reader.get(finalRefusalsKey())) !== null;
   const members = await Promise.all(
     virtualOf.map(async ({ id, name }): Promise<Member> => {
       const project = await findProjectById(reader, id);
+      const upstream = await findRemoteRegistry(reader, project?.registryId ?? 0);
       return {
         name: project?.name ?? name,
         state: project === null ? "deleted" : "live",
-        upstream: await findRemoteRegistry(reader, project?.registryId ?? 0),
+        upstream,
         hasFilter: Boolean(project?.metadata["proxy_cache_filter_pattern"]),
+        isRefusalFinal: areRefusalsFinal && Boolean(upstream?.login ?? upstream?.clientCertificate),
       };
     }),
   );
   for await (const name of formerMembers(reader, virtual)) {
     if (members.some((member) => member.name === name)) continue;
-    members.push({ name, state: "removed", upstream: null, hasFilter: false });
+    members.push({
+      name,
+      state: "removed",
+      upstream: null,
+      hasFilter: false,
+      isRefusalFinal: false,
+    });
   }
   return members;
 }

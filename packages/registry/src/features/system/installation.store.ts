@@ -13,7 +13,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { installPullRetention } from "../audit/pull-retention.store.ts";
 import { addProject } from "../projects/projects.store.ts";
-import { requireDeclaredHosts } from "../routing/names.store.ts";
+import { installRouting } from "../routing/names.store.ts";
 import { overridesMigratedKey } from "../routing/overrides.store.ts";
 import { installTrashSettings, type TrashSettings } from "../trash/period/period.store.ts";
 import { addUser, findUser } from "../users/users.store.ts";
@@ -75,7 +75,7 @@ export function install(
     const outbox = createOutbox(transaction, { actor: adminName, occurredMs: options.nowMs });
     transaction.put(formatKey(), Uint8Array.of(formatVersion));
     transaction.put(overridesMigratedKey(), Buffer.alloc(0));
-    requireDeclaredHosts(transaction);
+    installRouting(transaction);
     installPullRetention(transaction);
     const person = { name: adminName, email: "", realName: "", comment: "", admin: true };
     const passwordHash = options.adminPasswordHash;

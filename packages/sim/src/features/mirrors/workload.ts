@@ -33,6 +33,8 @@ export class MirrorWorkload {
   readonly #pushed = new Map<string, Image>();
   /** The images that administrators have put in place of the upstreams', by `TIER/NAME`. */
   readonly #overrides = new Map<string, Image>();
+  /** The projects to which a push has begun, as `TIER/PROJECT`. */
+  readonly #usedProjects = new Set<string>();
 
   constructor(env: Env, parts: MirrorParts) {
     this.#env = env;
@@ -59,6 +61,7 @@ export class MirrorWorkload {
     for (const name of names) await this.#pull(name);
     const tier = pick(random, tierNames) ?? "edge";
     await this.#usePrivateProject(tier);
+    await this.#pullStrayNames(tier);
     await this.#removeMirror(tier, pick(random, hosts) ?? hosts[0]);
   }
 
@@ -69,6 +72,19 @@ export class MirrorWorkload {
     await this.#client(tier, null, "private/typo").send("GET", `manifests/${tag}`);
     for (const name of tiers.requested) {
       if (name.startsWith("private/")) problem(`${tier} has sent ${name} to an upstream`);
+    }
+  }
+
+  async #pullStrayNames(tier: TierName): Promise<void> {
+    const { tiers, images, problem } = this.#parts;
+    await this.#push(tier, "team/app", true);
+    tiers.published.set("docker.io/team/typo", images.image("docker.io"));
+    for (const [host, name] of [
+      [null, "team/typo"],
+      ["undeclared.example", "private/app"],
+    ] as const) {
+      const { status } = await this.#client(tier, host, name).send("GET", `manifests/${tag}`);
+      if (status !== 404) problem(`${tier} serves the wrong image for ${host ?? tier}/${name}`);
     }
   }
 
@@ -134,6 +150,7 @@ export class MirrorWorkload {
       if (status !== 403) problem(`${tier} lets a user's ${name} replace an image of docker.io`);
       return operations.add("mirrors: push refused");
     }
+    this.#usedProjects.add(`${tier}/${project.project_name}`);
     await client.push(image, tag);
     this.#pushed.set(`${tier}/${name}`, image);
     const missing = await client.fetchAll("GET", tag, image);
@@ -166,12 +183,20 @@ export class MirrorWorkload {
     const image = this.#expected(through === "central" ? through : "edge", host, name);
     // Docker names no host. It then gets a user's image if Docker Hub has none of that name.
     const isDocker = host === "docker.io" && image !== undefined && random.int(2) === 0;
-    const client = this.#client(through, isDocker ? null : host, name);
+    let client = this.#client(through, isDocker ? null : host, name);
+    // A project with images may also cause a miss, after which Docker asks the host itself.
+    const isMiss = isDocker && (await client.send("GET", `manifests/${tag}`)).status === 404;
+    if (isMiss && this.#mayHide(through, name)) client = this.#client(through, host, name);
     const isRight = image
       ? (await client.fetchAll("GET", tag, image)) === null
       : (await client.send("GET", `manifests/${tag}`)).status === 404;
     if (!isRight) problem(`${through} serves the wrong image for ${host}/${name}`);
     operations.add(`mirrors: pull from ${through}`);
+  }
+
+  #mayHide(tier: string, name: string): boolean {
+    const [project] = name.split("/");
+    return project !== "library" && this.#usedProjects.has(`${tier}/${project}`);
   }
 
   #expected(tier: TierName, host: Host, name: string): Image | undefined {
@@ -186,7 +211,7 @@ export class MirrorWorkload {
     return new Admin(this.#env.clock, this.#parts.tiers.sites[tier]);
   }
 
-  #client(name: TierName | "an agent", host: Host | null, repository: string) {
+  #client(name: TierName | "an agent", host: string | null, repository: string) {
     const { clock, random } = this.#env;
     const { sites, swarm } = this.#parts.tiers;
     const send: Route["send"] = (method, path, asked) => {
