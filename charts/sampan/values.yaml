@@ -124,6 +124,8 @@ expose:
   type: clusterIP
   # Host name that clients use. Required for `ingress`, `route` and cert-manager.
   host: ""
+  # Namespace of the pods of the Ingress controller or Gateway. A NetworkPolicy then keeps other pods from bypassing them with a false client address.
+  proxyNamespace: ""
   tls:
     # Secret with `tls.crt` and `tls.key`. An Ingress serves it if there is one, else the registry does.
     existingSecret: ""

@@ -210,6 +210,8 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.equal(strategy, "RollingUpdate");
     assert.equal(variables["SAMPAN_EXTERNAL_URL"], "https://registry.example.com");
     assert.match(variables["SAMPAN_TRUSTED_PROXIES"] ?? "", /10\.0\.0\.0\/8/);
+    const policies = manifests.filter(({ kind }) => kind === "NetworkPolicy");
+    assert.deepEqual(fieldsNamed("kubernetes.io/metadata.name", policies), ["proxies"]);
     assert.equal(variables["SAMPAN_TLS_KEY"], undefined);
     assert.ok(variables["SAMPAN_STORE_KEY"]);
     assert.match(

@@ -42,6 +42,7 @@ export const refusals: readonly (readonly [values: string, says: RegExp])[] = [
   ["backup.s3.bucket=b", /set backup.enabled/],
   [`${s3},backup.enabled=true,backup.s3.bucket=b,backup.s3.prefix=p`, /overlaps the blobs/],
   ["registry.settings.backupPassphrase=x", /backupPassphrase is set by the chart/],
+  ["expose.proxyNamespace=proxies", /would block all clients/],
   ["expose.type=ingress", /set expose.host/],
   ["expose.service.nodePort=30000", /set expose.type to nodePort/],
   [route, /name a Gateway/],

@@ -61,6 +61,8 @@
   {{- fail "expose.type is route: name a Gateway in expose.route.parentRefs" }}
 {{- else if and (eq $expose.type "route") (include "sampan.registry.tlsSecret" .) }}
   {{- fail "expose.tls has no effect on a route: unset it, and give the certificate to the Gateway's listener" }}
+{{- else if and $expose.proxyNamespace (not (include "sampan.registry.isProxied" .)) }}
+  {{- fail "expose.proxyNamespace would block all clients: set expose.type to ingress or route" }}
 {{- else if and $expose.service.nodePort (not (has $expose.type (list "nodePort" "loadBalancer"))) }}
   {{- fail "expose.service.nodePort has no effect: set expose.type to nodePort" }}
 {{- end }}

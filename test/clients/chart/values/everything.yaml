@@ -1,6 +1,7 @@
 registry: {replicas: 3}
 expose:
   type: ingress
+  proxyNamespace: proxies
   host: registry.example.com
   tls:
     certManager: {issuer: my-issuer}
