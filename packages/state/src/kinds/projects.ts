@@ -135,7 +135,7 @@ export const project: Kind<Project> = {
       await call(api, "DELETE", `/reserved-names?name=${after.name}`);
     await call(api, "PUT", `/projects/${after.name}`, {
       public: after.public === true,
-      ...(fields.includes("internal") && {
+      ...((after.internal || fields.includes("internal")) && {
         metadata: { internal: String(after.internal === true) },
       }),
       ...routingOf(after),

@@ -143,7 +143,10 @@ async function write(
   if (problem !== null) return failed("bad-request", problem);
   const change: Partial<ProjectChange> =
     key === "public" || key === "internal"
-      ? withoutCurrentVisibility(projectIn(request), { [key]: value === "true" })
+      ? withoutCurrentVisibility(projectIn(request), {
+          ...(value === "false" && { internal: false }),
+          [key]: value === "true",
+        })
       : { metadata: { [key]: value } };
   const denied =
     (await denyVisibility(context, request.identity, projectIn(request), change)) ??

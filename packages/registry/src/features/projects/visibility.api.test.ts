@@ -25,6 +25,8 @@ check("a project has one visibility, and Harbor's clients keep an internal one",
     [{ public: "true", internal: "false" }, 200, "public"],
     [{ internal: "true" }, 200, "internal"],
     [{ internal: "false" }, 200, "private"],
+    [{ internal: "true" }, 200, "internal"],
+    [{ public: "false" }, 200, "private"],
   ] as const) {
     equal((await api.call(`PUT ${team}`, { body: { metadata } })).status, status);
     equal(await visibility(api), expected);
@@ -36,6 +38,21 @@ check("a project has one visibility, and Harbor's clients keep an internal one",
   await api.call(`DELETE ${team}/metadatas/internal`);
   equal(await visibility(api), "private");
 });
+
+check(
+  "Harbor's clients learn that a project stays internal, and can make it private",
+  async (api) => {
+    const warning = async (body: object) =>
+      (await api.call(`PUT ${team}`, { body })).headers.get("warning") ?? "";
+    equal(await warning({ metadata: { internal: "true" } }), "");
+    equal(await warning({ metadata: { internal: "true", public: "false" } }), "");
+    match(await warning({ metadata: { public: "false", auto_scan: "false" } }), /can still pull/);
+    match(await warning({ public: false }), /can still pull/);
+    equal(await visibility(api), "internal");
+    await api.call(`PUT ${team}/metadatas/public`, { body: { public: "false" } });
+    equal(await visibility(api), "private");
+  },
+);
 
 check("public projects can be reserved for administrators", async (api) => {
   const { authorization } = await api.addUser("owner", "projectAdmin");

@@ -5,6 +5,7 @@ import { administersProjects, subjectIn } from "../../auth/permissions/permissio
 import { mayPublish } from "../../core/robot-permissions.ts";
 import { failed } from "../../management/failure.ts";
 import { type ApiReply, type Context, read } from "../../management/route.ts";
+import type { ApiProjectUpdate } from "../../schema/index.ts";
 import { readFullConfiguration } from "../configuration/configuration.store.ts";
 import { denyDuringUpgrade } from "../system/releases.api.ts";
 import type { Project, ProjectChange } from "./projects.store.ts";
@@ -49,4 +50,18 @@ export async function denyVisibility(
     );
   });
   return denied ?? (change.internal ? denyDuringUpgrade(context, action) : null);
+}
+
+/**
+ * Harbor's clients know only `public`, and many send it back with every change of a setting. So
+ * `public: "false"` makes an internal project private only if the request asks for nothing else.
+ */
+export function asksOnlyForPrivate({ metadata, ...others }: ApiProjectUpdate): boolean {
+  return (
+    String(metadata?.["public"]) === "false" &&
+    Object.entries(metadata ?? {}).every(
+      ([name, value]) => name === "public" || (value ?? "") === "",
+    ) &&
+    Object.entries(others).every(([name, value]) => name === "project_name" || !value)
+  );
 }
