@@ -2,6 +2,7 @@
 
 import { tryParseJsonObject } from "@sampan/env/parse";
 import { parseServerUrls, serverUrlsRule } from "../ldap/servers.core.ts";
+import { parseGroupAge } from "../oidc/group-age.core.ts";
 import { storedGroupFilterFault } from "../oidc/group-filter.core.ts";
 import { unsafeUrlReason } from "../oidc/issuer-url.core.ts";
 import { atMost, type Item, oneOf, type Value } from "./item.core.ts";
@@ -128,6 +129,16 @@ export const loginItems = {
     ...text("Extra parameters of the authorization request, as a JSON object", stringMap),
     default: "{}",
     zeroIsDefault: true,
+  },
+  oidc_groups_max_age: {
+    ...text("How long groups count that no refresh confirms; 1d in a new installation", (value) =>
+      value === "default" || parseGroupAge(value) !== null
+        ? null
+        : "must be a duration such as 12h, forever, or default",
+    ),
+    default: "default",
+    isAdded: true,
+    isExtra: true,
   },
   oidc_logout: { default: false, means: "Also log out at the provider" },
 } as const satisfies Readonly<Record<string, Item>>;

@@ -77,6 +77,12 @@ export function claimOf(used: Claims, name: string): unknown {
   return Object.hasOwn(used, name) ? used[name] : used[nestedKey(name)];
 }
 
+/** Takes a result of `usedClaims`. */
+export function withoutGroups(used: Claims, { oidc_groups_claim: groups }: ClaimSettings): Claims {
+  const keys = [groups, nestedKey(groups)];
+  return Object.fromEntries(Object.entries(used).filter(([key]) => !keys.includes(key)));
+}
+
 function nestedKey(path: string): string {
   return `nested ${path}`;
 }

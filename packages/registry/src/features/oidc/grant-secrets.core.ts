@@ -14,6 +14,8 @@ export interface Tokens {
 export interface Secrets extends Tokens {
   /** The claims that only an ID token supplies. A refresh need not return a new ID token. */
   readonly idClaims: Claims;
+  /** When the last ID token arrived. If it is unknown, the next refresh sets it. */
+  readonly idClaimsMs?: number | undefined;
   /** Short hashes of the groups that the provider last listed. Release 0.3 stored none. */
   readonly groupHashes?: readonly string[];
   /** The nonce of the sign-in that the ID token belongs to. */
@@ -44,10 +46,15 @@ export function sparesFrom(previous: Secrets, groupHashes: readonly string[]): S
  * Replaces revoked tokens with the newest spare, or returns null if there is none. The claims stay, because
  * those of an earlier sign-in may list groups that the person has left.
  */
-export function withNextSpare({ refreshToken, idClaims, spares = [] }: Secrets): Secrets | null {
+export function withNextSpare({
+  refreshToken,
+  idClaims,
+  idClaimsMs,
+  spares = [],
+}: Secrets): Secrets | null {
   // An access token may outlast the person's removal, so it cannot overrule a rejected refresh token.
   const [next, ...rest] = spares.filter(
     (spare) => refreshToken === null || spare.refreshToken !== null,
   );
-  return next === undefined ? null : { ...next, idToken: null, idClaims, spares: rest };
+  return next === undefined ? null : { ...next, idToken: null, idClaims, idClaimsMs, spares: rest };
 }

@@ -24,6 +24,7 @@ import {
   profileOf,
   usedClaims,
   valueAt,
+  withoutGroups,
 } from "./claims.core.ts";
 import {
   type Challenge,
@@ -42,6 +43,7 @@ import {
   leaseGrant,
   putGrant,
 } from "./grants.store.ts";
+import { readGroupAgeMs } from "./group-age.store.ts";
 import type { GroupFilter } from "./group-filter.core.ts";
 import { createIssuers, issuerLimits } from "./issuers.ts";
 import { createOverageLog, type OverageLog } from "./overage-log.ts";
@@ -134,6 +136,7 @@ export function createOidcProvider(env: Env, { store }: { readonly store: Store 
       ...tokens.value,
       expiresMs,
       idClaims,
+      idClaimsMs: issuedMs,
       groupHashes,
       nonce,
       spares,
@@ -238,7 +241,17 @@ async function confirm(
 ): Outcome<ExternalProfile> {
   const before = await openGrant(store, grant);
   if (before === null) return revoked("the stored tokens cannot be decrypted");
-  const known = { subject: grant.subject, idClaims: before.idClaims };
+  const nowMs = env.clock.now();
+  const { idClaimsMs = nowMs } = before;
+  const ageMsMax = await withSnapshot(store, (reader) =>
+    readGroupAgeMs(reader, configuration.oidc_groups_max_age),
+  );
+  // Without a new ID token, the registry cannot learn that the person has left one of its groups.
+  const isOld = Math.abs(nowMs - idClaimsMs) >= ageMsMax;
+  const known = {
+    subject: grant.subject,
+    idClaims: isOld ? withoutGroups(before.idClaims, configuration) : before.idClaims,
+  };
   if (before.refreshToken === null) {
     if (env.clock.now() >= (before.expiresMs ?? 0)) {
       return revoked("the access token has expired, and there is no refresh token");
@@ -250,12 +263,14 @@ async function confirm(
 
   const refreshed = await connected.refresh(before.refreshToken);
   if (!refreshed.ok) return refreshed;
+  const isRenewed = refreshed.value.idToken !== null;
   const save = async (learned: Partial<Pick<ReadClaims, "idClaims" | "groupHashes">>) => {
     const sealed = await sealGrant({ env, store }, grant, {
       ...before,
       ...refreshed.value,
       refreshToken: refreshed.value.refreshToken ?? before.refreshToken,
       idToken: refreshed.value.idToken ?? before.idToken,
+      idClaimsMs: isRenewed ? nowMs : idClaimsMs,
       ...learned,
     });
     if (!sealed.ok) return sealed;
@@ -270,6 +285,13 @@ async function confirm(
   const read = await readClaims(connected, configuration, refreshed.value, known);
   if (!read.ok) return read;
   const { profile, idClaims, groupHashes } = read.value;
+  if (isOld && !isRenewed && groupsOf(before.idClaims, configuration).length > 0) {
+    env.log.warn(
+      "OIDC groups have expired, because no refresh brought an ID token within " +
+        "oidc_groups_max_age; the user must sign in to the portal again",
+      { user: profile.name },
+    );
+  }
   const isSame = isDeepStrictEqual([idClaims, groupHashes], [before.idClaims, before.groupHashes]);
   if (!isSame) await save({ idClaims, groupHashes });
   return ok(profile);

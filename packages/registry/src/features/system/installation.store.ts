@@ -12,6 +12,7 @@ import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { installPullRetention } from "../audit/pull-retention.store.ts";
+import { installGroupAge } from "../oidc/group-age.store.ts";
 import { addProject } from "../projects/projects.store.ts";
 import { installRouting } from "../routing/names.store.ts";
 import { overridesMigratedKey } from "../routing/overrides.store.ts";
@@ -77,6 +78,7 @@ export function install(
     transaction.put(overridesMigratedKey(), Buffer.alloc(0));
     installRouting(transaction);
     installPullRetention(transaction);
+    installGroupAge(transaction);
     const person = { name: adminName, email: "", realName: "", comment: "", admin: true };
     const passwordHash = options.adminPasswordHash;
     const { id } = await addUser(transaction, { ...person, passwordHash, ...by });

@@ -29,6 +29,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
     "ldap_start_tls",
     "ldap_nested_groups",
     "ldap_primary_group",
+    "oidc_groups_max_age",
   ],
   Project: ["minimums", "mirror", "mirror_host", "shared_name", "virtual_members"],
   ProjectMetadata: ["trash_retention", "lazy_pull", "internal"],

@@ -30,6 +30,8 @@ export interface TestProvider {
   alteredClaims: Record<string, unknown> | null;
   /** If true, those ID tokens are signed with a key that the provider does not publish. */
   usesUnknownKey: boolean;
+  /** If true, the token endpoint returns no ID token. */
+  omitsIdToken?: boolean;
   /** Replaces the signing key, and withdraws the old one. */
   rotateKey(): void;
   /** Revokes the tokens of the latest sign-in, as some providers do at its logout. */
@@ -139,6 +141,7 @@ export async function startProvider(...registries: string[]): Promise<TestProvid
       if (context.path.startsWith("/.well-known/"))
         Object.assign(Object(context.body), self.discovery);
       const body = context.body as { id_token?: string } | undefined;
+      if (self.omitsIdToken) delete body?.id_token;
       const { alteredClaims, usesUnknownKey } = self;
       if (body?.id_token === undefined || (alteredClaims === null && !usesUnknownKey)) return;
       const payload = Buffer.from(body.id_token.split(".")[1] ?? "", "base64url").toString();

@@ -1,0 +1,10 @@
+// Parses the setting `oidc_groups_max_age`.
+
+import { parseDuration } from "@sampan/env/parse";
+
+/** Returns milliseconds, which are infinite for `forever`, or null if the text is no such limit. */
+export function parseGroupAge(text: string): number | null {
+  if (text === "forever") return Number.POSITIVE_INFINITY;
+  const ms = parseDuration(text);
+  return ms.ok && ms.value > 0 ? ms.value : null;
+}

@@ -1,0 +1,41 @@
+// A provider that lists groups only in the ID token, and may send none with a refresh.
+
+import { equal } from "node:assert/strict";
+import { ok } from "@sampan/env";
+import { settingKey } from "../../meta/keys.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { groupAgeSetting } from "./group-age.store.ts";
+import { checkOidc } from "./testing/world.ts";
+
+const hourMs = 60 * 60_000;
+
+for (const { when, keeps, setting, isUpgraded, renews, inUserInfo } of [
+  { when: "no refresh renews them", keeps: false },
+  { when: "a refresh renews them", keeps: true, renews: true },
+  { when: "UserInfo lists them", keeps: true, inUserInfo: true },
+  { when: "the limit is off", keeps: true, setting: "forever" },
+  { when: "the installation was upgraded", keeps: true, isUpgraded: true },
+  { when: "an upgraded installation sets a limit", keeps: false, isUpgraded: true, setting: "1d" },
+]) {
+  checkOidc(`groups ${keeps ? "outlast" : "end after"} a day if ${when}`, async (world) => {
+    const { provider } = world;
+    if (isUpgraded) {
+      await runTransaction(world.store, async (transaction) =>
+        ok(transaction.delete(settingKey(groupAgeSetting))),
+      );
+    }
+    if (setting) await world.configure({ oidc_groups_max_age: setting });
+    provider.alteredClaims = { groups: ["admins"] };
+    provider.accounts.set("ann", { name: "ann", ...(inUserInfo && provider.alteredClaims) });
+    const ann = await world.signedIn();
+    const status = async () => (await ann.send("/api/v2.0/users")).status;
+    provider.omitsIdToken = !renews;
+    world.pass(23 * hourMs);
+    equal(await status(), 200);
+    world.pass(2 * hourMs);
+    equal(await status(), keeps ? 200 : 403);
+    provider.omitsIdToken = false;
+    await world.signedIn();
+    equal(await status(), 200);
+  });
+}
