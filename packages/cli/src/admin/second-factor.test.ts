@@ -1,19 +1,11 @@
 // `sampan second-factor`, and the commands that a second factor changes, against a real server.
 
 import { equal, match } from "node:assert/strict";
-import { createHmac } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { currentCode, zeroKey } from "../testing/authenticator.ts";
 import { createDirectory, password, run, up } from "../testing/running-server.ts";
-
-/** Returns the current code for a key of zero bytes (RFC 6238). */
-function currentCode(): string {
-  const step = Buffer.alloc(8);
-  step.writeUInt32BE(Math.floor(Date.now() / 30_000), 4);
-  const mac = createHmac("sha1", Buffer.alloc(20)).update(step).digest();
-  return String((mac.readUInt32BE(mac.readUInt8(19) & 15) & 0x7fffffff) % 1e6).padStart(6, "0");
-}
 
 test("a saved login becomes an access token, which a logout revokes", async (context) => {
   const home = await createDirectory(context);
@@ -24,7 +16,7 @@ test("a saved login becomes an access token, which a logout revokes", async (con
   await sampan("login --password-stdin");
   match((await sampan("second-factor enable")).err, /app: [A-Z2-7]{32}\n.*not set up yet/);
   const keyFile = join(home, "key");
-  await writeFile(keyFile, "A".repeat(32));
+  await writeFile(keyFile, zeroKey);
   const enabled = await sampan(`second-factor enable --key-file ${keyFile} --json`, {
     answers: ["1", currentCode()],
   });
@@ -41,7 +33,12 @@ test("a saved login becomes an access token, which a logout revokes", async (con
 
   const token = await sampan("token create backup -q", { answers: [password, codes.pop() ?? ""] });
   const next = "Another-1";
-  equal((await sampan("user password", { answers: [password, next, next] })).code, 0);
+  equal(
+    (await sampan("user password", { answers: [password, next, next, codes.pop() ?? ""] })).code,
+    0,
+  );
+  const renewed = (await sampan("token list -q")).out;
+  match(renewed, /^backup\nlogin-\S+\n$/, "the new password replaces the saved token");
   equal((await sampan(`second-factor disable --code ${codes.pop()}`, { answers: [next] })).code, 0);
   match(
     (await sampan("login --password-stdin", { input: next })).err,

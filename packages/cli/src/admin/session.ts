@@ -66,7 +66,7 @@ export function addSession(program: Command, terminal: Terminal): void {
 const loginExamples = `
 An access token (sampan token create) or a robot secret works as the password.
 With a second factor, a new access token is saved in place of the password.
-sampan logout revokes it.
+sampan logout revokes it, and so does a new password.
 
 Examples:
   sampan login registry.example.com

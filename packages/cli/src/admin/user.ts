@@ -1,13 +1,15 @@
 // `sampan user`: user accounts, their passwords and the system administrator role.
 
 import { randomBytes } from "node:crypto";
-import type { ApiUser } from "@sampan/registry/schema";
+import type { ApiAccessToken, ApiUser } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
+import { printable } from "../output.ts";
 import { readPassword, updateSavedLogin } from "./client/credentials.ts";
 import { findIn, printList } from "./client/lists.ts";
+import { findLoginToken, savedCredentials } from "./client/login-token.ts";
 import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
-import { ownPassword } from "./client/second-factor.ts";
+import { ownPassword, renewSavedLogin } from "./client/second-factor.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
@@ -130,11 +132,21 @@ const remove = verb<RobotOptions & { yes?: boolean }>({
   },
 });
 
-const disable = verb<RobotOptions>({
+interface DisableOptions extends RobotOptions {
+  readonly revokeTokens?: boolean;
+}
+
+const disable = verb<DisableOptions>({
   name: "disable",
   words: userWord,
   description: "Disable a user. The password, sessions and tokens stop working.",
-  options: [disableRobotsOption],
+  options: [
+    disableRobotsOption,
+    {
+      flags: "--revoke-tokens",
+      means: "also revoke all access tokens, and replace the CLI secret",
+    },
+  ],
   notes: "The user's roles are retained. Robots that the user created are listed.",
   examples: ["sampan user disable alice", "sampan user disable alice --disable-robots"],
   run: (call, name) => setDisabled(call, name, true),
@@ -149,18 +161,35 @@ const enable = verb({
 });
 
 async function setDisabled(
-  call: Call<RobotOptions>,
+  call: Call<DisableOptions>,
   username: string,
   disabled: boolean,
 ): Promise<void> {
-  const { user_id: id = 0 } = await readUser(call.server, username);
+  const user = await readUser(call.server, username);
+  const { user_id: id = 0 } = user;
   const change = () => call.server.demand("PUT", api`/users/${id}/disabled`, { disabled });
   let robots = {};
   if (disabled)
     robots = await withdrawAccess(call, { id, name: username, change, mayPrompt: false });
   else await change();
+  if (call.options.revokeTokens === true) await revokeTokens(call, user);
   const text = `${stateOf({ disabled })} user ${username}`;
   printDone(call, { text, json: { username, disabled, ...robots } });
+}
+
+/** The user is already disabled, and so cannot create another token meanwhile. */
+async function revokeTokens({ server, terminal }: Call, user: Partial<ApiUser>): Promise<void> {
+  const { user_id: id = 0 } = user;
+  // One page holds all the tokens that a user can have.
+  const { body } = await server.demand("GET", api`/users/${id}/tokens?page_size=100`);
+  for (const token of body as ApiAccessToken[]) {
+    await server.demand("DELETE", api`/users/${id}/tokens/${token.id}`);
+    terminal.err(`sampan: revoked token ${printable(token.name)}\n`);
+  }
+  // A stolen session can read the CLI secret.
+  if (user.auth_source !== "oidc") return;
+  await server.demand("PUT", api`/users/${id}/cli_secret`, { secret: generatePassword() });
+  terminal.err("sampan: replaced the CLI secret; its user finds the new one in the portal\n");
 }
 
 function adminOf(user: Partial<ApiUser>): string {
@@ -177,7 +206,9 @@ const password = verb<{ newPasswordStdin?: boolean }>({
   words: { "[NAME]": "the user name; default: yourself" },
   description: "Change a password. Administrators can change the passwords of other users.",
   options: [newPasswordOption],
-  notes: "If no administrator can log in, see: sampan user reset-password --help",
+  notes:
+    "Sessions and saved logins end. Tokens from sampan token create keep working.\n" +
+    "If no administrator can log in, see: sampan user reset-password --help",
   quiet: "the generated password",
   examples: ["sampan user password", "sampan user password alice --new-password-stdin < new.txt"],
   async run(call, given?: string) {
@@ -190,9 +221,14 @@ const password = verb<{ newPasswordStdin?: boolean }>({
     const chosen = await newPassword(call);
     const { host } = new URL(server.url);
     const change = { old_password: own?.password ?? "", new_password: chosen.password };
+    const saved = own && (await savedCredentials(terminal, server.url));
+    const token =
+      saved?.password === server.password() ? await findLoginToken(server.url, saved) : null;
     await server.demand("PUT", api`/users/${id}/password`, change);
     if (own !== null) await updateSavedLogin(terminal, host, { ...own, next: chosen.password });
     printPassword(call, { name, text: `${name} has a new password`, generated: chosen.generated });
+    if (token !== null)
+      await renewSavedLogin(call, { principal: name, password: chosen.password }, token);
   },
 });
 

@@ -181,6 +181,8 @@ export interface Limit {
   readonly readOnly: boolean;
   /** Null allows all of the user's projects. */
   readonly projects: readonly ProjectName[] | null;
+  /** `projects` applies to internal projects too. Tokens of 0.5.0 lack it, and jobs may rely on that. */
+  readonly coversInternal?: true;
 }
 
 export interface AskedProject {
@@ -202,7 +204,10 @@ export function repositoriesFor(
 ): RepositoryFilter {
   if (project?.public && ofPublic.has(permission)) return allRepositories;
   if (subject.type === "anonymous") return noRepositories;
-  if (project?.internal && ofPublic.has(permission)) return allRepositories;
+  if (project?.internal && ofPublic.has(permission)) {
+    const limit = subject.type === "user" ? subject.limit : undefined;
+    if (!limit?.coversInternal || limit.projects?.includes(project.name)) return allRepositories;
+  }
   const limits: (readonly string[] | undefined)[] = [];
   if (subject.type === "user") {
     if (subject.limit && !isWithin(subject.limit, project, permission)) return noRepositories;

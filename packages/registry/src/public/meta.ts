@@ -163,8 +163,8 @@ export {
   isInstalled,
 } from "../features/system/installation.store.ts";
 export { upgrade } from "../features/system/upgrade.store.ts";
+export { type PasswordSetting, setPasswordHash } from "../features/users/password.store.ts";
 export type {
-  PasswordSetting,
   User,
   UserCreation,
   UserPage,
@@ -174,7 +174,6 @@ export {
   findUser,
   findUserById,
   listUsers,
-  setPasswordHash,
   userNameCharsMax,
 } from "../features/users/users.store.ts";
 export { exclusiveFormat, formatVersion } from "../meta/format.ts";

@@ -3,6 +3,12 @@
 import type { XStatic } from "typebox/schema";
 import { time } from "./api.ts";
 
+/**
+ * Marks the token that `sampan login` saves in place of a password. It ends with that password, unlike
+ * the tokens that a user created and may use elsewhere. Stored tokens have this text, so it cannot change.
+ */
+export const savedLoginDescription = "Created by sampan login";
+
 const fields = {
   id: { type: "integer" },
   name: { type: "string" },

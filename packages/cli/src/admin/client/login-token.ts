@@ -2,7 +2,11 @@
 
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
-import type { ApiAccessToken, ApiAccessTokenRequest } from "@sampan/registry/schema";
+import {
+  type ApiAccessToken,
+  type ApiAccessTokenRequest,
+  savedLoginDescription,
+} from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { findLogin } from "../../saved-login.ts";
 import type { Terminal } from "../../terminal.ts";
@@ -11,8 +15,6 @@ import { findIn } from "./lists.ts";
 import { api } from "./paths.ts";
 import { createServerClient } from "./server-client.ts";
 
-/** Distinguishes these tokens from those that a user created and may use elsewhere. */
-const description = "Created by sampan login";
 const hostCharsMax = 40;
 
 /** Returns null if the password is not an access token. */
@@ -27,7 +29,7 @@ export function accessTokenIdOf(password: string): number | null {
  */
 export function loginTokenRequest(days = -1): ApiAccessTokenRequest {
   const name = `login-${hostname().slice(0, hostCharsMax)}-${randomBytes(3).toString("hex")}`;
-  return { name, description, expires_in_days: days === -1 ? null : days };
+  return { name, description: savedLoginDescription, expires_in_days: days === -1 ? null : days };
 }
 
 /** Returns null also if the login is unreadable, which must not keep the user from replacing it. */
@@ -53,22 +55,34 @@ export async function revokeLoginToken(
   url: string,
   login: Credentials | null,
 ): Promise<void> {
-  const id = accessTokenIdOf(login?.password ?? "");
-  if (id === null) return;
-  const server = createServerClient(url, login);
   try {
-    if ((await server.ask("GET", "/v2/")).status === 401) return;
-    const token = await findIn<ApiAccessToken>(
-      server,
-      api`/users/current/tokens`,
-      (each) => each.id === id,
+    const token = await findLoginToken(url, login);
+    if (token === null) return;
+    await createServerClient(url, login).demand(
+      "DELETE",
+      api`/users/current/tokens/${token.id ?? 0}`,
     );
-    if (token?.description === description)
-      await server.demand("DELETE", api`/users/current/tokens/${id}`);
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
     terminal.err(
       `sampan: warning: the access token that was saved is still valid: ${error.message}\n`,
     );
   }
+}
+
+/** Returns null unless the login is a valid token that `sampan login` created. */
+export async function findLoginToken(
+  url: string,
+  login: Credentials | null,
+): Promise<Partial<ApiAccessToken> | null> {
+  const id = accessTokenIdOf(login?.password ?? "");
+  if (id === null) return null;
+  const server = createServerClient(url, login);
+  if ((await server.ask("GET", "/v2/")).status === 401) return null;
+  const token = await findIn<ApiAccessToken>(
+    server,
+    api`/users/current/tokens`,
+    (each) => each.id === id,
+  );
+  return token?.description === savedLoginDescription ? token : null;
 }

@@ -1,6 +1,7 @@
 // Asks for the password and the codes of a second factor, and sets up an authenticator.
 
 import type {
+  ApiAccessToken,
   ApiAccessTokenCreated,
   ApiAccessTokenRequest,
   ApiAuthenticatorKey,
@@ -8,7 +9,10 @@ import type {
   ApiRecoveryCodes,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
-import { accessTokenIdOf } from "./login-token.ts";
+import { programName } from "../../program-name.ts";
+import { saveLogin } from "../../saved-login.ts";
+import { accessTokenIdOf, loginTokenRequest } from "./login-token.ts";
+import { createServerClient } from "./server-client.ts";
 import type { Call } from "./verb.ts";
 
 export interface CodeOptions {
@@ -54,6 +58,34 @@ export async function createTokenWithCode(
     .body as ApiAccessTokenCreated;
 }
 
+/**
+ * A new password ends the token that `sampan login` saved. This asks for a code and saves another, or
+ * says how to. `ended` is that token's record from before the change.
+ */
+export async function renewSavedLogin(
+  { server, terminal }: Call,
+  login: ApiLoginRequest,
+  ended: Partial<ApiAccessToken>,
+): Promise<void> {
+  const code = await terminal.ask("Code or recovery code, to stay logged in: ", "text");
+  const { expires_at: expires, created_at: created = "" } = ended;
+  const days = expires ? Math.round((Date.parse(expires) - Date.parse(created)) / dayMs) : -1;
+  const request = { ...login, code, token: loginTokenRequest(days) };
+  const answer = code
+    ? await createServerClient(server.url, null).ask("POST", "/c/second-factor/token", request)
+    : null;
+  if (answer?.status !== 201) {
+    terminal.err(`sampan: the saved login has ended; run: ${programName(terminal)} login\n`);
+    return;
+  }
+  const { secret } = answer.body as ApiAccessTokenCreated;
+  await saveLogin(terminal, new URL(server.url).host, {
+    username: login.principal,
+    password: secret,
+  });
+}
+
+const dayMs = 24 * 60 * 60_000;
 const attemptsMax = 3;
 
 /** Sets up a second factor. Without `secret`, it shows a new key first. */

@@ -3,9 +3,9 @@
 
 import type { Env } from "@sampan/env";
 import { tryParseJsonObject } from "@sampan/env/parse";
+import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import { accountIdentity, type Identity } from "../identity.ts";
 import { tokenService } from "../tokens/tokens.ts";
-import { secretFingerprint } from "../verification/secret-fingerprint.ts";
 import { type ExternalLogins, sourceOf } from "./external-logins.ts";
 
 /** Returns null unless the token is a valid ID token of an enabled user. */
@@ -29,6 +29,9 @@ export function createIdTokenLogin(env: Env, external: ExternalLogins): IdTokenL
     if (user === null || user.disabled) return null;
     const { issuedMs, expiresMs } = verdict;
     if (issuedMs <= (user.external.idTokensEndedMs ?? -1)) return null;
+    const { disabledMs = -1 } = user.external;
+    // A time in the future comes from a wrong clock, and must not keep new tokens out.
+    if (issuedMs <= disabledMs && disabledMs <= env.clock.now()) return null;
     const stamp = secretFingerprint(user.passwordHash);
     const identity = accountIdentity(user, { type: "id-token", userId: user.id, stamp, expiresMs });
     return { identity, forMs: Math.min(expiresMs - env.clock.now(), cachedMsMax) };

@@ -16,6 +16,7 @@ import {
 } from "../../features/users/users.store.ts";
 import { clientOf, shownAddress } from "../../http/client-address.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   createDirectoryLogin,
@@ -33,7 +34,6 @@ import { endedOf, findRobotAs, robotIdentity } from "../robots/robot-login.ts";
 import { isMadeSecret, isRightSecret } from "../robots/robot-secrets.ts";
 import { redactLoginName } from "../verification/login-name.ts";
 import { userIdentity } from "../verification/revalidation.ts";
-import { secretFingerprint } from "../verification/secret-fingerprint.ts";
 import type { RobotEnded } from "../verification/secret-login.ts";
 import type { Lane } from "./check-queue.ts";
 import type { LoginThrottle } from "./login-throttle.ts";

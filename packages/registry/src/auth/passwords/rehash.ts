@@ -5,9 +5,9 @@ import type { Store } from "@sampan/kv/txn";
 import { replaceSecretHash } from "../../features/robots/robots.store.ts";
 import { findUserById, putUser } from "../../features/users/users.store.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { withFingerprintOf } from "../../meta/secret-fingerprint.ts";
 import type { Identity } from "../identity.ts";
 import { hashMadeSecret, isMadeByHarbor } from "../robots/robot-secrets.ts";
-import { withFingerprintOf } from "../verification/secret-fingerprint.ts";
 import { parseImportedHash } from "./imported-hashes.ts";
 import type { Passwords } from "./passwords.ts";
 

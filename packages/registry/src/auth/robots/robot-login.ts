@@ -13,10 +13,10 @@ import {
   type Robot,
 } from "../../features/robots/robots.store.ts";
 import { findLogin } from "../../features/users/users.store.ts";
+import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { CurrentConfiguration } from "../current-configuration.ts";
 import type { Identity } from "../identity.ts";
-import { secretFingerprint } from "../verification/secret-fingerprint.ts";
 import type { RobotEnded, SecretLogin } from "../verification/secret-login.ts";
 import { isMadeSecret, isRightSecret } from "./robot-secrets.ts";
 

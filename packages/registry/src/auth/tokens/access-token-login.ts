@@ -12,10 +12,10 @@ import {
   noteUse,
 } from "../../features/logins/access-tokens.store.ts";
 import { findUserById, type User } from "../../features/users/users.store.ts";
+import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { accountIdentity, type Identity } from "../identity.ts";
 import { isRightSecret, makeRobotSecret } from "../robots/robot-secrets.ts";
-import { secretFingerprint } from "../verification/secret-fingerprint.ts";
 import type { SecretLogin } from "../verification/secret-login.ts";
 
 const grammar = /^sampan_pat_(\d{1,10})_(\d{1,10})_([A-Za-z0-9]{24})$/;

@@ -9,6 +9,7 @@ import { findRobot } from "../../features/robots/robots.store.ts";
 import { readRequirement } from "../../features/second-factor/requirement.store.ts";
 import { missingStep } from "../../features/second-factor/second-factor.core.ts";
 import { findUserById, type User } from "../../features/users/users.store.ts";
+import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   accountIdentity,
@@ -22,7 +23,6 @@ import { endedOf, robotIdentity } from "../robots/robot-login.ts";
 import { workloadIdentity } from "../robots/workload-login.ts";
 import { tokenIdentity } from "../tokens/access-token-login.ts";
 import { scannerIdentity } from "../tokens/scanner-credential.ts";
-import { secretFingerprint } from "./secret-fingerprint.ts";
 
 /**
  * Returns the identity with its current permissions, or null if the credential is no longer valid.

@@ -7,11 +7,12 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Auth } from "../../auth/auth.ts";
 import { hashMadeSecret, isMadeByHarbor } from "../../auth/robots/robot-secrets.ts";
-import { secretFingerprint } from "../../auth/verification/secret-fingerprint.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { originalFingerprint, secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import type { ApiImportedAccount, ApiUserImport } from "../../schema/index.ts";
 import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
+import { deleteSavedLogins } from "../logins/access-tokens.store.ts";
 import { importGrant } from "../oidc/grants.store.ts";
 import { cliSecretAddress, findAccount } from "../users/external-users.store.ts";
 import { usableProfile } from "../users/user-profile.core.ts";
@@ -28,7 +29,7 @@ import {
   leavesAdministrator,
   lineUpForUserId,
   moveEmail,
-  putUser,
+  putChangedUser,
   type User,
   type UserCreationFailure,
 } from "../users/users.store.ts";
@@ -82,10 +83,13 @@ export async function importUser(
     if (isDeepStrictEqual(changed, user)) return ok(result);
     if (tokens !== undefined && grant !== null) await importGrant(transaction, grant);
     if (changed.email !== user.email) moveEmail(transaction, user, changed.email);
-    putUser(transaction, { ...changed, updatedMs: nowMs });
+    putChangedUser(transaction, user, { ...changed, updatedMs: nowMs });
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add(changeEvent(user, changed));
-    if (secret !== undefined) outbox.add({ type: "user.password-changed", user: user.name });
+    if (secret !== undefined) {
+      outbox.add({ type: "user.password-changed", user: user.name });
+      await deleteSavedLogins(transaction, outbox, user);
+    }
     return ok(result);
   });
 }
@@ -134,7 +138,7 @@ async function mergeUser(
   const { name, email, realName, comment, admin, disabled, external } = user;
   const { base, placeholder } = user.imported ?? firstImport(given.origin, "");
   const ownSecret = external ? await readCliSecret(store, user) : user.passwordHash;
-  const secret = ownSecret && secretFingerprint(ownSecret);
+  const secret = ownSecret && originalFingerprint(ownSecret);
   const oidc = external?.provider === "oidc" ? given.oidc : undefined;
   const givenSecret = external ? oidc?.cli_secret : given.password_hash;
 

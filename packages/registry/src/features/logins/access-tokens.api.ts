@@ -3,7 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
-import { actorOf } from "../../auth/auth.ts";
+import { actorOf, passwordRefOf } from "../../auth/identity.ts";
 import { makeAccessToken } from "../../auth/tokens/access-token-login.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import type { Limit } from "../../core/rbac.ts";
@@ -115,7 +115,7 @@ export async function createOwnToken(
   const { expires_in_days: days = daysDefault } = body;
   const nowMs = context.env.clock.now();
   const made = makeAccessToken(context.env);
-  const created = await createAccessToken(context.store, {
+  const creation = {
     userId: identity.id,
     name: body.name,
     description: body.description ?? "",
@@ -124,7 +124,8 @@ export async function createOwnToken(
     expiresMs: days === null ? null : nowMs + days * dayMs,
     actor: identity.name,
     nowMs,
-  });
+  };
+  const created = await createAccessToken(context.store, creation, passwordRefOf(identity));
   if (!created.ok) return tokenFailed(created.error);
   return {
     status: 201,
@@ -142,7 +143,8 @@ function limitOf({
   const names = (projects ?? []).map(parseProjectName);
   const known = names.filter((name) => name !== null);
   if (known.length < names.length) return err("projects contains an invalid project name");
-  return ok({ readOnly: readOnly === true, projects: (projects ?? null) === null ? null : known });
+  if ((projects ?? null) === null) return ok({ readOnly: true, projects: null });
+  return ok({ readOnly: readOnly === true, projects: known, coversInternal: true });
 }
 
 async function listOwn(
@@ -212,6 +214,8 @@ const noUser = failed("precondition", "this operation requires a user account, n
 
 function tokenFailed(failure: AccessTokenFailure | CommitFailure): ApiReply {
   switch (failure.code) {
+    case "login-ended":
+      return failed("conflict", "the account was changed during the login; log in again");
     case "token-exists":
       return failed("conflict", "an active access token with this name already exists");
     case "tokens-too-many":

@@ -5,12 +5,14 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Limit } from "../../core/rbac.ts";
-import { createOutbox } from "../../events/outbox.ts";
+import { createOutbox, type Outbox } from "../../events/outbox.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
-import { findUserById, userKeys } from "../users/users.store.ts";
+import { savedLoginDescription } from "../../schema/access-token.ts";
+import { findUserById, type User, userKeys } from "../users/users.store.ts";
 import { accessTokenKey, accessTokensRange } from "./login-keys.store.ts";
 
 const tokenVersion = 1;
@@ -66,6 +68,8 @@ interface By {
 
 export type AccessTokenFailure =
   | { readonly code: "user-unknown" }
+  /** The password or factor of the caller has changed, or the user was disabled, since the login. */
+  | { readonly code: "login-ended" }
   /** An unexpired token has this name. */
   | { readonly code: "token-exists" }
   /** The user already has `accessTokensMax` tokens. */
@@ -78,6 +82,7 @@ export type AccessTokenCreation = Omit<AccessToken, "id" | "createdMs" | "usedMs
 export function createAccessToken(
   store: Store,
   { actor, nowMs, ...given }: AccessTokenCreation,
+  login: { readonly stamp: string; readonly factorId?: string | undefined } | null = null,
 ): Promise<Result<AccessToken, AccessTokenFailure | CommitFailure>> {
   const { userId, name } = given;
   return runTransaction<AccessToken, AccessTokenFailure>(store, async (transaction, attempt) => {
@@ -88,10 +93,16 @@ export function createAccessToken(
     const entries = await transaction.scan(range, { limit: accessTokensMax });
     const taken = entries.map(({ value }) => decodeToken(value)).find((one) => one.name === name);
     if (taken !== undefined && attempt.isOurs(BigInt(taken.birthTs))) return ok(taken);
+    // The login may come from a cache, and a token must not outlive a revocation that came first.
+    const isCurrent =
+      login === null ||
+      (login.stamp === secretFingerprint(user.passwordHash) &&
+        login.factorId === user.secondFactor?.id);
+    if (user.disabled || !isCurrent) return err({ code: "login-ended" });
     if (taken !== undefined && !hasEnded(taken, nowMs)) return err({ code: "token-exists" });
     if (taken !== undefined) transaction.delete(accessTokenKey(userId, taken.id));
     else if (entries.length === accessTokensMax) return err({ code: "tokens-too-many" });
-    // Conflicts with a concurrent deletion of the user, which would miss the new token.
+    // Conflicts with a concurrent deletion of the user or a new password, which would miss the new token.
     await transaction.lock(userKeys(user));
     const id = await nextNumber(transaction, tokenSequence);
     const token: AccessToken = { ...given, id, createdMs: nowMs, usedMs: null };
@@ -125,6 +136,29 @@ export function deleteAccessToken(
     addEvent(transaction, { actor, nowMs }, { operation: "delete", name });
     return ok(null);
   });
+}
+
+/** Revokes the tokens that `sampan login` saved. The transaction must also write the user's record. */
+export async function deleteSavedLogins(
+  transaction: Transaction,
+  outbox: Outbox,
+  user: User,
+): Promise<void> {
+  const entries = await transaction.scan(accessTokensRange(user.id), { limit: accessTokensMax });
+  for (const { key, value } of entries) {
+    // A damaged token opens nothing, and must not prevent a new password.
+    const token = readable(value, decodeToken);
+    if (token?.description !== savedLoginDescription) continue;
+    transaction.delete(key);
+    const name = `${user.name}/${token.name}`;
+    outbox.add({
+      type: "managed",
+      resource: "access-token",
+      operation: "delete",
+      name,
+      project: null,
+    });
+  }
 }
 
 /** Returns the keys of all tokens of a user, for the user's deletion. */

@@ -25,7 +25,8 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { install, isInstalled } from "../system/installation.store.ts";
-import { findUser, setPasswordHash } from "../users/users.store.ts";
+import { setPasswordHash } from "../users/password.store.ts";
+import { findUser } from "../users/users.store.ts";
 import { deleteProject } from "./project-removal.store.ts";
 import {
   changeProject,

@@ -2,8 +2,9 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../../events/outbox.ts";
+import { createOutbox, type Outbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { deleteSavedLogins } from "../logins/access-tokens.store.ts";
 import { findUserById, putUser, type User } from "../users/users.store.ts";
 
 /** Removes the factor that `known` has. Does nothing if it is gone or has been replaced. */
@@ -18,16 +19,23 @@ export function removeFactor(
     const { secondFactor, ...user } = found;
     if (secondFactor === undefined || secondFactor.id !== known.secondFactor?.id) return ok(null);
     putUser(transaction, user);
-    addFactorEvent(env, transaction, { user, actor, details: "second factor removed" });
+    const outbox = addFactorEvent(env, transaction, {
+      user,
+      actor,
+      details: "second factor removed",
+    });
+    // Users who remove their own factor have just proved it, so their machines stay logged in.
+    if (actor !== user.name) await deleteSavedLogins(transaction, outbox, user);
     return ok(null);
   });
 }
 
+/** Returns the outbox, for further events of the transaction. */
 export function addFactorEvent(
   env: Env,
   transaction: Transaction,
   change: { readonly user: User; readonly details: string; readonly actor?: string },
-): void {
+): Outbox {
   const { name } = change.user;
   const { details, actor = name } = change;
   const outbox = createOutbox(transaction, { actor, occurredMs: env.clock.now() });
@@ -39,4 +47,5 @@ export function addFactorEvent(
     project: null,
     details,
   });
+  return outbox;
 }

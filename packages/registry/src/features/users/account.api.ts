@@ -20,8 +20,9 @@ import {
   userSchema,
 } from "../../schema/index.ts";
 import { ownCliSecret } from "./cli-secret.api.ts";
+import { setPasswordHash } from "./password.store.ts";
 import { apiUser, type UserParams, userFor, userParams } from "./users.api.ts";
-import { findUserById, setPasswordHash } from "./users.store.ts";
+import { findUserById } from "./users.store.ts";
 
 const base = "/api/v2.0/users";
 

@@ -6,8 +6,9 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { type Api, check, type Given } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { setPasswordHash } from "./password.store.ts";
 import { deleteUser } from "./user-removal.store.ts";
-import { changeUser, setPasswordHash } from "./users.store.ts";
+import { changeUser } from "./users.store.ts";
 
 const users = "/api/v2.0/users";
 

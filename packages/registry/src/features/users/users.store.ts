@@ -11,6 +11,7 @@ import { prefixBytes, readKey } from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { withNewFingerprint } from "../../meta/secret-fingerprint.ts";
 import { isSequenceNumber, lineUpForNumber, reserveNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import type { SecondFactor } from "../second-factor/second-factor.core.ts";
@@ -94,6 +95,8 @@ export interface External extends ExternalId {
   readonly cliSecret?: CliSecret;
   /** ID tokens issued at or before this time, on the provider's clock, are refused. */
   readonly idTokensEndedMs?: number;
+  /** When the user was last disabled, on the registry's clock. Earlier ID tokens are refused. */
+  readonly disabledMs?: number;
 }
 
 /** What an OIDC user gives docker in place of a password. Never logged. */
@@ -416,38 +419,6 @@ function emailKey(email: string) {
   return userEmailKey(email.toLowerCase());
 }
 
-export interface PasswordSetting {
-  readonly name: string;
-  /** If given, the change fails unless the user with that name still has this id. */
-  readonly id?: number;
-  readonly passwordHash: string;
-  /** Also enables the user if it is disabled. */
-  readonly enable?: boolean;
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
-}
-
-export function setPasswordHash(
-  store: Store,
-  what: PasswordSetting,
-): Promise<Result<User, { readonly code: "user-unknown" } | CommitFailure>> {
-  return runTransaction(store, async (transaction) => {
-    const user = await findUser(transaction, what.name);
-    // An external user never gets a password, which would outlast their removal at the provider.
-    const isThere = user !== null && (what.id ?? user.id) === user.id && !isExternal(user);
-    if (!isThere) return err({ code: "user-unknown" as const });
-    const { nowMs } = what;
-    const disabled = user.disabled && what.enable !== true;
-    const changed = { ...user, passwordHash: what.passwordHash, disabled, updatedMs: nowMs };
-    putUser(transaction, changed);
-    const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: nowMs });
-    outbox.add({ type: "user.password-changed", user: user.name });
-    if (disabled !== user.disabled) outbox.add(changeEvent(user, changed));
-    return ok(changed);
-  });
-}
-
 export interface UserChange {
   readonly id: number;
   /** Omitted fields stay unchanged. */
@@ -480,10 +451,25 @@ export function changeUser(
       if ((await findTaken(transaction, changed)) !== null) return err({ code: "email-taken" });
       moveEmail(transaction, user, changed.email);
     }
-    putUser(transaction, { ...changed, updatedMs: nowMs });
+    putChangedUser(transaction, user, { ...changed, updatedMs: nowMs });
     createOutbox(transaction, { actor, occurredMs: nowMs }).add(changeEvent(user, changed));
     return ok(null);
   });
+}
+
+/**
+ * Disabling a user ends their sessions and ID tokens for good, so that a stolen one does not return
+ * with the user. Enabling ends the sessions too, because release 0.5.0 only suspended them.
+ */
+export function putChangedUser(transaction: Transaction, before: User, after: User): void {
+  let user = after;
+  if (after.disabled !== before.disabled) {
+    user = { ...user, passwordHash: withNewFingerprint(user.passwordHash) };
+    if (user.disabled && user.external?.provider === "oidc") {
+      user = { ...user, external: { ...user.external, disabledMs: user.updatedMs } };
+    }
+  }
+  putUser(transaction, user);
 }
 
 export function changeEvent(before: User, after: User): EventBody {
