@@ -58,7 +58,7 @@ const checks: Readonly<Record<string, Check>> = {
     isOn(name) && name !== request.project?.name && "project_name: a project cannot be renamed",
     ...projectMetadata(fieldsOf(metadata), request),
     staysInternal(request) &&
-      "public: every account can still pull from this internal project; to make it private, send only metadata.public",
+      "public: every account can still pull; to close an internal project, send only metadata.public",
   ],
   addProjectMetadatas: projectMetadata,
   updateProjectMetadata: projectMetadata,
