@@ -24,6 +24,7 @@ interface EndpointFields {
   readonly clientCertificate?: string | false;
   readonly clientKey?: string;
   readonly insecure?: boolean;
+  readonly force?: boolean;
 }
 const fieldOptions = [
   { flags: "--description <TEXT>", means: "description of the endpoint" },
@@ -36,12 +37,13 @@ const fieldOptions = [
   { flags: "--client-certificate <FILE>", means: "PEM certificate for mutual TLS" },
   { flags: "--client-key <FILE>", means: "PEM private key of that certificate" },
   { flags: "--insecure", means: "skip TLS certificate verification" },
+  { flags: "--force", means: "save the endpoint even if the connection test fails" },
 ];
 
 const create = verb<EndpointFields & { type?: string }>({
   name: "create",
   words: { ...registryWord, "<ADDRESS>": "the URL, such as https://registry.example.com" },
-  description: "Create a registry endpoint. It is saved only if the registry is reachable.",
+  description: "Create a registry endpoint, after a test of the connection.",
   options: [
     {
       flags: "--type <TYPE>",
@@ -71,6 +73,7 @@ const create = verb<EndpointFields & { type?: string }>({
     await call.server.demand("POST", api`/registries`, {
       ...registry,
       client_key,
+      force: call.options.force,
       ...(access_key === undefined ? {} : { credential }),
     });
     printDone(call, { text: `created registry endpoint ${name}`, json: registry, name });
@@ -160,6 +163,7 @@ const update = verb<EndpointFields & { name?: string; address?: string }>({
       description,
       url: address === undefined ? undefined : urlOf(address),
       ...(await connectionOf(call)),
+      force: call.options.force,
     });
     printDone(call, {
       text: `updated registry endpoint ${name ?? given}`,

@@ -65,6 +65,8 @@ export const registryRequestSchema = {
     ca_certificate: certificate,
     client_certificate: certificate,
     client_key: privateKey,
+    /** Saves the registry even if it fails the ping. */
+    force: maybeFlag,
     credential: {
       type: ["object", "null"],
       properties: { type: name, access_key: key, access_secret: secret },
@@ -87,7 +89,7 @@ const connection = {
 /** Omitted fields are unchanged. */
 export const registryChangeSchema = {
   type: "object",
-  properties: { name, description, ...connection },
+  properties: { name, description, ...connection, force: maybeFlag },
 } as const;
 export type ApiRegistryChange = XStatic<typeof registryChangeSchema>;
 

@@ -25,7 +25,7 @@ export interface RemoteFailure {
   readonly retryAfterMs: number | null;
 }
 
-const errorBodyBytesMax = 64 * 1024;
+export const errorBodyBytesMax = 64 * 1024;
 const plainCharsMax = 200;
 
 const codes: Readonly<Record<number, RemoteFailure["code"]>> = {

@@ -6,6 +6,7 @@ import type { Clock } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { HttpClient, HttpResponse } from "../http-client.ts";
 import { effectiveStatus } from "./announced-wait.ts";
+import { localResponse } from "./local-response.ts";
 import { readRetryAfter } from "./retries.ts";
 
 export interface RetryAfterOptions {
@@ -144,19 +145,5 @@ function delayedResponse(status: number, leftMs: number): HttpResponse {
   const code = status === 429 ? "TOOMANYREQUESTS" : "UNAVAILABLE";
   const seconds = String(Math.ceil(leftMs / 1000));
   const message = `the server returned HTTP ${status}; retry in ${seconds} s`;
-  const body = Buffer.from(JSON.stringify({ errors: [{ code, message }] }));
-  const headers = new Map([
-    ["content-type", "application/json"],
-    ["retry-after", seconds],
-  ]);
-  return {
-    status,
-    header: (name) => headers.get(name) ?? null,
-    rawHeaders: [...headers].flat(),
-    async *stream() {
-      yield body;
-    },
-    bytes: async () => body,
-    discard: () => undefined,
-  };
+  return localResponse(status, { code, message }, { "retry-after": seconds });
 }

@@ -70,6 +70,7 @@ export function RegistryDialog({ registry, onClose }: RegistryDialogProps): Reac
   });
   const { values } = form;
   const [isOpen, setOpen] = useState(Boolean(values.caCertificate || values.clientCertificate));
+  const [force, setForce] = useState(false);
   const showsCertificates = isOpen || form.errors["clientKey"] !== undefined;
   const stored = storedSecrets(values, registry);
   const ping = registryPing(values, registry);
@@ -101,8 +102,10 @@ export function RegistryDialog({ registry, onClose }: RegistryDialogProps): Reac
       validate={() => !form.validate().hasErrors}
       submit={() =>
         registry
-          ? request("PUT", path`/registries/${registry.id}`, { body: registryChange(values) })
-          : request("POST", "/registries", { body: registryRequest(values) })
+          ? request("PUT", path`/registries/${registry.id}`, {
+              body: { ...registryChange(values), force },
+            })
+          : request("POST", "/registries", { body: { ...registryRequest(values), force } })
       }
     >
       <SimpleGrid cols={{ base: 1, xs: 2 }}>
@@ -158,6 +161,11 @@ export function RegistryDialog({ registry, onClose }: RegistryDialogProps): Reac
         label={t("verify")}
         description={t("verifyHint")}
         {...form.getInputProps("verify", { type: "checkbox" })}
+      />
+      <Checkbox
+        label={t("force")}
+        checked={force}
+        onChange={(event) => setForce(event.currentTarget.checked)}
       />
       <Group justify="space-between">
         <Button

@@ -41,6 +41,7 @@ export const { useText: useRegistryText } = defineMessages(
     clientKeyHint: "In PEM format, without a passphrase. It is stored encrypted.",
     test: "Test connection",
     testPassed: "The connection works.",
+    force: "Force saving, even if the connection test fails",
     testOnSave:
       "To test new TLS settings now, enter the secrets again. Saving always tests the connection.",
     harbor: "A user or robot account, with its password or secret.",
@@ -89,6 +90,7 @@ export const { useText: useRegistryText } = defineMessages(
     clientKeyHint: "PEM 格式，不含口令。私钥将加密保存。",
     test: "测试连接",
     testPassed: "测试连接成功。",
+    force: "即使连接测试失败也强制保存",
     testOnSave: "如需立即测试新的 TLS 设置，请重新输入密码和私钥。保存时总会测试连接。",
     harbor: "用户或机器人账户及其密码。",
     "docker-registry": "即 docker login 使用的用户名和密码。",

@@ -14,6 +14,7 @@ import {
   createRemote,
   type HttpClient,
   type HttpClientOptions,
+  type LoginBackoff,
   type Remote,
   type RemoteFailure,
   type RemoteRepository,
@@ -50,6 +51,8 @@ export interface RemoteTarget {
   readonly clientCertificate?: { readonly cert: string; readonly key: string };
   /** Null for anonymous access. */
   readonly credentials: Credentials | null;
+  /** Without it, a refused password is sent every time, as an administrator's test requires. */
+  readonly loginBackoff?: LoginBackoff | undefined;
 }
 
 /** Rejections are returned as values. An unreachable or broken registry causes an IoError. */
@@ -132,7 +135,8 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
     ...(clientCertificate === undefined ? {} : { clientCertificate }),
   };
   const plainHttp = options.http ?? createHttpClient(env, { stallMs, connectionsMax, ...tls });
-  const http = options.remembersWaits ? withAnnouncedWaits(env.clock, plainHttp) : plainHttp;
+  const patient = options.remembersWaits ? withAnnouncedWaits(env.clock, plainHttp) : plainHttp;
+  const http = target.loginBackoff?.guard(patient) ?? patient;
   const provider = providers[type](env, {
     http,
     origin,

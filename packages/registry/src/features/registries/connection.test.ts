@@ -7,6 +7,7 @@ import { type Api, check } from "../../management/testing/api-world.ts";
 import { pushContent } from "../../management/testing/content.ts";
 import { repository, value } from "../../meta/testing/meta-world.ts";
 import { createConnect } from "./connection.ts";
+import { askAll } from "./health.job.ts";
 import { createRemoteRegistry, deleteRemoteRegistry } from "./remote-registries.store.ts";
 import { sealTarget } from "./target.ts";
 import { login, withOther } from "./testing/other-registry.ts";
@@ -80,3 +81,37 @@ check("an endpoint in use is not deleted", async (api) => {
   assert.deepEqual(refused, { ok: false, error: { code: "registry-in-use", user: "policy a" } });
   assert.equal((await api.call(`GET /api/v2.0/registries/${id}`)).status, 200);
 });
+
+check("a forced save stores a refused password, and all its users then back off together", (api) =>
+  withOther(async (other) => {
+    const { store, call } = api;
+    // The wait must not end during the test.
+    const env = { ...api.env, clock: { ...api.env.clock, monotonic: () => 0 } };
+    const path = "/api/v2.0/registries";
+    const credential = { access_key: login.user, access_secret: login.secret };
+    const body = { name: "other", type: "docker-registry", url: other.url, credential };
+    await call(`POST ${path}`, { body });
+    const change = { access_secret: "Not-valid-yet-1" };
+    assert.equal((await call(`PUT ${path}/1`, { body: change })).status, 400);
+    assert.equal((await call(`PUT ${path}/1`, { body: { url: "", force: true } })).status, 400);
+    const forced = await call(`PUT ${path}/1`, { body: { ...change, force: true } });
+    assert.match(forced.headers.get("warning") ?? "", /rejected the credentials/);
+    assert.equal((await call(`GET ${path}/1`)).json.status, "unhealthy");
+
+    const before = other.logins.length;
+    const pingAll = () => askAll(env, store, new AbortController().signal);
+    await pingAll();
+    await pingAll();
+    const connect = createConnect(env, { store });
+    const connection = value(await connect(1));
+    const tags = await connection.repository(repository("library/app")).listTags();
+    assert.match(tags.ok ? "" : tags.error.message, /has refused the password/);
+    connection.close();
+    connect.close();
+    assert.equal(other.logins.slice(before).filter(Boolean).length, 1);
+
+    await call(`PUT ${path}/1`, { body: credential });
+    await pingAll();
+    assert.equal((await call(`GET ${path}/1`)).json.status, "healthy");
+  }),
+);

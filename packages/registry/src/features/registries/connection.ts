@@ -11,6 +11,7 @@ import {
   type RegistryClient,
   type RegistryConnection,
 } from "./client.ts";
+import { loginBackoffOf } from "./refused-logins.ts";
 import { findRemoteRegistry } from "./remote-registries.store.ts";
 import { targetOf } from "./target.ts";
 
@@ -83,7 +84,8 @@ export function createConnect(
       pooled = pool.get(id);
       if (pooled?.changeTs === changeTs) return ok(lease(registry, pooled));
       evict(id);
-      const client = openClient(env, target, { ...clientOptions, ...options });
+      const loginBackoff = loginBackoffOf(env.clock, registry);
+      const client = openClient(env, { ...target, loginBackoff }, { ...clientOptions, ...options });
       return ok(lease(registry, { changeTs, client, references: 1 }));
     });
 

@@ -7,6 +7,7 @@ import type { Store } from "@sampan/kv/txn";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { pingRemote } from "./ping.ts";
+import { loginBackoffOf } from "./refused-logins.ts";
 import {
   listRemoteRegistries,
   noteRemoteHealth,
@@ -61,7 +62,8 @@ export async function findFault(
 ): Promise<string | null> {
   const target = await targetOf(store, registry);
   const unreadable = "its stored password or client key cannot be decrypted; set it again";
-  return target === null ? unreadable : await pingRemote(env, target, signal);
+  const loginBackoff = loginBackoffOf(env.clock, registry);
+  return target === null ? unreadable : await pingRemote(env, { ...target, loginBackoff }, signal);
 }
 
 async function askOne(

@@ -54,6 +54,7 @@ function refusalOf({ code, status }: RemoteFailure, target: RemoteTarget): strin
   const isLogin = code === "unauthorized" || code === "denied";
   if (isLogin && target.credentials === null) return null;
   if (isLogin) return `it rejected the credentials (${status})`;
+  if (code === "too-many-requests") return `it is limiting requests or logins (${status})`;
   return `no registry found at ${target.url} (${status})`;
 }
 

@@ -60,7 +60,7 @@ check("what cannot be a registry is refused with the reason", ({ call }) =>
       [{ url: "" }, /type or url cannot be empty/],
       [{ url: "ftp://x" }, /must have the form http/],
       [{ url: `${url}/path` }, /must have the form http.*without a path/],
-      [{ url: url.replace("http:", "https:") }, /failed: the server does not use TLS$/],
+      [{ url: url.replace("http:", "https:") }, /failed: the server does not use TLS; the force/],
       [{ url: "http://me:secret@127.0.0.1" }, /must have the form http/],
       [{ url: "http://127.0.0.1:99999" }, /must have the form http/],
       [{ type: "dtr" }, /dtr.* not supported, only aws-ecr, .*, harbor, quay/],

@@ -20,6 +20,7 @@ import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { read, reply } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
+import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import {
   type ApiRegistry,
@@ -35,8 +36,8 @@ import {
   registrySchema,
 } from "../../schema/index.ts";
 import { listLabels } from "../labels/labels.store.ts";
-import type { RemoteTarget } from "./client.ts";
 import { pingRemote } from "./ping.ts";
+import { loginBackoffOf } from "./refused-logins.ts";
 import {
   changeDraft,
   checkTarget,
@@ -53,10 +54,10 @@ import {
   deleteRemoteRegistry,
   findRemoteRegistry,
   listRemoteRegistries,
+  type PingedFields,
   type RegistryUse,
   type RemoteRegistry,
   type RemoteRegistryFailure,
-  type RemoteRegistryFields,
 } from "./remote-registries.store.ts";
 import { sealTarget, secretsOf, targetOf } from "./target.ts";
 
@@ -206,39 +207,45 @@ async function create(
   const { credential, type, ...rest } = request.body;
   const { type: credential_type, access_key, access_secret } = credential ?? {};
   const said = { ...rest, credential_type, access_key, access_secret };
-  const fields = await prepare(context, changeDraft(newDraft(type ?? ""), said));
-  if (!fields.ok) return fields.error;
-  const made = await createRemoteRegistry(context.store, {
-    fields: fields.value,
-    ...byOf(context, request),
-  });
-  if (!made.ok) return registryFailed(made.error, fields.value.name);
-  return { status: 201, headers: { Location: `${base}/${made.value.id}` }, body: null };
+  const prepared = await prepare(context, changeDraft(newDraft(type ?? ""), said), request.body);
+  if (!prepared.ok) return prepared.error;
+  const { fields, warnings } = prepared.value;
+  const made = await createRemoteRegistry(context.store, { fields, ...byOf(context, request) });
+  if (!made.ok) return registryFailed(made.error, fields.name);
+  const headers = { Location: `${base}/${made.value.id}` };
+  return withWarnings({ status: 201, headers, body: null }, warnings, "saved");
 }
 
-/** As in Harbor, a registry is stored only if it responds to a ping. */
+/**
+ * As in Harbor, a registry is stored only if it responds to a ping. `force` overrides that, because a
+ * registry that has banned this one for its old password also refuses the new one.
+ */
 async function prepare(
   context: Context,
   draft: RegistryDraft,
-): Promise<Result<RemoteRegistryFields, ApiReply>> {
+  { force }: Pick<ApiRegistryChange, "force">,
+): Promise<Result<{ fields: PingedFields; warnings: string[] }, ApiReply>> {
   const { name, description } = draft;
-  const fault = nameFault(name);
-  if (fault !== null) return err(failed("bad-request", fault));
-  const target = await checkHealth(context, draft);
-  if (!target.ok) return target;
-  const sealed = await sealTarget(context.env, context.store, target.value);
-  return sealed.ok ? ok({ name, description, ...sealed.value }) : err(commitFailed(sealed.error));
-}
-
-async function checkHealth(
-  context: Context,
-  draft: RegistryDraft,
-): Promise<Result<RemoteTarget, ApiReply>> {
+  const invalid = nameFault(name);
+  if (invalid !== null) return err(failed("bad-request", invalid));
   const target = checkTarget(draft);
   if (!target.ok) return err(failed("bad-request", target.error));
   const fault = await pingRemote(context.env, target.value);
-  if (fault === null) return target;
-  return err(failed("bad-request", `the registry is unhealthy: ${fault}`));
+  if (fault !== null && force !== true)
+    return err(failed("bad-request", `${unhealthy(fault)}; the force option saves it anyway`));
+  const sealed = await sealTarget(context.env, context.store, target.value);
+  if (!sealed.ok) return err(commitFailed(sealed.error));
+  const fields = { name, description, ...sealed.value, isHealthy: fault === null };
+  return ok({ fields, warnings: fault === null ? [] : [unhealthy(fault)] });
+}
+
+const unhealthy = (fault: string) => `the registry is unhealthy: ${fault}`;
+
+async function pingDraft(context: Context, draft: RegistryDraft): Promise<ApiReply> {
+  const target = checkTarget(draft);
+  if (!target.ok) return failed("bad-request", target.error);
+  const fault = await pingRemote(context.env, target.value);
+  return fault === null ? reply(200, null) : failed("bad-request", unhealthy(fault));
 }
 
 /**
@@ -249,16 +256,15 @@ async function ping(
   request: ApiRequest<unknown, unknown, ApiRegistryPing>,
 ): Promise<ApiReply> {
   const { id = null, type, ...said } = request.body;
-  if (id === null) {
-    const health = await checkHealth(context, changeDraft(newDraft(type ?? ""), said));
-    return health.ok ? reply(200, null) : health.error;
-  }
+  if (id === null) return await pingDraft(context, changeDraft(newDraft(type ?? ""), said));
   const found = await findDraft(context, id);
   if (!found.ok) return found.error;
   const { credential_type, access_key, access_secret } = said;
   const login = { credential_type, access_key, access_secret };
-  const health = await checkHealth(context, changeDraft(found.value.draft, login));
-  return health.ok ? reply(200, null) : health.error;
+  const { registry, draft } = found.value;
+  const answer = await pingDraft(context, changeDraft(draft, login));
+  if (answer.status === 200) loginBackoffOf(context.env.clock, registry)?.reset();
+  return answer;
 }
 
 interface Found {
@@ -304,11 +310,14 @@ async function update(
   const found = await findDraft(context, request.params.registry);
   if (!found.ok) return found.error;
   const { registry: before, draft } = found.value;
-  const fields = await prepare(context, changeDraft(draft, request.body));
-  if (!fields.ok) return fields.error;
-  const change = { before, fields: fields.value, ...byOf(context, request) };
+  const prepared = await prepare(context, changeDraft(draft, request.body), request.body);
+  if (!prepared.ok) return prepared.error;
+  const { fields, warnings } = prepared.value;
+  const change = { before, fields, ...byOf(context, request) };
   const changed = await changeRemoteRegistry(context.store, change);
-  return changed.ok ? reply(200, null) : registryFailed(changed.error, fields.value.name);
+  return changed.ok
+    ? withWarnings(reply(200, null), warnings, "saved")
+    : registryFailed(changed.error, fields.name);
 }
 
 async function remove(
@@ -337,7 +346,9 @@ async function info(context: Context, { params }: ApiRequest<Params>): Promise<A
   const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
   if (registry === null) return unknown(id);
   const target = await targetOf(context.store, registry);
-  const labels = target === null ? [] : await listRemoteLabels(context.env, target);
+  const loginBackoff = loginBackoffOf(context.env.clock, registry);
+  const labels =
+    target === null ? [] : await listRemoteLabels(context.env, { ...target, loginBackoff });
   return reply(200, infoOf(registry.type, labels));
 }
 

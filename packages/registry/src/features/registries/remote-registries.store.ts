@@ -104,10 +104,12 @@ export async function holdRemoteRegistry(
 
 const registrySequence = idSequences.registry;
 
-/** Stores the registry as healthy: the caller has just pinged it. */
+/** `isHealthy` is the result of the caller's ping, and true by default. */
+export type PingedFields = RemoteRegistryFields & { readonly isHealthy?: boolean };
+
 export function createRemoteRegistry(
   store: Store,
-  { fields, actor, nowMs }: By & { readonly fields: RemoteRegistryFields },
+  { fields, actor, nowMs }: By & { readonly fields: PingedFields },
 ): Promise<Result<RemoteRegistry, RemoteRegistryFailure | CommitFailure>> {
   return runTransaction<RemoteRegistry, RemoteRegistryFailure>(
     store,
@@ -119,7 +121,7 @@ export function createRemoteRegistry(
       const registry: RemoteRegistry = {
         ...fields,
         id: await takeId(transaction, "registry", { name: fields.name, actor }),
-        isHealthy: true,
+        isHealthy: fields.isHealthy ?? true,
         createdMs: nowMs,
         updatedMs: nowMs,
         changeTs: String(transaction.startTs),
@@ -147,13 +149,10 @@ function putName(transaction: Transaction, { id, name }: RemoteRegistry): void {
   transaction.put(remoteRegistryNameKey(name), encodeJson(recordVersion, { id }));
 }
 
-/**
- * Fails if the record has changed since `before`, from which the new fields were derived. Stores
- * the registry as healthy: the caller has just pinged it.
- */
+/** Fails if the record has changed since `before`, from which the new fields were derived. */
 export function changeRemoteRegistry(
   store: Store,
-  change: By & { readonly before: RemoteRegistry; readonly fields: RemoteRegistryFields },
+  change: By & { readonly before: RemoteRegistry; readonly fields: PingedFields },
 ): Promise<Result<null, RemoteRegistryFailure | CommitFailure>> {
   const { before, fields, actor, nowMs } = change;
   return runTransaction<null, RemoteRegistryFailure>(store, async (transaction, attempt) => {
@@ -162,7 +161,7 @@ export function changeRemoteRegistry(
     if (attempt.isOurs(BigInt(found.changeTs))) return ok(null);
     if (found.changeTs !== before.changeTs) return err({ code: "registry-changed" });
     const changeTs = String(transaction.startTs);
-    const changed = { ...found, ...fields, isHealthy: true, updatedMs: nowMs, changeTs };
+    const changed = { ...found, isHealthy: true, ...fields, updatedMs: nowMs, changeTs };
     if (changed.name !== found.name) {
       const taken = await findByName(transaction, changed.name);
       if (taken !== null) return err({ code: "registry-exists" });

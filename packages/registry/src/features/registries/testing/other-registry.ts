@@ -22,7 +22,8 @@ export async function withOther(body: (other: OtherRegistry) => Promise<void>): 
     const { authorization = null } = request.headers;
     logins.push(authorization);
     if (other.state === "silent") return;
-    if (request.url !== "/v2/") response.writeHead(404).end("a secret of the inner network");
+    if (!request.url?.startsWith("/v2/"))
+      response.writeHead(404).end("a secret of the inner network");
     else if (other.state === "elsewhere") response.writeHead(302, { location: "/inner" }).end();
     else if (other.state === "broken") response.writeHead(500).end("a secret of the inner network");
     else if (other.state === "open" || authorization === right) response.end("{}");
