@@ -7,6 +7,7 @@ import { trustedTime } from "@sampan/env";
 import {
   cacheHeader,
   loginRequiredHeader,
+  mediaTypes,
   parseCacheIdentity,
   parsePulledAgo,
   parseReference,
@@ -193,6 +194,7 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
 /**
  * Returns the age of the pull that a HEAD stands for, or null if it is none. A cache reports pulls in
  * a header. A container runtime that already has the image sends only the HEAD, but so does a push.
+ * A pull accepts indexes and manifests alike, whereas a push names the one type that it will send.
  */
 export async function pulledAgoMs(
   context: DistributionContext,
@@ -201,6 +203,8 @@ export async function pulledAgoMs(
   const reported = parsePulledAgo(headerOf(call.request, pulledAgoHeader));
   if (reported !== null) return reported;
   if (!runtimeUserAgent.test(headerOf(call.request, "user-agent") ?? "")) return null;
+  const accept = headerOf(call.request, "accept") ?? "";
+  if (accept.includes(mediaTypes.ociIndex) && accept.includes(mediaTypes.ociManifest)) return 0;
   return (await context.auth?.may(call.identity, call.repository, "push")) ? null : 0;
 }
 

@@ -2,6 +2,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { mediaTypes } from "@sampan/oci/model";
 import { createScannerCredentials } from "../../auth/tokens/scanner-credential.ts";
 import { createDistributionServices } from "../../distribution/create.ts";
 import { admin, check } from "../../management/testing/api-world.ts";
@@ -38,22 +39,25 @@ check("scanner_skip_update_pulltime leaves out the pulls of scanners only", asyn
 });
 
 check("a HEAD sets the pull time only if it comes from a cache or a runtime", async (api) => {
-  const { env, store, blobs } = api;
+  const { env, store, blobs, auth } = api;
   const app = repository("team/app");
   const pulls = createPullCounter(env, { store });
   const { edge } = createDistributionServices(
     env,
-    { store, blobs, auth: null, originOf: () => "", pulls },
+    { store, blobs, auth, originOf: () => "", pulls },
     { uploadExpiryMs: 0, hashWorkers: 0, sparseIndexes: false },
   );
   await using server = createServer((request, response) => edge.handle(request, response, false));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v2/${app}/manifests`;
+  const { ociIndex, ociManifest } = mediaTypes;
   const requests: readonly [string, Record<string, string>, number | null][] = [
     ["HEAD", {}, null],
     ["HEAD", { "sampan-pulled-ago": "60000" }, 60_000],
     ["HEAD", { "sampan-pulled-ago": "-1" }, null],
-    ["HEAD", { "user-agent": "containerd/v2.1.4" }, 0],
+    // The login may push, so only the accepted types tell a pull from a push.
+    ["HEAD", { "user-agent": "containerd/v2.1.4", accept: `${ociManifest}, ${ociIndex}, */*` }, 0],
+    ["HEAD", { "user-agent": "containerd/v2.1.4", accept: `${ociManifest}, */*` }, null],
     ["GET", { "user-agent": "harbor-registry-client" }, 0],
     ["GET", { "user-agent": "harbor-registry-client", "sampan-uncounted": "true" }, null],
   ];
@@ -61,7 +65,7 @@ check("a HEAD sets the pull time only if it comes from a cache or a runtime", as
     const image = testImage(`image ${index}`);
     await pushImage(store, app, image, [`v${index}`]);
     const beforeMs = env.clock.now();
-    const init = { method, headers: { ...headers, connection: "close" } };
+    const init = { method, headers: { ...headers, authorization: admin, connection: "close" } };
     const response = await fetch(`${base}/v${index}`, init);
     equal(response.status, 200, await response.text());
     equal(response.headers.has("sampan-pulled-ago"), "sampan-pulled-ago" in headers);
