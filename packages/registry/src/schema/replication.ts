@@ -301,6 +301,8 @@ export const replicationDryRunSchema = {
     up_to_date: integer,
     /** The comparison ended at its limit of 10,000 tags and digests. */
     truncated: flag,
+    /** Describes up to 100 names to which several repositories are flattened. */
+    collisions: { type: "array", items: { type: "string" } },
   },
 } as const;
 export type ApiReplicationDryRun = XStatic<typeof replicationDryRunSchema>;

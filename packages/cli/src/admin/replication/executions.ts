@@ -116,6 +116,7 @@ async function printDryRun(call: Call<RunOptions>, policy: Policy): Promise<void
     terminal.out(`${copies.length} to copy, ${result.up_to_date} up to date\n`);
   }
   if (items.length === 0 && result.up_to_date === 0) terminal.err(noMatchNote);
+  for (const text of result.collisions ?? []) terminal.err(`warning: ${printable(text)}\n`);
   if (result.truncated) terminal.err("sampan: the comparison ended at its limit; there is more\n");
   if (items.some(({ action }) => action === "conflict")) {
     terminal.err("sampan: a conflict is a tag that differs; the policy has --no-override\n");

@@ -75,6 +75,11 @@ function Result({ result }: { readonly result: ApiReplicationDryRun }): ReactNod
   return (
     <Stack gap="sm">
       <Text size="sm">{t("previewSummary", { copies, current })}</Text>
+      {result.collisions?.map((text) => (
+        <Alert key={text} color="orange">
+          {text}
+        </Alert>
+      ))}
       {result.truncated && <Alert color="yellow">{t("truncated")}</Alert>}
       {items.some(({ action }) => action === "conflict") && (
         <Alert color="orange">{t("conflictHint")}</Alert>

@@ -77,6 +77,8 @@ export interface DryRun {
   readonly upToDate: number;
   /** The comparison ended at its limit of 10,000 references. */
   readonly isTruncated: boolean;
+  /** Describes the repositories that are flattened to one name, if any are. */
+  readonly collisions?: readonly string[];
 }
 
 export interface Replication {

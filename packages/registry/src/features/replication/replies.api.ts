@@ -184,7 +184,12 @@ function lastErrorOf({ stopped, error, failures: [first], lastExecution }: Polic
   return lastExecution?.status === "Failed" ? lastExecution.statusText : "";
 }
 
-export function apiDryRun({ items, upToDate, isTruncated }: DryRun): ApiReplicationDryRun {
+export function apiDryRun({
+  items,
+  upToDate,
+  isTruncated,
+  collisions,
+}: DryRun): ApiReplicationDryRun {
   return {
     items: items.map((item) => ({
       action: item.action,
@@ -195,6 +200,7 @@ export function apiDryRun({ items, upToDate, isTruncated }: DryRun): ApiReplicat
     })),
     up_to_date: upToDate,
     truncated: isTruncated,
+    ...(collisions && { collisions: [...collisions] }),
   };
 }
 

@@ -11,9 +11,11 @@ import { type CopyItem, isDigest, referenceOf } from "../transfer/item.core.ts";
 import { choose } from "../transfer/platform-choice.ts";
 import type { Attempted, Sides } from "../transfer/sides.ts";
 import { kindOfManifest, preferringLocal } from "../transfer/sources.ts";
+import { findCollisions } from "./collisions.core.ts";
 import { destinationOf } from "./filters.core.ts";
 
 const referencesMax = 10_000;
+const collisionsMax = 100;
 const requestsAtOnce = 16;
 
 export async function dryRun(sides: Sides, signal: AbortSignal): Outcome<DryRun> {
@@ -49,7 +51,16 @@ async function compareAll(
   });
   const items = compared.flatMap((item) => results.get(item) ?? []);
   const isTruncated = selected.length > referencesMax;
-  return ok({ items, upToDate: results.size - items.length, isTruncated });
+  const sources = [...new Set(selected.map(({ repository }) => repository))];
+  const collisions = findCollisions(sides.policy, sources)
+    .slice(0, collisionsMax)
+    .map(({ message }) => message);
+  return ok({
+    items,
+    upToDate: results.size - items.length,
+    isTruncated,
+    ...(collisions.length > 0 && { collisions }),
+  });
 }
 
 interface Comparing {

@@ -32,7 +32,10 @@ import { findProject } from "../../projects/projects.store.ts";
 import { findRemoteRegistry } from "../../registries/remote-registries.store.ts";
 import type { Replication } from "../replication.ts";
 import { apiDryRun, apiPolicy, apiStatus, replicationFailed } from "../replies.api.ts";
+import { listLocalRepositories } from "../transfer/local-source.store.ts";
+import { findCollisions, flattens } from "./collisions.core.ts";
 import { findFiltersProblem } from "./filter-problems.store.ts";
+import { compileFilters } from "./filters.core.ts";
 import type { Policy, PolicyFields } from "./policy.core.ts";
 import { parsePolicyRequest, policyWarnings } from "./policy-request.api.ts";
 
@@ -232,8 +235,17 @@ async function checkRequest(
   return ok({ fields: fields.value, warnings });
 }
 
-function withNotice(saved: ApiReply, { platforms = [] }: PolicyFields): ApiReply {
-  return withWarnings(saved, [platforms.length > 0 && platformsNotice], "platforms");
+async function withNotices(
+  context: Context,
+  saved: ApiReply,
+  fields: PolicyFields,
+): Promise<ApiReply> {
+  const { platforms = [], direction, filters, enabled } = fields;
+  const noted = withWarnings(saved, [platforms.length > 0 && platformsNotice], "platforms");
+  if (!enabled || direction === "pull" || !flattens(fields)) return noted;
+  const names = await read(context, (at) => listLocalRepositories(at, compileFilters(filters)));
+  const collisions = findCollisions(fields, names).map(({ message }) => message);
+  return withWarnings(noted, collisions, "collision");
 }
 
 async function createPolicy(
@@ -247,7 +259,11 @@ async function createPolicy(
   const created = await replication.createPolicy(fields, requestActor(context, identity));
   if (!created.ok) return replicationFailed(created.error);
   const location = { Location: `${base}/${created.value.id}` };
-  return withNotice(withWarnings({ status: 201, headers: location, body: null }, warnings), fields);
+  return withNotices(
+    context,
+    withWarnings({ status: 201, headers: location, body: null }, warnings),
+    fields,
+  );
 }
 
 async function updatePolicy(
@@ -264,7 +280,7 @@ async function updatePolicy(
   const by = requestActor(context, request.identity);
   const updated = await replication.updatePolicy(id, fields, by);
   return updated.ok
-    ? withNotice(withWarnings(reply(200, null), warnings), fields)
+    ? withNotices(context, withWarnings(reply(200, null), warnings), fields)
     : replicationFailed(updated.error);
 }
 

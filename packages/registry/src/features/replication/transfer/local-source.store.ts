@@ -19,6 +19,7 @@ import { listTagsOf } from "../../../content/tags/tags.ts";
 import { manifestKey, outlineKey, tagKey, tagsRange } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { labelsOfArtifacts } from "../../labels/artifact-labels.store.ts";
+import { flattens } from "../policies/collisions.core.ts";
 import {
   destinationOf,
   type Filters,
@@ -164,7 +165,7 @@ export function createSharingCheck(
   let selected: RepositoryName[] | null = null;
   const lastComponent = (name: string) => name.slice(name.lastIndexOf("/"));
   return async (item) => {
-    if (policy.destNamespace === "" || policy.destNamespaceReplaceCount === 0) return item;
+    if (!flattens(policy)) return item;
     const destination = destinationOf(policy, item.repository);
     if (!destination.ok) return item;
     selected ??= await listLocalRepositories(reader, filters);
