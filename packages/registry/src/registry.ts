@@ -220,6 +220,8 @@ export interface FeatureDeps
   readonly localRepository: OpenLocalRepository;
   readonly pullFor?: PullFor;
   readonly hashPieces?: DistributionServices["hashPieces"];
+  /** Opens the connections of replication. */
+  readonly connect: Connect;
   readonly replication: Feature;
   readonly backup: Feature;
   /** Finds damaged content of proxy cache projects at their upstreams. */
@@ -397,13 +399,10 @@ function createInstance(
     services.localRepository(name, actor);
   // Replication has its own backoff for outages, so a request gives up early.
   const pool = createConnect(env, { store }, { retriesMax: 2, isReplication: true });
-  const replication = createReplicationFeature(
-    env,
-    { store, localRepository, connect: deps.connect ?? pool },
-    options,
-  );
+  const { connect = pool } = deps;
+  const replication = createReplicationFeature(env, { store, localRepository, connect }, options);
   const upstreams: FeatureDeps["upstreams"] = (...wanted) => proxyCache.repairCandidates(...wanted);
-  const featureDeps = { ...deps, upstreams, blobs, hash, localRepository, replication };
+  const featureDeps = { ...deps, upstreams, blobs, hash, localRepository, connect, replication };
   const pullFor: PullFor = (...pull) => services.pullFor(...pull);
   const hashPieces: FeatureDeps["hashPieces"] = (digest) => services.hashPieces(digest);
   const pullDeps = { pullFor, hashPieces, flushPulls, awaitReports: pulls.counter.awaitReports };

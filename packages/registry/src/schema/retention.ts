@@ -219,3 +219,27 @@ export const retentionMetadataSchema = {
   },
 } as const;
 export type ApiRetentionMetadata = XStatic<typeof retentionMetadataSchema>;
+
+/** The sites that relay deletions which one retention run can ask about a repository. */
+export const askedSitesMax = 64;
+
+/** The last pulls from a repository, at a registry and at the replicas that get its deletions. */
+export const pullTimesSchema = {
+  type: "object",
+  required: ["pulls", "complete", "asked"],
+  properties: {
+    pulls: {
+      type: "array",
+      items: {
+        type: "object",
+        required: ["digest", "age_ms"],
+        properties: { digest: { type: "string" }, age_ms: { type: "integer" } },
+      },
+    },
+    /** False if pulls may be missing, for example because a replica did not answer. */
+    complete: { type: "boolean" },
+    /** Identifies the sites that need not be asked again. */
+    asked: { type: "array", items: { type: "string" } },
+  },
+} as const;
+export type ApiPullTimes = XStatic<typeof pullTimesSchema>;

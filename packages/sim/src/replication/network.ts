@@ -79,6 +79,7 @@ export class Network {
         repository: (name) => remote.repository(name),
         listRepositories: unused,
         listArtifacts: unused,
+        readPullTimes: async () => ok(null),
         prepareRepository: async () => ok(null),
         deleteTag: async (name, tag, signal) => {
           const deleted = await remote

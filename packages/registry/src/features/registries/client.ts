@@ -21,6 +21,7 @@ import {
   validNames,
   withAnnouncedWaits,
 } from "@sampan/oci/remote";
+import type { ApiPullTimes } from "../../schema/index.ts";
 import { type ArtifactListOptions, type ListedArtifact, listArtifacts } from "./artifact-list.ts";
 import { parseNameFilter } from "./name-filter.core.ts";
 import { createAzureProvider } from "./providers/azure.ts";
@@ -38,6 +39,7 @@ import {
   refusal,
   type Signal,
 } from "./providers/provider.ts";
+import { type PullTimesRequest, readPullTimes } from "./providers/pull-times.ts";
 import { createQuayProvider } from "./providers/quay.ts";
 import { addressOf, type RegistryType, supportsChunkedUpload } from "./registry-type.core.ts";
 
@@ -82,6 +84,8 @@ export interface RegistryConnection {
     signal?: AbortSignal,
     options?: ArtifactListOptions,
   ): Promise<Result<ListedArtifact[], RemoteFailure>>;
+  /** Returns null if the registry reports no pull times. */
+  readPullTimes(request: PullTimesRequest): Answer<ApiPullTimes | null>;
   /** Creates what a push needs, if it is missing: a Harbor project or an ECR repository. */
   prepareRepository(
     name: RepositoryName,
@@ -137,12 +141,8 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
   const plainHttp = options.http ?? createHttpClient(env, { stallMs, connectionsMax, ...tls });
   const patient = options.remembersWaits ? withAnnouncedWaits(env.clock, plainHttp) : plainHttp;
   const http = target.loginBackoff?.guard(patient) ?? patient;
-  const provider = providers[type](env, {
-    http,
-    origin,
-    credentials: target.credentials,
-    retriesMax,
-  });
+  const deps = { http, origin, credentials: target.credentials, retriesMax };
+  const provider = providers[type](env, deps);
   const { credentials = target.credentials, hasDeleteAction } = provider;
   const isUncounted = options.isReplication === true && type === "harbor";
   const identity = isUncounted ? { headers: uncountedHeaders } : {};
@@ -201,6 +201,19 @@ export function openClient(env: Env, target: RemoteTarget, options: ClientOption
         { name, tags: tags.ok ? tags.value : null, signal },
         options,
       );
+    },
+    async readPullTimes(request) {
+      if (type !== "harbor" && type !== "docker-registry") return ok(null);
+      const answer = await readPullTimes(env, deps, request);
+      if (!answer.ok || answer.value !== null) return answer;
+      // A proxy may answer in place of a registry that is down, which then only seems to lack the API.
+      if (type === "harbor") return refusal(404, `${origin.host} does not serve Harbor's API`);
+      const tags = await repository(request.name).listTags(
+        request.signal && { signal: request.signal },
+      );
+      return tags.ok || (tags.error.code === "not-found" && tags.error.errors.length > 0)
+        ? answer
+        : tags;
     },
     listLabels: async (signal) => provider.listLabels?.(signal) ?? ok([]),
     prepareRepository: async (name, signal) =>

@@ -235,7 +235,12 @@ function startWorker(world: JobWorld) {
   const [kind = {}] =
     createRetentionFeature(
       env,
-      { store, flushPulls: async () => {}, localRepository: () => assert.fail() },
+      {
+        store,
+        flushPulls: async () => {},
+        localRepository: () => assert.fail(),
+        connect: () => assert.fail(),
+      },
       { graceMs: 0 },
     ).jobKinds ?? [];
   return world.start("one", { kind });
@@ -288,6 +293,7 @@ test("a stopped run keeps the rest, and reports what it deleted", () =>
     const deps = {
       store: world.store,
       flushPulls: () => world.pass(1),
+      connect: () => assert.fail(),
       localRepository: () => assert.fail(),
     };
     const [kind = {}] = createRetentionFeature(world.env, deps, { graceMs: 0 }).jobKinds ?? [];

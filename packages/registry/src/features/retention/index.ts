@@ -6,10 +6,13 @@ import type { OpenLocalRepository } from "../../content/repositories/local-repos
 import type { JobKind } from "../../jobs/job-kind.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
+import type { Connect } from "../registries/connection.ts";
 import { executionRoutes } from "./executions.api.ts";
 import { policyRoutes } from "./policies.api.ts";
 import { createProjectCleanup } from "./policies.ts";
+import { pullTimesRoutes } from "./pull-times.api.ts";
 import { type RunParameters, retentionJob, sweepJob } from "./records.store.ts";
+import { createReplicaPulls } from "./replica-pulls.ts";
 
 /** A run waits for the pulls of other processes when it starts, and again at this interval. */
 const pullsAgeMsMax = 10_000;
@@ -19,6 +22,7 @@ export function createRetentionFeature(
   deps: {
     readonly store: Store;
     readonly localRepository: OpenLocalRepository;
+    readonly connect: Connect;
     readonly flushPulls: (sinceMs: number) => Promise<void>;
     readonly awaitReports?: (signal: AbortSignal) => Promise<void>;
   },
@@ -43,6 +47,7 @@ export function createRetentionFeature(
         store,
         localRepository,
         flushPulls: flush,
+        replicaPulls: createReplicaPulls(env, deps, signal),
         graceMs,
       };
       await runExecution(context, given, signal);
@@ -59,7 +64,11 @@ export function createRetentionFeature(
     },
   };
   return {
-    routes: [...withDeps({ localRepository }, policyRoutes), ...executionRoutes],
+    routes: [
+      ...withDeps({ localRepository }, policyRoutes),
+      ...executionRoutes,
+      ...withDeps(deps, pullTimesRoutes),
+    ],
     jobKinds: [run, sweep],
     consumers: [createProjectCleanup(env)],
   };

@@ -13,6 +13,7 @@ import { atEarliest, atLatest } from "./candidate-times.ts";
 import { listCandidates } from "./candidates.store.ts";
 import {
   type Candidate,
+  dependsOnPulls,
   explainExpiry,
   explainerOf,
   type Item,
@@ -25,6 +26,7 @@ import { readExpiry } from "./expiry.ts";
 import { PackedPages } from "./packed-pages.core.ts";
 import { labelNamesOf, type PolicyFields, type Rule } from "./policy.core.ts";
 import type { Removal } from "./removal.ts";
+import type { ReplicaPulls } from "./replica-pulls.ts";
 import { withLabels } from "./rule-labels.store.ts";
 import { explainSilence } from "./silent-caches.core.ts";
 import type { Verdict } from "./task-log.core.ts";
@@ -61,10 +63,16 @@ const reasonCharsMax = 100;
 /** With more indexes, children and subjects than this, a run looks up each artifact's own. */
 const relatedMax = 200_000;
 
+interface Subject {
+  readonly repository: RepositoryName;
+  readonly rules: readonly Rule[];
+  readonly replicas?: ReplicaPulls | null;
+}
+
 /** Reads and ranks the part that follows `after`. */
 export async function evaluatePart(
   run: Evaluator,
-  { repository, rules }: { readonly repository: RepositoryName; readonly rules: readonly Rule[] },
+  { repository, rules, replicas }: Subject,
   after: Digest | null,
 ): Promise<Part> {
   const labelsCount = rules.some((rule) => labelNamesOf(rule).length > 0);
@@ -86,35 +94,59 @@ export async function evaluatePart(
       lastSeenMs: ages.latestUseMs(cache.lastSeenMs),
     })),
   };
-  const rankings = (of: readonly Rule[]) => of.map((rule) => new Ranking(rule, given));
-  const own = createJudge(run, rankings(rules), { nowMs, expiryOf });
-  const minimums = createJudge(run, rankings(rulesFor(run.minimums, repository)), {
-    nowMs,
-    expiryOf,
+  const lacksReplica = replicas?.isComplete === false;
+  const passOf = (
+    of: readonly Rule[],
+    unit: Evaluator["unit"],
+    pulls?: ReplicaPulls["pulledMs"],
+  ) => ({
+    judge: createJudge(
+      run,
+      of.map((rule) => new Ranking(rule, given)),
+      { nowMs, expiryOf, lacksReplica },
+    ),
+    itemsOf(candidate: Candidate): Item[] {
+      const pulledMs = pulls?.get(candidate.digest) ?? 0;
+      return itemsOf(pulledMs > candidate.pulledMs ? { ...candidate, pulledMs } : candidate, unit);
+    },
+    note: pulls === undefined ? "" : ", at a replica",
   });
+  const own = passOf(rules, run.unit);
+  const minimums = rulesFor(run.minimums, repository);
   // The minimums count whole artifacts, since a project could otherwise shrink them by counting tags.
-  const wholesOf = (page: readonly Candidate[]) =>
-    new Map(page.map((each) => [each, itemsOf(each, "artifact")[0] as Item]));
+  const others = [passOf(minimums, "artifact")];
+  // The pulls at replicas get rankings of their own, so that they displace nothing that is used here.
+  if (replicas && replicas.pulledMs.size > 0) {
+    others.push(
+      passOf(rules.filter(dependsOnPulls), run.unit, replicas.pulledMs),
+      passOf(minimums.filter(dependsOnPulls), "artifact", replicas.pulledMs),
+    );
+  }
 
   for (const stored of candidates) {
     const page = stored.map((each) => atEarliest(ages, each));
-    await own.rank(page.flatMap((each) => itemsOf(each, run.unit)));
-    await minimums.rank([...wholesOf(page).values()]);
+    for (const pass of [own, ...others]) await pass.judge.rank(page.flatMap(pass.itemsOf));
   }
 
   async function* pages() {
     for (const stored of candidates) {
       const page = stored.map((each) => atLatest(ages, each));
-      const items = page.flatMap((each) => itemsOf(each, run.unit));
-      const kept = await own.decide(items);
-      const wholes = wholesOf(page);
-      const verdicts = await minimums.decide([...wholes.values()]);
-      for (const item of items) {
-        const whole = wholes.get(item.candidate) as Item;
-        const verdict = verdicts.get(whole);
-        if (verdict === undefined || kept.get(item) === "RETAIN") continue;
-        kept.set(item, verdict);
-        item.reason = whole.reason ?? "";
+      const groups = page.map(own.itemsOf);
+      const items = groups.flat();
+      const kept = await own.judge.decide(items);
+      for (const pass of others) {
+        const theirs = page.map(pass.itemsOf);
+        const verdicts = await pass.judge.decide(theirs.flat());
+        // A pass that counts whole artifacts has one item for all their tags.
+        const matches = groups.flatMap((group, at) =>
+          group.map((item, tag) => [item, (theirs[at]?.[tag] ?? theirs[at]?.[0]) as Item] as const),
+        );
+        for (const [item, match] of matches) {
+          const verdict = verdicts.get(match);
+          if (verdict === undefined || kept.get(item) === "RETAIN") continue;
+          kept.set(item, verdict);
+          item.reason = (match.reason ?? "") + (verdict === "RETAIN" ? pass.note : "");
+        }
       }
       // The log shows the stored times, and a deletion checks that they are unchanged.
       for (const [index, item] of stored.flatMap((each) => itemsOf(each, run.unit)).entries())
@@ -183,7 +215,11 @@ type ExpiryOf = (candidate: Candidate) => Promise<number | null>;
 function createJudge(
   run: Evaluator,
   rankings: readonly Ranking[],
-  { nowMs, expiryOf }: { readonly nowMs: number; readonly expiryOf: ExpiryOf },
+  {
+    nowMs,
+    expiryOf,
+    lacksReplica,
+  }: { readonly nowMs: number; readonly expiryOf: ExpiryOf; readonly lacksReplica: boolean },
 ) {
   const rules = rankings.map((ranking) => ({
     ranking,
@@ -226,11 +262,13 @@ function createJudge(
         const { selected, expiring } = await select(rule, items);
         for (const [item, expiresMs] of expiring)
           decide(item, expiresMs > nowMs, explainExpiry(expiresMs, nowMs));
+        const mayBePulled = lacksReplica && dependsOnPulls(ranking.rule) && ranking.rule.amount > 0;
         for (const item of selected) {
           const isRetained = ranking.retains(item);
           const cache = isRetained ? undefined : ranking.silentCacheOf(item);
           decide(item, isRetained, cache ? explainSilence(cache) : explain(item, isRetained));
-          if (!kept.has(item) && (cache || ranking.isUncertain(item))) kept.set(item, "UNCERTAIN");
+          if (!kept.has(item) && (cache || mayBePulled || ranking.isUncertain(item)))
+            kept.set(item, "UNCERTAIN");
         }
       }
       return kept;

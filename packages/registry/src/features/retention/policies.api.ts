@@ -10,6 +10,7 @@ import type { ApiReply, ApiRequest, Context, Route } from "../../management/rout
 import { read, reply } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
+import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import {
   type ApiRetentionMetadata,
@@ -35,6 +36,7 @@ import {
   tagDecorations,
 } from "./policy.core.ts";
 import { findPolicy, vendorOf } from "./records.store.ts";
+import { listReplicaWarnings } from "./replica-warnings.ts";
 import { bindLabels } from "./rule-labels.store.ts";
 import { whyNotToSave } from "./rule-problems.store.ts";
 import { parseRules, withStoredFields } from "./rules.api.ts";
@@ -168,7 +170,7 @@ async function create(
   const saved = await save(context, request, { ...fields.value, id: null, projectId });
   if (!saved.ok) return retentionFailed(saved.error);
   const created = { status: 201, headers: { Location: `${all}/${saved.value}` }, body: null };
-  return warnOfEmptied(context, { ...deps, id: saved.value, request }, created);
+  return warnOfEffects(context, { ...deps, id: saved.value, request }, created);
 }
 
 async function get(context: Context, _request: ApiRequest<PolicyParams>, policy: Policy) {
@@ -202,10 +204,10 @@ async function update(
   if (!fields.ok) return retentionFailed(fields.error);
   const saved = await save(context, request, { ...fields.value, id, projectId });
   if (!saved.ok) return retentionFailed(saved.error);
-  return warnOfEmptied(context, { ...deps, id, request }, reply(200, null));
+  return warnOfEffects(context, { ...deps, id, request }, reply(200, null));
 }
 
-async function warnOfEmptied(
+async function warnOfEffects(
   context: Context,
   { localRepository, id, request }: Deps & { readonly id: number; readonly request: ApiRequest },
   saved: ApiReply,
@@ -213,7 +215,13 @@ async function warnOfEmptied(
   const { findEmptied } = await import("./emptied.ts");
   const { env, store } = context;
   const { actor } = requestActor(context, request.identity);
-  return withEmptied(request, saved, await findEmptied(env, { store, localRepository, actor }, id));
+  const warnings = await read(context, (reader) => listReplicaWarnings(reader, id));
+  const warned = withWarnings(saved, warnings, "retention");
+  return withEmptied(
+    request,
+    warned,
+    await findEmptied(env, { store, localRepository, actor }, id),
+  );
 }
 
 async function save(

@@ -36,6 +36,7 @@ import type { PackedManifests } from "./packed-manifests.core.ts";
 import type { Rule } from "./policy.core.ts";
 import { lockPulls, readLastPulls } from "./pull-times.store.ts";
 import { findPolicy, type RunParameters } from "./records.store.ts";
+import type { ReadReplicaPulls } from "./replica-pulls.ts";
 import { findLabelProblem, hasOtherLabels } from "./rule-labels.store.ts";
 import type { Verdict } from "./task-log.core.ts";
 
@@ -44,6 +45,7 @@ export interface RetentionDeps {
   readonly localRepository: OpenLocalRepository;
   /** Makes all processes write the pulls that they have collected. Throws if this one cannot. */
   readonly flushPulls: () => Promise<void>;
+  readonly replicaPulls: ReadReplicaPulls;
   /** How long an untagged manifest is left for its index or tag to arrive. */
   readonly graceMs: number;
 }

@@ -58,8 +58,10 @@ export async function applyRules(
   const pullsCount = [...rules, ...minimums].some(dependsOnPulls);
   let after: Digest | null = null;
   do {
+    const replicas = pullsCount ? await run.replicaPulls(repository) : null;
+    for (const warning of replicas?.warnings ?? []) progress.warn(warning);
     if (pullsCount) await run.flushPulls();
-    const part = await evaluatePart(run, { repository, rules }, after);
+    const part = await evaluatePart(run, { repository, rules, replicas }, after);
     const { immutable, related, loss, evaluated } = part;
     const { wholly, partly, isUncertain, dueMs } = await sortOut(run, part, progress);
     const warning =

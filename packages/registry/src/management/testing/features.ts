@@ -36,5 +36,5 @@ export function createTestFeatures(env: Env, store: Store, blobs: BlobStore): Fe
   const replication = createReplicationFeature(env, { ...deps, connect }, testOptions);
   const backup = createBackupFeature(env, { ...deps, version: testOptions.version });
   const flushPulls = async (): Promise<void> => {};
-  return createApiFeatures(env, { ...deps, replication, backup, flushPulls }, testOptions);
+  return createApiFeatures(env, { ...deps, connect, replication, backup, flushPulls }, testOptions);
 }

@@ -2,6 +2,7 @@
 // project, and Harbor deletes tags only through its management API.
 
 import { type Env, ok } from "@sampan/env";
+import type { JsonApi } from "@sampan/oci/remote";
 import { namespacesOf } from "../name-filter.core.ts";
 import {
   type ArtifactDetail,
@@ -20,14 +21,18 @@ import {
 
 const projects = "/api/v2.0/projects";
 /** Harbor's largest page. */
-const page = "page_size=100";
+export const page = "page_size=100";
 /** A project is not checked again for this long, which saves one request per image in a burst. */
 const projectCheckedMs = 2_000;
 
-export function createHarborProvider(env: Env, deps: ProviderDeps): Provider {
+export function openHarborApi(env: Env, deps: ProviderDeps): JsonApi {
   const login = deps.credentials && `${deps.credentials.username}:${deps.credentials.password}`;
   const header = login === null ? null : `Basic ${Buffer.from(login).toString("base64")}`;
-  const api = openVendorApi(env, deps, async () => ok(header));
+  return openVendorApi(env, deps, async () => ok(header));
+}
+
+export function createHarborProvider(env: Env, deps: ProviderDeps): Provider {
+  const api = openHarborApi(env, deps);
   const listNames = (path: string, signal: Signal) => api.list({ path, signal, items: namesIn });
   let checked = { project: "", until: 0 };
 
@@ -42,7 +47,7 @@ export function createHarborProvider(env: Env, deps: ProviderDeps): Provider {
     },
 
     listDetails(name, signal) {
-      const path = `${artifactsPath(name)}?with_tag=true&with_label=true&${page}`;
+      const path = `${repositoryPath(name)}/artifacts?with_tag=true&with_label=true&${page}`;
       return api.list({ path, signal, items: detailsIn });
     },
 
@@ -70,16 +75,16 @@ export function createHarborProvider(env: Env, deps: ProviderDeps): Provider {
     async deleteTag({ name, tag, signal, standard }) {
       const deleted = await standard();
       if (!isUnsupported(deleted)) return deleted;
-      const path = `${artifactsPath(name)}/${tag}/tags/${tag}`;
+      const path = `${repositoryPath(name)}/artifacts/${tag}/tags/${tag}`;
       return api.call({ method: "DELETE", path, signal });
     },
   };
 }
 
 /** Harbor requires the slashes of a repository name to be encoded twice. */
-function artifactsPath(name: string): string {
+export function repositoryPath(name: string): string {
   const [project, ...rest] = name.split("/");
-  return `${projects}/${project}/repositories/${rest.join("%252F")}/artifacts`;
+  return `${projects}/${project}/repositories/${rest.join("%252F")}`;
 }
 
 /** The list has neither accessories nor the untagged children of indexes. */

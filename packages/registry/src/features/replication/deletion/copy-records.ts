@@ -6,6 +6,7 @@ import {
   computeDigest,
   type Digest,
   formatReference,
+  parseDigest,
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
@@ -44,7 +45,7 @@ interface StoredRecord extends CopyRecord, Pick<Route, "source" | "host"> {
 /** What the destination has under a reference. It is `unknown` if the destination refuses to tell. */
 type Presence = Found | "absent" | "unknown";
 
-const sweptAtOnce = 200;
+const readAtOnce = 200;
 /** After more changes of the platforms, the oldest reduced index stays at the destination. */
 const reductionsMax = 8;
 
@@ -166,6 +167,24 @@ export class CopyRecords {
   }
 }
 
+/** Returns the source's index for each of the destination's digests that is a reduced copy of one. */
+export async function findReducedFrom(
+  store: Store,
+  { policy, destination }: Pick<Deps, "policy"> & Pick<Route, "destination">,
+  digests: readonly string[],
+): Promise<Map<string, Digest>> {
+  const origins = new Map<string, Digest>();
+  const find = async (reader: Reader, digest: string) => {
+    const record = await findRecord<StoredRecord>(reader, copyKey(policy.id, destination, digest));
+    if (record?.reducedFrom !== undefined) origins.set(digest, record.reducedFrom);
+  };
+  for (let start = 0; start < digests.length; start += readAtOnce) {
+    const some = digests.slice(start, start + readAtOnce).filter((each) => parseDigest(each).ok);
+    await withSnapshot(store, (reader) => Promise.all(some.map((each) => find(reader, each))));
+  }
+  return origins;
+}
+
 /** The copy fails and is repeated, because a copy without a record could never be deleted. */
 const isTemporary = ({ status }: RemoteFailure): boolean =>
   status === 429 || (status >= 500 && status !== 501);
@@ -188,7 +207,7 @@ export async function sweepCopies(
   { store, lease, policy }: Deps,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = { limit: sweptAtOnce, keysOnly: true, signal };
+  const options = { limit: readAtOnce, keysOnly: true, signal };
   for await (const page of scanPages(snapshotPerRead(store), copiesRange(policy.id), options)) {
     await lease.write(async (transaction) => {
       const sweep = async ({ key }: Entry) => {

@@ -97,7 +97,12 @@ export async function runPolicy(
   const context = { env, execution: executions, log: new JobLog(env.clock, 0), report };
   const run = { policy: 1, revision: 1, isDryRun: false, actor: "ann" };
   const localRepository = () => assert.fail("only a rule with an expiry reads content");
-  const deps = { localRepository, graceMs: 0, flushPulls: async () => {} };
+  const deps = {
+    localRepository,
+    graceMs: 0,
+    flushPulls: async () => {},
+    replicaPulls: async () => null,
+  };
   await runExecution(context, { ...run, ...deps, ...given }, new AbortController().signal);
   return counts;
 }

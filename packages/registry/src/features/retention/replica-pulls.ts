@@ -1,0 +1,122 @@
+// Collects the pulls at the replicas that a deletion here would reach. An image that is pulled only there
+// is in use all the same.
+//
+// A Sampan replica includes its own replicas (pull-times.api.ts). Requests and responses list the sites
+// that have been asked, so that sites which replicate to each other are each read once.
+
+import { createHash } from "node:crypto";
+import { type Env, errorMessage, IoError } from "@sampan/env";
+import type { Reader, Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { type ApiPullTimes, askedSitesMax } from "../../schema/index.ts";
+import type { Connect } from "../registries/connection.ts";
+import { findReducedFrom } from "../replication/deletion/copy-records.ts";
+import { compileFilters, destinationOf } from "../replication/policies/filters.core.ts";
+import { listPolicies } from "../replication/policies/policies.store.ts";
+import { type Policy, replicatesDeletions } from "../replication/policies/policy.core.ts";
+
+export interface ReplicaPulls {
+  /** The last pull of each digest at any replica, on this registry's clock. */
+  readonly pulledMs: Map<string, number>;
+  /** False if a replica that keeps pull times, or may keep them, did not tell them all. */
+  isComplete: boolean;
+  readonly warnings: string[];
+  asked: readonly string[];
+}
+
+/** Returns null if `asked` has this site. */
+export type ReadReplicaPulls = (
+  repository: RepositoryName,
+  asked?: readonly string[],
+) => Promise<ReplicaPulls | null>;
+
+/** A replica that does not answer is not asked about further repositories for this long. */
+const downMs = 5 * 60_000;
+
+export async function listDeletingPolicies(reader: Reader): Promise<Policy[]> {
+  return (await listPolicies(reader)).filter((each) => each.enabled && replicatesDeletions(each));
+}
+
+/** The result serves one run or request. */
+export function createReplicaPulls(
+  env: Env,
+  { store, connect }: { readonly store: Store; readonly connect: Connect },
+  signal?: AbortSignal,
+): ReadReplicaPulls {
+  const downUntilMs = new Map<number, number>();
+
+  /** Returns the cause of a failure as text. Project members read it, so it never quotes the replica. */
+  async function ask(
+    { registryId }: Policy,
+    name: RepositoryName,
+    asked: readonly string[],
+  ): Promise<ApiPullTimes | string | null> {
+    if (asked.length > askedSitesMax) return `more than ${askedSitesMax} sites relay deletions`;
+    if (env.clock.monotonic() < (downUntilMs.get(registryId) ?? 0)) return "it is unavailable";
+    const remote = await connect(registryId);
+    if (!remote.ok) return remote.error.message;
+    try {
+      const answer = await remote.value.readPullTimes({ name, asked, signal });
+      if (answer.ok) return answer.value;
+      return `it returned ${answer.error.status}; check that its login may push and list artifacts`;
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!(error instanceof IoError)) throw error;
+      const fields = { registry: remote.value.registry.name, error: errorMessage(error) };
+      env.log.warn("cannot read the pull times of a replica", fields);
+      if (error.code === "unreachable" || error.code === "stalled")
+        downUntilMs.set(registryId, env.clock.monotonic() + downMs);
+      return "it is unavailable";
+    } finally {
+      remote.value.close();
+    }
+  }
+
+  async function add(found: ReplicaPulls, policy: Policy, name: RepositoryName): Promise<void> {
+    const replica = `the replica of the replication policy "${policy.name}"`;
+    const answer = await ask(policy, name, found.asked);
+    if (answer === null) {
+      found.warnings.push(
+        `Pulls at ${replica} do not count, because it reports no pull times. ` +
+          "To keep the images that are in use there, turn off the policy's deletions.",
+      );
+      return;
+    }
+    if (typeof answer === "string" || !answer.complete) {
+      const cause = typeof answer === "string" ? answer : "its list is incomplete";
+      found.isComplete = false;
+      found.warnings.push(
+        `Cannot read the pulls at ${replica}: ${cause}. ` +
+          "Artifacts that such a pull could retain are kept as UNCERTAIN.",
+      );
+      if (typeof answer === "string") return;
+    }
+    found.asked = [...new Set([...found.asked, ...answer.asked])];
+    const nowMs = env.clock.now();
+    const digests = answer.pulls.map(({ digest }) => digest);
+    const origins = await findReducedFrom(store, { policy, destination: name }, digests);
+    for (const { digest, age_ms: ageMs } of answer.pulls) {
+      for (const each of [digest, origins.get(digest) ?? digest])
+        found.pulledMs.set(each, Math.max(found.pulledMs.get(each) ?? 0, nowMs - ageMs));
+    }
+  }
+
+  return async (repository, asked = []) => {
+    const policies = (await withSnapshot(store, listDeletingPolicies)).filter(({ filters }) =>
+      compileFilters(filters).repository(repository),
+    );
+    const found: ReplicaPulls = { pulledMs: new Map(), isComplete: true, warnings: [], asked };
+    if (policies.length === 0) return found;
+    // All processes of a site have the same policies, whose timestamps tell it from other sites.
+    const identity = JSON.stringify([repository, policies]);
+    const site = createHash("sha256").update(identity).digest("hex").slice(0, 16);
+    if (asked.includes(site)) return null;
+    found.asked = [...asked, site];
+    for (const policy of policies) {
+      const name = destinationOf(policy, repository);
+      if (name.ok) await add(found, policy, name.value);
+    }
+    return found;
+  };
+}
