@@ -8580,6 +8580,68 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/projects/{project}/repositories/{repository}/pull-times:
+    get:
+      description: Requires project permission `repository:push`.
+      operationId: sampanListPullTimes
+      parameters:
+        - in: path
+          name: project
+          required: true
+          schema:
+            maxLength: 255
+            type: string
+        - in: path
+          name: repository
+          required: true
+          schema:
+            maxLength: 1024
+            type: string
+        - in: query
+          name: asked
+          required: false
+          schema:
+            maxLength: 1088
+            pattern: ^[0-9a-f,]*$
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  asked:
+                    items:
+                      type: string
+                    type: array
+                  complete:
+                    type: boolean
+                  pulls:
+                    items:
+                      properties:
+                        age_ms:
+                          type: integer
+                        digest:
+                          type: string
+                      required:
+                        - digest
+                        - age_ms
+                      type: object
+                    type: array
+                required:
+                  - pulls
+                  - complete
+                  - asked
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
   /api/v2.0/projects/{project}/repositories/{repository}/size:
     get:
       description: Requires project permission `artifact:list`.
@@ -12204,6 +12266,10 @@ paths:
                   type:
                     - string
                     - "null"
+                force:
+                  type:
+                    - boolean
+                    - "null"
                 insecure:
                   type:
                     - boolean
@@ -12444,6 +12510,10 @@ paths:
                   maxLength: 1024
                   type:
                     - string
+                    - "null"
+                force:
+                  type:
+                    - boolean
                     - "null"
                 insecure:
                   type:
@@ -13764,6 +13834,10 @@ paths:
             application/json:
               schema:
                 properties:
+                  collisions:
+                    items:
+                      type: string
+                    type: array
                   items:
                     items:
                       properties:

@@ -91,7 +91,7 @@ async function meetWrongPassword({ east, west, image }: Fixture): Promise<void> 
     host: west.host,
     login: { username: robot.name, password: robot.secret },
   });
-  // An endpoint cannot be saved with a wrong password, so the password changes at the target.
+  // The password changes at the target, as in a rotation.
   const password = "Rotated-secret-1";
   await west.api.send("PATCH", `/robots/${robot.id}`, { secret: password });
 
