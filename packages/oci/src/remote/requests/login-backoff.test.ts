@@ -52,7 +52,7 @@ function open(kind: "basic" | "token" | "harbor") {
 const names = Array.from({ length: 40 }, (_, n) => `app-${n}`);
 
 for (const kind of ["basic", "token"] as const) {
-  test(`with ${kind} authentication, a refused password is sent ever more rarely until it works`, async () => {
+  test(`with ${kind} authentication, a refused password is sent less often until it works`, async () => {
     const { state, read, pass } = open(kind);
     deepEqual(await read(...names), ["unauthorized"]);
     equal(state.failedLogins, 2);

@@ -35,7 +35,9 @@ export function findCollisions(
     const shown = sources.toSorted().slice(0, sourcesShownMax).join(" and ");
     const more =
       sources.length > sourcesShownMax ? ` and ${sources.length - sourcesShownMax} more` : "";
-    const message = `${shown}${more} are flattened to the same name, ${destination}, where equal tags ${effect}`;
+    const message =
+      `${shown}${more} are flattened to the same name, ${destination}, ` +
+      `where equal tags ${effect}`;
     return [{ sources, message }];
   });
 }
