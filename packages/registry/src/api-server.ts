@@ -17,6 +17,8 @@ import { noteUserOf } from "./http/access-log.ts";
 import { isCrossSite } from "./http/cross-site.ts";
 import { clientAddressOf } from "./http/forwarding.ts";
 import { createOriginOf } from "./http/origin.ts";
+import { messageIn, type RequestOutcomes, type Step } from "./http/outcomes.ts";
+import { pathOf } from "./http/target.ts";
 import { overloadMessage, type WriteAdmission } from "./http/write-admission.ts";
 import { createAllowedMethods } from "./management/allowed-methods.ts";
 import { denyAnonymous } from "./management/anonymous-access.ts";
@@ -60,6 +62,7 @@ export interface ManagementDeps extends Pick<Context, "store" | "auth" | "jobs">
   readonly routes: readonly Route[];
   /** If absent, the token requests of pushes are neither paced nor refused. */
   readonly writes?: WriteAdmission;
+  readonly outcomes?: RequestOutcomes | undefined;
 }
 
 export function createManagement(
@@ -109,6 +112,7 @@ export function createManagement(
       : undefined,
   );
   refuseOtherMethods(app, routes);
+  if (deps.outcomes !== undefined) countLogins(app, deps.outcomes);
   app.setNotFoundHandler((_request, reply) => send(reply, failed("not-found", "no such endpoint")));
   app.setErrorHandler((error, request, reply) => send(reply, failureOf(env, error, request)));
   for (const route of routes.filter(({ takesForm }) => takesForm !== true)) {
@@ -127,6 +131,30 @@ export function createManagement(
     routing: (request, response) => app.routing(request, response),
     close: () => app.close(),
   };
+}
+
+function countLogins(app: FastifyInstance, outcomes: RequestOutcomes): void {
+  const causes = new WeakMap<FastifyRequest, string>();
+  app.addHook("onError", (request, _reply, error, done) => {
+    causes.set(request, errorMessage(error));
+    done();
+  });
+  app.addHook("onSend", (request, { statusCode }, body, done) => {
+    const step = loginStepOf(request);
+    if (step !== null) {
+      const cause = statusCode < 500 ? undefined : (causes.get(request) ?? messageIn(body));
+      outcomes.record(step, statusCode, cause);
+    }
+    done();
+  });
+}
+
+function loginStepOf({ method, headers, raw }: FastifyRequest): Step | null {
+  const path = pathOf(raw);
+  if (path === "/c/login" || path.startsWith("/c/oidc/")) return "portal logins";
+  if (path !== "/service/token") return null;
+  const isAnonymous = method === "GET" && headers.authorization === undefined;
+  return isAnonymous ? "anonymous token requests" : "client logins";
 }
 
 function noValidator(): never {

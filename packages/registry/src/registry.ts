@@ -11,7 +11,7 @@
 
 import type { IncomingMessage } from "node:http";
 import type { Env } from "@sampan/env";
-import type { HealthCheck } from "@sampan/env/health";
+import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
 import { createManagement, type Management } from "./api-server.ts";
 import { createAuth } from "./auth/auth.ts";
@@ -44,6 +44,7 @@ import {
   createHealthFeature,
   type DiagnosisDeps,
   type HealthOptions,
+  storeNotReady,
 } from "./features/health/index.ts";
 import { createImmutabilityFeature } from "./features/immutability/index.ts";
 import { createImportLedgerFeature } from "./features/import-ledger/index.ts";
@@ -114,6 +115,7 @@ import {
   createWorkloadIdentityFeature,
 } from "./features/workload-identity/index.ts";
 import { createOriginOf } from "./http/origin.ts";
+import { RequestOutcomes } from "./http/outcomes.ts";
 import { pathOf } from "./http/target.ts";
 import { createJobWorker } from "./jobs/worker.ts";
 import type { Feature } from "./management/feature.ts";
@@ -137,6 +139,7 @@ export { type AccessLog, createAccessLog } from "./http/access-log.ts";
 export { Connections } from "./http/connections.ts";
 export { clientAddressOf } from "./http/forwarding.ts";
 export type { Network } from "./http/networks.ts";
+export { RequestOutcomes, type Tallies } from "./http/outcomes.ts";
 export {
   createHttpServer,
   createHttpsServer,
@@ -172,6 +175,8 @@ export interface RegistryDeps
   readonly describeServer?: DiagnosisDeps["describeServer"];
   /** The clocks of the database and the blob store. */
   readonly referenceClocks?: readonly ReferenceClock[] | undefined;
+  /** Counts the results of requests. The processes of one registry add theirs together. */
+  readonly outcomes?: RequestOutcomes | undefined;
   /** Health checks beside those of the features. */
   readonly healthChecks?: readonly HealthCheck[] | undefined;
 }
@@ -215,7 +220,13 @@ export interface FeatureDeps
     DiagnosisDeps,
     Pick<
       RegistryDeps,
-      "rootCertificate" | "infrastructure" | "swarm" | "swarmKeys" | "convertLayer" | "healthChecks"
+      | "rootCertificate"
+      | "infrastructure"
+      | "swarm"
+      | "swarmKeys"
+      | "convertLayer"
+      | "healthChecks"
+      | "outcomes"
     > {
   readonly localRepository: OpenLocalRepository;
   readonly pullFor?: PullFor;
@@ -352,9 +363,15 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   const references = deps.referenceClocks ?? [];
   const clocks = watchClocks(env, { store: stores.store, references }, options);
   const unfenced = { ...stores.store, transact: clocks.transact, masterKeys: deps.masterKeys };
-  const healthChecks = [...(deps.healthChecks ?? []), ...clocks.healthChecks];
+  const healthChecks = [
+    ...(deps.healthChecks ?? []),
+    ...clocks.healthChecks,
+    ...bindChecks({ env, store: stores.store, database: deps.store }, [storeNotReady]),
+  ];
+  // The counts outlive each instance, because its replacement may be what fails the requests.
+  const outcomes = deps.outcomes ?? new RequestOutcomes(env.clock);
   const registry = createRenewingRegistry(env, unfenced, (store) =>
-    createInstance(env, { ...deps, ...stores, store, healthChecks }, unfenced, options),
+    createInstance(env, { ...deps, ...stores, store, healthChecks, outcomes }, unfenced, options),
   );
   const watched = (method: "run" | "runForPulls") => async (signal: AbortSignal) => {
     const work = { isWorker: method === "runForPulls", run: registry[method] };
@@ -425,6 +442,7 @@ function createInstance(
       auth: options.auth === "none" ? null : auth,
       originOf: createOriginOf(externalUrl),
       pulls: pulls.counter,
+      outcomes: deps.outcomes,
       mayStage: () => older?.mayBeRunning() === false,
       pullPolicy: createPullPolicy(env, { store, blobs, auth, checks }),
       findMissHandler: proxyCache.findMissHandler,
@@ -448,7 +466,7 @@ function createInstance(
   const management = () => {
     created ??= createManagement(
       env,
-      { store: unfenced, auth, jobs, routes, writes: edge.writes },
+      { store: unfenced, auth, jobs, routes, writes: edge.writes, outcomes: deps.outcomes },
       { version, externalUrl, onRoute: harborMetrics?.onRoute },
     );
     return created;

@@ -54,6 +54,7 @@ test("doctor names an outage without a login", async (context) => {
   for (const [status, phase, store, expected] of [
     [503, "waiting", "unhealthy", /ERROR database-unreachable/],
     [503, "waiting", "healthy", /ERROR blob-store-unreachable/],
+    [200, "ready", "unhealthy", /ERROR store-not-ready/],
     [503, "starting", "", /ERROR server-not-ready.*\n.*"starting"/],
     [502, "Bad Gateway", "", /ERROR server-unreachable.*\n.*502/],
     [200, "<p>Maintenance</p>", "", /ERROR server-not-ready.*\n.*not a health report/],
@@ -67,6 +68,15 @@ test("doctor names an outage without a login", async (context) => {
     equal(code, 1);
     match(out, expected);
   }
+});
+
+test("doctor names what keeps failing when it cannot log in", async (context) => {
+  const { url } = await startScriptedServer(context, ({ path }) =>
+    path.endsWith("/system/connection")
+      ? { status: 200, body: '{"failing":["logins"]}' }
+      : { status: 500, body: "" },
+  );
+  match((await run(["doctor", "--url", url], {})).out, /ERROR requests-failing.*logins/);
 });
 
 test("status names the findings that are not muted, and succeeds whatever they are", async (context) => {

@@ -9,7 +9,7 @@ import { serverNotReady, serverUnreachable } from "./server.health.ts";
 
 type Cause = Pick<CheckInfo, "name" | "severity" | "remedy">;
 
-/** The server declares this check and the next. */
+/** The server declares this check and the next three. */
 const databaseUnreachable: Cause = {
   name: "database-unreachable",
   severity: "error",
@@ -21,6 +21,27 @@ const blobStoreUnreachable: Cause = {
   severity: "error",
   remedy: "Repair the bucket or disk, or the connection to it. The server's log has the cause.",
 };
+
+const storeNotReady: Cause = {
+  name: "store-not-ready",
+  severity: "error",
+  remedy:
+    "Fix the cause, which the server's log has under this check's name, or restart the server.",
+};
+
+const requestsFailing: Cause = {
+  name: "requests-failing",
+  severity: "error",
+  remedy: "Fix the commonest cause, which the server's log has under this check's name.",
+};
+
+/** The server tells anyone what keeps failing, because logins may be among it. */
+export async function findFailingRequests(url: string): Promise<ApiHealthFinding[]> {
+  const failing = fieldOf(await startProbing()(`${url}${api`/system/connection`}`), "failing");
+  return ["logins", "pulls", "pushes"]
+    .filter((name) => Array.isArray(failing) && failing.includes(name))
+    .map((name) => findingOf(requestsFailing, name, `Many ${name} keep having server errors.`));
+}
 
 export interface Outage {
   readonly finding: ApiHealthFinding;
@@ -37,7 +58,7 @@ export async function findOutage(url: string): Promise<Outage | null> {
   ]);
   const outage = (cause: Cause, message: string): Outage => ({
     finding: findingOf(cause, url, message),
-    isPartial: cause === serverNotReady || cause === blobStoreUnreachable,
+    isPartial: [serverNotReady, blobStoreUnreachable, storeNotReady].includes(cause),
   });
   const phase = ready.ok && ready.value.status === 503 ? ready.value.text.trim() : "";
   if (phase === "waiting") {
@@ -50,6 +71,12 @@ export async function findOutage(url: string): Promise<Outage | null> {
   }
   if (["starting", "stopping", "failed"].includes(phase)) {
     return outage(serverNotReady, `The registry is not ready: its state is "${phase}".`);
+  }
+  if (ready.ok && ready.value.status === 200 && fieldOf(store, "status") === "unhealthy") {
+    return outage(
+      storeNotReady,
+      "The database responds, but the registry's requests cannot use it.",
+    );
   }
   if (!base.ok)
     return outage(serverUnreachable, `The request failed: ${unreachable(url, base.error)}`);

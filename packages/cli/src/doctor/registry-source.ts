@@ -7,7 +7,7 @@ import { probeTimeoutMs } from "../admin/client/probe.ts";
 import type { ServerClient } from "../admin/client/server-client.ts";
 import { CommandFailure } from "../failure.ts";
 import { checkBodyLimit, checkTokenFlow } from "./client-checks.ts";
-import { findingOf, findOutage } from "./outage.ts";
+import { findFailingRequests, findingOf, findOutage } from "./outage.ts";
 import { proxyAuthorization, proxyBodyLimit, tokenFlowChecks } from "./proxy.health.ts";
 import { loginRejected, serverNotReady, serverUnreachable } from "./server.health.ts";
 import { requestReport } from "./server-report.ts";
@@ -33,8 +33,9 @@ async function examine(server: ServerClient): Promise<DoctorReport> {
   const { url } = server;
   const stop = new AbortController();
   const requested = requestReport(server, stop);
-  const [outage, ...found] = await Promise.all([
+  const [outage, failing, ...found] = await Promise.all([
     findOutage(url),
+    findFailingRequests(url),
     checkTokenFlow(url),
     checkBodyLimit(url),
   ]);
@@ -43,7 +44,13 @@ async function examine(server: ServerClient): Promise<DoctorReport> {
   if (outage?.isPartial === false && !own.ok) {
     const { finding } = outage;
     const skipped = ["everything else, until this is fixed."];
-    return { status: "error", findings: [finding], mutes: [], checks: [finding.check], skipped };
+    return {
+      status: "error",
+      findings: [finding, ...failing],
+      mutes: [],
+      checks: [finding.check],
+      skipped,
+    };
   }
 
   const mutes = own.ok ? own.value.mutes : [];
@@ -69,9 +76,10 @@ async function examine(server: ServerClient): Promise<DoctorReport> {
       findings.push(findingOf(cause, url, `Cannot read the server's findings: ${reason}.`));
     }
   }
+  if (!own.ok) findings.push(...failing);
   // The server's own finding about an outage has the cause, and can be muted.
   const isExplained = findings.some(({ check }) =>
-    /^(database|blob-store)-unreachable$/.test(check),
+    ["database-unreachable", "blob-store-unreachable", "store-not-ready"].includes(check),
   );
   if (outage !== null && !isExplained) findings.unshift(outage.finding);
   findings.sort((a, b) => a.severity.localeCompare(b.severity, "en"));

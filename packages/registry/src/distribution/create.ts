@@ -12,6 +12,7 @@ import { createCacheMetrics } from "../blobs/cache/metrics.ts";
 import type { OpenLocalRepository } from "../content/repositories/local-repository.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { OriginOf } from "../http/origin.ts";
+import type { RequestOutcomes } from "../http/outcomes.ts";
 import { BufferPool } from "./buffer-pool.ts";
 import { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
 import type { CheckPush, DistributionContext, FindMissHandler, ResolveName } from "./context.ts";
@@ -46,6 +47,7 @@ export interface DistributionDeps {
   readonly auth: Auth | null;
   readonly originOf: OriginOf;
   readonly pulls: Pick<PullCounter, "note">;
+  readonly outcomes?: RequestOutcomes | undefined;
   /** If absent, every authorized pull is served. */
   readonly pullPolicy?: PullPolicy;
   /** If absent, a miss is a 404 in every project. */
@@ -159,6 +161,7 @@ export function createDistributionServices(
     edge: createHttpEdge(env, {
       distribution,
       originOf: deps.originOf,
+      outcomes: deps.outcomes,
       onFailure: (match, error) => noteFailedPull(context, match, error),
     }),
     sweep: createSweep(env, { store: deps.store, blobs: deps.blobs, sessions }, options),

@@ -55,7 +55,7 @@ export function createDistribution(context: DistributionContext): Distribution {
         return isRefusal ? adaptRefusal(reply, match, request) : reply;
       } catch (error) {
         await noteFailedPull(context, match, error);
-        return replyToFailure(context.env, request, error);
+        return { ...replyToFailure(context.env, request, error), cause: errorMessage(error) };
       }
     },
   };

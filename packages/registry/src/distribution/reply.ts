@@ -21,6 +21,8 @@ export interface Reply {
   readonly body: BlobBody | null;
   /** Appended to the status line of a response to HEAD, which has no body to explain an error. */
   readonly reason?: string;
+  /** The error behind a server error, for administrators. It is never sent. */
+  readonly cause?: string;
   /** A proxy cache lacks the content, and its upstream is down or has refused the request. */
   readonly upstreamFailure?: "outage" | "refusal" | undefined;
 }

@@ -99,6 +99,8 @@ export const connectionSchema = {
     has_external_url: { type: "boolean" },
     /** The request arrived with an `Authorization` header, valid or not. */
     has_authorization: { type: "boolean" },
+    /** Those of `pulls`, `pushes` and `logins` that keep having server errors. Absent before 0.6.0. */
+    failing: { type: "array", items: text },
   },
 } as const;
 export type ApiConnection = XStatic<typeof connectionSchema>;

@@ -4,6 +4,7 @@
 import { SingleFlight } from "@sampan/env/async";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { NodeEnv } from "@sampan/env/node";
+import type { BlobStore } from "@sampan/registry/blobs";
 import type { Config } from "../config/config.ts";
 import { certificateExpiry } from "../http/certificate.health.ts";
 import type { CertificateReload } from "../http/certificate-reload.ts";
@@ -14,11 +15,13 @@ import type { Records } from "../storage/records.ts";
 import { storesChecks } from "../storage/stores.health.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import { memoryBudgetSpent } from "./memory.health.ts";
+import { unusedLocation } from "./registry-life.ts";
 
 export interface RegistryHealthDeps {
   readonly config: Config;
   readonly version: string;
   readonly records: Records;
+  readonly blobs: BlobStore;
   readonly blobState: BlobStoreState;
   /** Returns null if TLS is off. */
   readonly certificate: () => CertificateReload | null;
@@ -27,7 +30,12 @@ export interface RegistryHealthDeps {
 }
 
 export function listServerChecks(env: NodeEnv, deps: RegistryHealthDeps): HealthCheck[] {
-  const blobState = { ...deps.blobState, probe: oneAtATime(deps.blobState.probe) };
+  const probe = oneAtATime(async () => {
+    await deps.blobState.probe();
+    // `/readyz` depends on this request, which a bucket can refuse although it allows listing.
+    await deps.blobs.stat(unusedLocation);
+  });
+  const blobState = { ...deps.blobState, probe };
   return [
     ...bindChecks({ ...deps, blobState, clock: env.clock }, storesChecks),
     ...bindChecks({ ...deps, clock: env.clock }, [certificateExpiry]),

@@ -8,7 +8,7 @@ import { probeStore } from "../storage/store-probe.ts";
 import { createLife, type Life } from "./life.ts";
 
 /** A well-formed location that holds no blob; looking it up shows that the blob store responds. */
-const unusedLocation = "00/00000000-0000-0000-0000-000000000000" as BlobLocation;
+export const unusedLocation = "00/00000000-0000-0000-0000-000000000000" as BlobLocation;
 
 export function createRegistryLife(env: Env, store: RecordStore, blobs: BlobStore): Life {
   const probes = [

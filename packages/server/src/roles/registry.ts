@@ -19,6 +19,7 @@ import {
   createSwarmKeys,
   type HttpHandler,
   type Registry,
+  RequestOutcomes,
   scaleCaches,
 } from "@sampan/registry";
 import { createAdminServer } from "../admin/admin-server.ts";
@@ -148,12 +149,14 @@ export async function runRegistry(
       config: role.config,
       version: role.version,
       records: local.value,
+      blobs,
       blobState: opened.value.state,
       certificate: () => parts.certificate ?? null,
       supernode: () => parts.supernode,
     });
     const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
     const referenceClocks = listReferenceClocks(role.config, local.value, opened.value.state);
+    const outcomes = new RequestOutcomes(env.clock);
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
       {
@@ -161,6 +164,7 @@ export async function runRegistry(
         masterKeys,
         swarmKeys,
         referenceClocks,
+        outcomes,
         describeServer: () => describeForBundle(env, parts),
       },
       registryOptions(role, local.value),
@@ -179,6 +183,7 @@ export async function runRegistry(
       role,
       life,
       registry,
+      outcomes,
       local: local.value,
       supernode: null,
       workers: null,
@@ -278,7 +283,8 @@ async function startWorkers(
   const { createWorkers } = await import("../workers/workers.ts");
   const { config, version } = parts.role;
   const options = { config, version, dataDirectory: parts.local.directory.path };
-  parts.workers = createWorkers(env, { server, handler: withHealth(env, parts) }, options, signal);
+  const deps = { server, handler: withHealth(env, parts), outcomes: parts.outcomes };
+  parts.workers = createWorkers(env, deps, options, signal);
   return await parts.workers.start();
 }
 
@@ -286,6 +292,7 @@ interface PortDeps {
   readonly role: RegistryRole;
   readonly life: Life;
   readonly registry: Registry;
+  readonly outcomes: RequestOutcomes;
   readonly local: Records;
   /** Set after the ports are open. */
   supernode: RunningSupernode | null;

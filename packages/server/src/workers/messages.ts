@@ -2,6 +2,7 @@
 //
 //   main → start;  worker → opened;  main → listen;  worker → listening;  …  main → stop
 
+import type { Tallies } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
 import type { RelayTarget } from "./relay.ts";
 
@@ -25,7 +26,8 @@ export type ToWorker =
   | { readonly type: "stop" };
 
 export type FromWorker =
-  | { readonly type: "heartbeat" }
+  /** Carries the results of the requests since the last one. */
+  | { readonly type: "heartbeat"; readonly tallies: Tallies }
   | { readonly type: "opened" }
   | { readonly type: "listening" }
   | { readonly type: "metrics"; readonly text: string }

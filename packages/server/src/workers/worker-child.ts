@@ -4,6 +4,7 @@ import { fork } from "node:child_process";
 import type { Server } from "node:net";
 import { fileURLToPath } from "node:url";
 import { type Env, err, ok, type Result } from "@sampan/env";
+import type { RequestOutcomes } from "@sampan/registry";
 import { endOf, startWatchdog } from "../child/supervision.ts";
 import { planMemory, workerArguments } from "../config/memory.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./messages.ts";
@@ -27,8 +28,19 @@ export interface WorkerChild {
   stop(): void;
 }
 
+export interface WorkerChildDeps {
+  /** The registry's listening server. */
+  readonly server: Server;
+  /** Receives the results of the worker's requests. */
+  readonly outcomes: RequestOutcomes;
+}
+
 /** Starts a worker, which shares the listening socket of `server`. */
-export function spawnWorker(env: Env, server: Server, start: WorkerStart): WorkerChild {
+export function spawnWorker(
+  env: Env,
+  { server, outcomes }: WorkerChildDeps,
+  start: WorkerStart,
+): WorkerChild {
   const child = fork(program, [], {
     execArgv: workerArguments(planMemory(start.config), process),
     stdio: ["ignore", "ignore", "inherit", "ipc"],
@@ -58,6 +70,8 @@ export function spawnWorker(env: Env, server: Server, start: WorkerStart): Worke
     void ended.then((reason) => resolve(err(reason)));
     child.on("message", (message: FromWorker) => {
       switch (message.type) {
+        case "heartbeat":
+          return outcomes.add(message.tallies);
         case "opened":
           // Otherwise the registry is stopping.
           if (server.listening) send({ type: "listen" }, server);

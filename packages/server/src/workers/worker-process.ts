@@ -4,6 +4,7 @@ import { setMaxListeners } from "node:events";
 import type { Server } from "node:net";
 import { keepNextTickFast } from "@sampan/env/next-tick";
 import type { NodeEnv } from "@sampan/env/node";
+import { RequestOutcomes } from "@sampan/registry";
 import { createChildEnv } from "../child/child-env.ts";
 import { heartbeatMs } from "../child/supervision.ts";
 import { limitHeap } from "../config/heap.ts";
@@ -49,14 +50,16 @@ function send(message: FromWorker): Promise<void> {
 async function run(start: WorkerStart): Promise<void> {
   limitHeap(planMemory(start.config));
   keepNextTickFast();
-  setInterval(() => void send({ type: "heartbeat" }), heartbeatMs);
   const plain = createChildEnv("registry", start.config, { worker: start.worker });
+  const outcomes = new RequestOutcomes(plain.clock);
+  setInterval(() => void send({ type: "heartbeat", tallies: outcomes.take() }), heartbeatMs);
   const budgeted = withMemoryBudget(plain, start.config.workers);
   env = await withTracing(budgeted, { service: "registry", version: start.version });
   const ended = await runWorker(
     env,
     {
       ...start,
+      outcomes,
       requestSocket(use) {
         onSocket = use;
         void send({ type: "opened" });

@@ -4,7 +4,13 @@
 import type { Server } from "node:net";
 import { err, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
-import { createAccessLog, createRegistry, type HttpHandler, scaleCaches } from "@sampan/registry";
+import {
+  createAccessLog,
+  createRegistry,
+  type HttpHandler,
+  type RequestOutcomes,
+  scaleCaches,
+} from "@sampan/registry";
 import { Closers } from "../closers.ts";
 import { planMemory } from "../config/memory.ts";
 import { listenOn } from "../http/listener.ts";
@@ -19,6 +25,7 @@ import type { WorkerStart } from "./messages.ts";
 import { createRelay, isPull } from "./relay.ts";
 
 export interface WorkerRole extends WorkerStart {
+  readonly outcomes: RequestOutcomes;
   /** Asks for the listening socket. It already accepts connections, so `use` must take it at once. */
   readonly requestSocket: (use: (socket: Server) => void) => void;
   readonly showReady: () => void;
@@ -54,7 +61,7 @@ export async function runWorker(
     const instance = `${records.value.instance}/${role.worker}`;
     const options = registryOptions({ config, version }, { directory, instance }, role.worker);
     scaleCaches(planMemory(config).cacheFactor);
-    const deps = { store, blobs, masterKeys: masterKeys.value };
+    const deps = { store, blobs, masterKeys: masterKeys.value, outcomes: role.outcomes };
     const registry = createRegistry(withoutRepeatedWarnings(env), deps, options);
     closers.add("registry", () => registry.close());
 

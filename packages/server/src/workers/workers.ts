@@ -3,7 +3,6 @@
 // on its socket, serve pulls from the shared store, and relay the other requests to it (relay.ts).
 
 import { setMaxListeners } from "node:events";
-import type { Server } from "node:net";
 import { err, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { createHttpServer, type HttpHandler } from "@sampan/registry";
@@ -13,14 +12,12 @@ import { listen } from "../http/listener.ts";
 import { mergeMetrics } from "./merge-metrics.ts";
 import type { WorkerStart } from "./messages.ts";
 import { onlyFromWorkers, relayHost } from "./relay.ts";
-import { spawnWorker, type WorkerChild } from "./worker-child.ts";
+import { spawnWorker, type WorkerChild, type WorkerChildDeps } from "./worker-child.ts";
 
 /** The relay port closes after the workers, so only abandoned requests can be left on it. */
 const relayDrainMs = 1_000;
 
-export interface WorkersDeps {
-  /** The registry's listening server. */
-  readonly server: Server;
+export interface WorkersDeps extends WorkerChildDeps {
   /** Handles the requests that workers relay. */
   readonly handler: HttpHandler;
 }
@@ -45,7 +42,7 @@ export interface Workers {
 /** The workers begin to stop when the signal is aborted. */
 export function createWorkers(
   env: NodeEnv,
-  { server, handler }: WorkersDeps,
+  { handler, ...childDeps }: WorkersDeps,
   options: WorkersOptions,
   signal: AbortSignal,
 ): Workers {
@@ -61,7 +58,7 @@ export function createWorkers(
   let closeRelay = async (): Promise<void> => undefined;
 
   function spawn(start: WorkerStart): WorkerChild {
-    const child = spawnWorker(env, server, start);
+    const child = spawnWorker(env, childDeps, start);
     children.set(start.worker, child);
     return child;
   }

@@ -8,6 +8,7 @@ import { MemorySpentError, memoryBudget } from "@sampan/env/memory";
 import { statusTextWith } from "@sampan/oci/model";
 import { isCrossSite } from "../../http/cross-site.ts";
 import type { OriginOf } from "../../http/origin.ts";
+import type { RequestOutcomes } from "../../http/outcomes.ts";
 import { overloadMessage, WriteAdmission } from "../../http/write-admission.ts";
 import type { Distribution } from "../distribution.ts";
 import type { Match } from "../matcher.ts";
@@ -18,6 +19,7 @@ import { Exchange } from "./exchange.ts";
 import { FileResponses } from "./file-responses.ts";
 import { createRequestBatches } from "./request-batch.ts";
 import { createRequestMetrics } from "./request-metrics.ts";
+import { causeOf, stepOf } from "./request-steps.ts";
 
 /** The status recorded for a client that disconnected before its response, as in nginx. */
 const statusGone = 499;
@@ -43,6 +45,7 @@ export interface HttpEdge {
 export interface HttpEdgeDeps {
   readonly distribution: Distribution;
   readonly originOf: OriginOf;
+  readonly outcomes?: RequestOutcomes | undefined;
   /** Called if a body cannot be transferred. It must not reject. */
   readonly onFailure?: (match: Match, error: unknown) => Promise<void>;
 }
@@ -66,6 +69,7 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
     await turn;
     const match = distribution.match(exchange.method, exchange.path);
     const path = match.type === "route" ? match.route.path : "other";
+    const step = stepOf(match, exchange.method);
     let status = statusGone;
     try {
       let reply: Reply;
@@ -75,9 +79,13 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
       status = reply.status;
       await send(env, { request, response, exchange, match, reply }, files, chunks);
       metrics.sent(reply);
+      if (step !== null) deps.outcomes?.record(step, status, causeOf(reply));
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      if (!isGone(error)) status = transferFailureReply(error).status;
+      if (!isGone(error)) {
+        status = transferFailureReply(error).status;
+        if (step !== null) deps.outcomes?.record(step, status, errorMessage(error));
+      }
       await deps.onFailure?.(match, error);
       giveUp(response, exchange, error);
     } finally {

@@ -10,19 +10,25 @@ export interface DiagnosisDeps {
   readonly describeServer?: (() => Promise<object>) | undefined;
 }
 
-export const diagnosisRoutes: readonly Route<DiagnosisDeps>[] = [
+export interface DiagnosisRouteDeps extends DiagnosisDeps {
+  /** Returns which of pulls, pushes and logins keep failing. Anyone may learn that, but not the cause. */
+  readonly listFailing: () => string[];
+}
+
+export const diagnosisRoutes: readonly Route<DiagnosisRouteDeps>[] = [
   {
     operation: "sampanGetConnection",
     method: "GET",
     path: "/api/v2.0/system/connection",
     access: "open",
     schema: { reply: connectionSchema },
-    async handle({ originOf }, { headers }) {
+    async handle({ originOf }, { headers }, { listFailing }) {
       const body = {
         origin: originOf(headers),
         // Without headers, only a configured URL gives an origin.
         has_external_url: originOf({}) !== "",
         has_authorization: Boolean(headers.authorization),
+        failing: listFailing(),
       };
       return { status: 200, headers: { "Cache-Control": "no-store" }, body };
     },

@@ -107,6 +107,11 @@ export class RegistryHealth {
     return { findings: findings.sort(compareFindings), mutes };
   }
 
+  /** Uses the mutes that were last read, so it works without the store. */
+  isMuted(finding: Finding): boolean {
+    return findMute(finding, this.#mutes, this.#env.clock.now()) !== null;
+  }
+
   /** Returns the records as they should be. One without findings should be deleted. */
   #combine(results: readonly CheckResult[]): CheckRecord[] {
     const { instance, instanceName: registry } = this.#options;
@@ -134,8 +139,7 @@ export class RegistryHealth {
   async #synchronise(): Promise<void> {
     const { clock } = this.#env;
     const hasSubscribers = await this.#load();
-    const mayAnnounce = (finding: Finding): boolean =>
-      hasSubscribers && findMute(finding, this.#mutes, clock.now()) === null;
+    const mayAnnounce = (finding: Finding): boolean => hasSubscribers && !this.isMuted(finding);
     const results = this.#monitor.results();
     for (const each of this.#combine(results)) {
       if (!this.#needsWrite(each, mayAnnounce)) continue;

@@ -1,24 +1,37 @@
 // Runs the health checks that the other features and the server declare, and reports their findings.
 
 import type { Env } from "@sampan/env";
-import { runHealthRounds } from "@sampan/env/health";
+import { bindChecks, runHealthRounds } from "@sampan/env/health";
+import { RequestOutcomes } from "../../http/outcomes.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { type DiagnosisDeps, diagnosisRoutes } from "./diagnosis.api.ts";
+import { type DiagnosisDeps, type DiagnosisRouteDeps, diagnosisRoutes } from "./diagnosis.api.ts";
 import { healthRoutes } from "./health.api.ts";
 import { type HealthDeps, type HealthOptions, RegistryHealth } from "./health.job.ts";
+import { findFailingRequests, requestsFailing } from "./requests.health.ts";
 
 export type { DiagnosisDeps } from "./diagnosis.api.ts";
 export type { HealthOptions } from "./health.job.ts";
+export { storeNotReady } from "./store.health.ts";
 
 export function createHealthFeature(
   env: Env,
-  deps: HealthDeps & DiagnosisDeps,
+  deps: HealthDeps & DiagnosisDeps & { readonly outcomes?: RequestOutcomes | undefined },
   options: HealthOptions,
 ): Feature {
-  const health = new RegistryHealth(env, deps, options);
+  const requests = { clock: env.clock, outcomes: deps.outcomes ?? new RequestOutcomes(env.clock) };
+  const checks = [...deps.checks, ...bindChecks(requests, [requestsFailing])];
+  const health = new RegistryHealth(env, { ...deps, checks }, options);
+  const listFailing = () =>
+    findFailingRequests(requests)
+      .filter((problem) => problem.severity === "error")
+      .filter((problem) => !health.isMuted({ ...problem, check: requestsFailing.name, sinceMs: 0 }))
+      .map(({ object }) => object);
   return {
-    routes: [...withDeps(health, healthRoutes), ...withDeps<DiagnosisDeps>(deps, diagnosisRoutes)],
+    routes: [
+      ...withDeps(health, healthRoutes),
+      ...withDeps<DiagnosisRouteDeps>({ ...deps, listFailing }, diagnosisRoutes),
+    ],
     loops: [{ run: (signal) => runHealthRounds(env, () => health.report("due"), signal) }],
   };
 }
