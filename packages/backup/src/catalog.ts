@@ -1,15 +1,21 @@
 // Finds the backups in a destination.
 
-import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { errorMessage, IoError } from "@sampan/env";
 import type { Destination } from "./destinations/destination.ts";
 import { isBackupId, manifestPath, readOwner } from "./layout.ts";
-import { type BackupInfo, describe, readManifest, type StoredManifest } from "./manifest.ts";
+import {
+  type BackupInfo,
+  describe,
+  isUnreadable,
+  readManifest,
+  type StoredManifest,
+} from "./manifest.ts";
 
 export type ListedBackup =
   | ({ readonly status: "complete" } & BackupInfo)
   /** It is being written, or its writer or its deletion was interrupted. */
   | { readonly status: "incomplete"; readonly id: string }
-  /** Its manifest is damaged or has a newer format. */
+  /** Its manifest is damaged, has a newer format, or may not be read. */
   | { readonly status: "unreadable"; readonly id: string; readonly problem: string };
 
 /** Returns the oldest first. Reads only the manifests. */
@@ -22,7 +28,7 @@ export async function listBackups(destination: Destination): Promise<ListedBacku
       if (stored === null) backups.push({ status: "incomplete", id });
       else backups.push({ status: "complete", ...describe(stored.manifest) });
     } catch (error) {
-      if (errorCode(error) !== "corrupt" && errorCode(error) !== "newer-format") throw error;
+      if (!isUnreadable(error)) throw error;
       backups.push({ status: "unreadable", id, problem: errorMessage(error) });
     }
   }

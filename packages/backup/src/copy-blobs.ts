@@ -1,9 +1,14 @@
-// Copies the blobs that a destination lacks, or that a verification found damaged there.
+// Copies the blobs that a destination lacks or cannot read, or that a verification found damaged there.
 
 import { errorCode, errorMessage, IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { afterBatches, checkBlob, forEachBlob, isContentOf } from "./blobs.ts";
-import { batchesOf, type Destination } from "./destinations/destination.ts";
+import {
+  batchesOf,
+  type Destination,
+  type ReadableSize,
+  readableSizeOf,
+} from "./destinations/destination.ts";
 import { blobPath, damagePath } from "./layout.ts";
 import { missingBlobsMax } from "./manifest.ts";
 import type { Meter } from "./progress.ts";
@@ -21,12 +26,19 @@ export interface CopyDeps {
   readonly meter: Meter;
 }
 
-/** Makes the copies durable. Returns the digests that the source has lost, each with the cause. */
+export interface Shortfall {
+  /** The digests that the source has lost, each with the cause. */
+  readonly lost: ReadonlyMap<string, string>;
+  /** The digests that the destination has but refuses to read, and that a new copy did not replace. */
+  readonly denied: ReadonlySet<string>;
+}
+
+/** Makes the copies durable. */
 export async function copyBlobs(
   { session, destination, meter }: CopyDeps,
   blobs: AsyncGenerator<BlobItem>,
   signal: AbortSignal,
-): Promise<Map<string, string>> {
+): Promise<Shortfall> {
   const { counts } = meter;
   const damaged = new Set<string>();
   for await (const path of destination.list("damaged/")) {
@@ -34,6 +46,7 @@ export async function copyBlobs(
   }
   const repaired: string[] = [];
   const lost = new Map<string, string>();
+  const denied = new Set<string>();
   const turns = new Semaphore(Number.POSITIVE_INFINITY, { perKeyMax: 1 });
   const batches = await batchesOf(destination);
   const weights = new Semaphore(weightInFlightMax);
@@ -53,7 +66,8 @@ export async function copyBlobs(
     } catch (error) {
       stopped.throwIfAborted();
       const code = errorCode(error) ?? "io";
-      if (code === "not-found") throw new IoError("blob-lost", "it is missing", error);
+      if (code === "not-found")
+        throw new IoError("blob-lost", "it is missing or unreadable", error);
       if (code === "corrupt") throw new IoError("blob-lost", errorMessage(error), error);
       const message = `cannot read blob ${blob.digest} from the source: ${errorMessage(error)}`;
       throw new IoError(code, message, error);
@@ -62,13 +76,14 @@ export async function copyBlobs(
     }
   }
 
-  const isStored = ({ digest, bytes }: BlobItem, size: number | null | undefined): boolean =>
+  const isStored = ({ digest, bytes }: BlobItem, size: ReadableSize | undefined): boolean =>
     size === bytes && !damaged.has(damagePath(digest));
 
   async function copy(blob: BlobItem & { verify?: true }, stopped: AbortSignal): Promise<void> {
     const { digest, bytes } = blob;
     const path = blobPath(digest);
-    if (isStored(blob, await destination.size(path))) return;
+    const size = await readableSizeOf(destination, path);
+    if (isStored(blob, size)) return;
     try {
       await weights.run(Math.min(bytes, blobWeightMax), () =>
         destination.write(path, { bytes, stream: read(blob, stopped) }),
@@ -77,16 +92,27 @@ export async function copyBlobs(
       if (errorCode(error) !== "blob-lost") throw error;
       const isAltered = error instanceof IoError && errorCode(error.cause) === "corrupt";
       if (isAltered && !blob.verify) return copy({ ...blob, verify: true }, stopped);
+      // A restore never uses a blob that is listed as lost, but this copy may become readable again.
+      if (size === "denied") return noteDenied(digest);
       if (lost.set(digest, errorMessage(error)).size <= missingBlobsMax) return;
       const problem = `the source has lost more than ${missingBlobsMax} blobs, such as ${digest}`;
       throw new IoError("missing-blobs", `${problem}; check that its blob storage is available`);
     }
     countCopied(blob);
+    if (size === "denied" && (await readableSizeOf(destination, path)) === "denied")
+      noteDenied(digest);
+  }
+
+  function noteDenied(digest: string): void {
+    if (denied.add(digest).size <= missingBlobsMax) return;
+    const problem = `${destination.name} refuses to read more than ${missingBlobsMax} blobs, such as ${digest}`;
+    throw new IoError("refused", `${problem}; check their permissions, key and storage class`);
   }
 
   function countCopied({ digest, bytes }: BlobItem): void {
     // Another location of the same content may have failed earlier.
     lost.delete(digest);
+    denied.delete(digest);
     if (damaged.delete(damagePath(digest))) repaired.push(damagePath(digest));
     counts.copiedBlobs += 1;
     counts.copiedBytes += bytes;
@@ -103,13 +129,13 @@ export async function copyBlobs(
     meter.report("blobs");
   }
 
-  /** Returns the blobs that the source did not supply intact. */
+  /** Returns the blobs that the source did not supply intact, and those whose copy is unreadable. */
   async function copyTogether(batch: readonly BlobItem[]): Promise<BlobItem[]> {
     const sizes = await batches.sizes(batch.map(({ digest }) => blobPath(digest)));
-    const wanted = batch.filter((blob, index) => !isStored(blob, sizes[index]));
+    const rest = new Set(batch.filter((blob, index) => !isStored(blob, sizes[index])));
+    const wanted = batch.filter((blob, index) => rest.has(blob) && sizes[index] !== "denied");
     signal.throwIfAborted();
     const contents = wanted.length === 0 ? [] : await session.readSmallBlobs?.(wanted);
-    const rest = new Set(wanted);
     const files = wanted.flatMap((blob, index) => {
       const content = contents?.[index];
       if (!isContentOf(blob, content)) return [];
@@ -143,5 +169,5 @@ export async function copyBlobs(
   await forEachBlob(singles, copyInTurn, signal);
   await destination.sync();
   for (const path of repaired) await destination.remove(path);
-  return lost;
+  return { lost, denied };
 }

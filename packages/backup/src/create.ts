@@ -11,13 +11,14 @@ import {
   readSeries,
   type Series,
 } from "./chunks.ts";
-import { copyBlobs } from "./copy-blobs.ts";
+import { copyBlobs, type Shortfall } from "./copy-blobs.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { deriveKeys, encryptionScheme, saltBytes } from "./encryption.ts";
 import { manifestPath, newBackupId, type Owner, readOwner, writeOwner } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
-import { ruleOutOutage } from "./lost-blobs.ts";
+import { describeDenied, ruleOutOutage } from "./lost-blobs.ts";
 import { type BackupInfo, describe, encodeManifest, type Manifest } from "./manifest.ts";
+import { describeMissingKey, masterKeyWarnings } from "./master-keys.ts";
 import { passphraseWarnings } from "./passphrase-change.ts";
 import { createMeter, type Meter, type OnProgress } from "./progress.ts";
 import { pruneBackups, removeFolder } from "./prune.ts";
@@ -45,6 +46,8 @@ export interface CreateResult {
   readonly deleted: readonly string[];
   /** A changed passphrase, or why old backups or blobs remain. The new backup is complete regardless. */
   readonly warnings: readonly string[];
+  /** Why the new backup cannot be restored at present. No older one was then deleted. */
+  readonly obstacle?: string;
 }
 
 /** Throws `IoError`, or the signal's reason. A later call skips the blobs that this one copied. */
@@ -62,7 +65,7 @@ export async function createBackup(
   await readOwner(destination);
   const onWait = (): void => meter.report("waiting");
   const lock = await acquireLock(env, destination, { mode: "create", onWait }, signal);
-  let backup: BackupInfo;
+  let written: Written;
   let hadLeftovers: boolean;
   let changes: readonly string[];
   try {
@@ -79,7 +82,7 @@ export async function createBackup(
       for (const { id } of leftovers) await removeFolder(destination, id);
       const latest = folders.at(-1)?.id ?? null;
       const id = newBackupId(session.origin.timeMs, latest, env.random.bytes(2));
-      backup = await write(env, { session, destination, lock, meter }, { ...options, id }, signal);
+      written = await write(env, { session, destination, lock, meter }, { ...options, id }, signal);
     } finally {
       // The source's hold expires by itself, so this failure must not hide the outcome.
       await session.close().catch((error: unknown) => {
@@ -91,24 +94,29 @@ export async function createBackup(
   }
 
   const { copiedBlobs, copiedBytes } = meter.counts;
-  const result = { backup, copiedBlobs, copiedBytes, deleted: [], warnings: changes };
-  if (keep === null && !hadLeftovers) return result;
-  meter.report("pruning");
+  const { backup, denied } = written;
+  const obstacle =
+    describeDenied(backup.id, denied) ?? describeMissingKey(backup, backup.origin.masterKeysInFile);
+  const deleted: string[] = [];
+  const warnings = [...changes];
+  const result = { backup, copiedBlobs, copiedBytes, deleted, warnings };
+  if (obstacle !== null) return { ...result, obstacle };
   try {
-    const { deleted, warnings } = await pruneBackups(
-      env,
-      destination,
-      { keep, origin: backup.origin, passphrase },
-      signal,
-    );
-    return { ...result, deleted, warnings: [...changes, ...warnings] };
+    if (keep !== null || hadLeftovers) {
+      meter.report("pruning");
+      const retention = { keep, origin: backup.origin, passphrase };
+      const pruned = await pruneBackups(env, destination, retention, signal);
+      deleted.push(...pruned.deleted);
+      warnings.push(...pruned.warnings);
+    }
+    warnings.push(...(await masterKeyWarnings(destination, backup)));
   } catch (error) {
     if (!(error instanceof IoError) && !signal.aborted) throw error;
-    return {
-      ...result,
-      warnings: [...changes, `cannot remove old backups: ${errorMessage(error)}`],
-    };
+    warnings.push(
+      `cannot ${keep === null ? "examine" : "remove"} old backups: ${errorMessage(error)}`,
+    );
   }
+  return result;
 }
 
 export async function claim(
@@ -126,6 +134,10 @@ export async function claim(
   await writeOwner(destination, origin);
 }
 
+interface Written extends Pick<Shortfall, "denied"> {
+  readonly backup: BackupInfo;
+}
+
 interface WriteDeps {
   readonly session: BackupSession;
   readonly destination: Destination;
@@ -138,7 +150,7 @@ async function write(
   { session, destination, lock, meter }: WriteDeps,
   options: CreateOptions & { readonly id: string },
   signal: AbortSignal,
-): Promise<BackupInfo> {
+): Promise<Written> {
   const { id, grouping, passphrase = null } = options;
   const { counts } = meter;
   const salt = Buffer.from(env.random.bytes(saltBytes));
@@ -170,7 +182,7 @@ async function write(
 
   meter.report("blobs");
   const blobs = () => blobsIn(readSeries(blobSeries, blobChunks));
-  const lost = await copyBlobs({ session, destination, meter }, blobs(), signal);
+  const { lost, denied } = await copyBlobs({ session, destination, meter }, blobs(), signal);
   if (lost.size > 0 && options.allowMissingBlobs !== true)
     await ruleOutOutage(session, blobs(), lost);
 
@@ -196,5 +208,5 @@ async function write(
     await destination.remove(manifestPath(id));
     throw error;
   }
-  return describe(manifest);
+  return { backup: describe(manifest), denied };
 }

@@ -13,6 +13,7 @@ export {
 export { createLookup } from "./lookup.ts";
 export { describeMissingBlobs } from "./lost-blobs.ts";
 export type { BackupInfo } from "./manifest.ts";
+export { describeMissingKey } from "./master-keys.ts";
 export type { Progress } from "./progress.ts";
 export { type DeleteResult, deleteBackup } from "./prune.ts";
 export { type BackupReader, type OpenOptions, openBackup } from "./reader.ts";

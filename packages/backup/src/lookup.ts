@@ -1,6 +1,7 @@
 // Finds one blob or record in a destination, to repair the source.
 
 import { type Env, errorCode } from "@sampan/env";
+import { isAccessDenied } from "@sampan/oci/s3/errors";
 import { listBackups } from "./catalog.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { blobPath } from "./layout.ts";
@@ -30,6 +31,7 @@ export function createLookup(
           const value = await findValue(reader, key, signal).finally(() => reader.close());
           if (value !== null) yield value;
         } catch (error) {
+          if (isAccessDenied(error)) continue;
           if (!["corrupt", "not-found", "passphrase"].includes(errorCode(error) ?? "")) throw error;
         }
       }

@@ -29,7 +29,7 @@ export async function ruleOutOutage(
   throw new IoError(
     "missing-blobs",
     `cannot finish the backup: the source supplies none of its blobs, such as ${named}; check that ` +
-      "its blob storage is mounted, or run `sampan backup create` with --allow-missing-blobs",
+      "its blob storage is mounted and readable, or run `sampan backup create` with --allow-missing-blobs",
   );
 }
 
@@ -40,7 +40,16 @@ export function describeMissingBlobs({ id, missingBlobs }: BackupInfo): string |
   return `backup ${id} lacks ${count} (${some(missingBlobs)}); \`sampan store check\` names the images`;
 }
 
-function some(names: readonly string[]): string {
+/** Returns null if the set is empty. */
+export function describeDenied(id: string, denied: ReadonlySet<string>): string | null {
+  if (denied.size === 0) return null;
+  return (
+    `backup ${id} cannot be restored while the destination refuses to read ${some([...denied])}; ` +
+    "check the permissions, the encryption key and the storage class there"
+  );
+}
+
+export function some(names: readonly string[]): string {
   const more = names.length > namedBlobsMax ? ` and ${names.length - namedBlobsMax} more` : "";
   return names.slice(0, namedBlobsMax).join(", ") + more;
 }

@@ -2,8 +2,9 @@
 // and signature. A backup exists once its manifest does.
 
 import { timingSafeEqual } from "node:crypto";
-import { IoError } from "@sampan/env";
+import { errorCode, IoError } from "@sampan/env";
 import { computeDigest, parseDigest } from "@sampan/oci/model";
+import { isAccessDenied } from "@sampan/oci/s3/errors";
 import { type ChunkList, isChunkList, isPart, storedBytes } from "./chunks.ts";
 import { type Destination, readWhole } from "./destinations/destination.ts";
 import { deriveKeys, encryptionScheme, type Keys } from "./encryption.ts";
@@ -70,6 +71,12 @@ export function encodeManifest(manifest: Manifest, keys: Keys | null): Buffer {
   return Buffer.concat([body, Buffer.from(`${JSON.stringify(seal)}\n`)]);
 }
 
+/** Returns true if the error concerns one backup, so that work on the others can go on. */
+export function isUnreadable(error: unknown): boolean {
+  const code = errorCode(error);
+  return code === "corrupt" || code === "newer-format" || isAccessDenied(error);
+}
+
 /** Returns null if there is none. Throws `corrupt` or `newer-format`. */
 export async function readManifest(
   destination: Destination,
@@ -134,10 +141,12 @@ function isManifest(fields: Fields): fields is Fields & Manifest {
 
 function isOrigin(value: unknown): boolean {
   const { kind, installation, version, timestamp, recordFormat, timeMs } = fieldsOf(value);
-  const { incarnation = "" } = fieldsOf(value);
+  const { incarnation = "", masterKey = "" } = fieldsOf(value);
   return (
     (kind === "registry" || kind === "kv") &&
-    [installation, incarnation, version, timestamp].every((text) => typeof text === "string") &&
+    [installation, incarnation, masterKey, version, timestamp].every(
+      (text) => typeof text === "string",
+    ) &&
     isCount(recordFormat) &&
     typeof timeMs === "number" &&
     !Number.isNaN(new Date(timeMs).getTime())

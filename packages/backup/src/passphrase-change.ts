@@ -1,11 +1,10 @@
 // Detects that a backup is made with another passphrase than the one before. A mistyped or replaced
 // passphrase would otherwise be noticed only when a restore fails.
 
-import { errorCode } from "@sampan/env";
 import { listFolders } from "./catalog.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { deriveKeys } from "./encryption.ts";
-import { type Manifest, readManifest } from "./manifest.ts";
+import { isUnreadable, type Manifest, readManifest } from "./manifest.ts";
 
 /** Compares the passphrase with that of the newest readable backup. */
 export async function passphraseWarnings(
@@ -47,7 +46,7 @@ async function readIfPossible(destination: Destination, id: string): Promise<Man
   try {
     return (await readManifest(destination, id))?.manifest ?? null;
   } catch (error) {
-    if (errorCode(error) !== "corrupt" && errorCode(error) !== "newer-format") throw error;
+    if (!isUnreadable(error)) throw error;
     return null;
   }
 }

@@ -3,7 +3,7 @@
 // Manifests go first, so that no backup looks complete without its blobs. Chunks go last, so that an
 // interrupted deletion leaves an incomplete backup, which makes the next backup finish the work.
 
-import { type Env, errorCode, errorMessage } from "@sampan/env";
+import { type Env, errorMessage } from "@sampan/env";
 import { blobsIn } from "./blobs.ts";
 import {
   type ListedBackup,
@@ -19,6 +19,7 @@ import { createDigestFilter, type DigestFilter } from "./digest-filter.ts";
 import { backupFolder, damagePath, digestOfPath, manifestPath } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
 import { pruneLogs } from "./log/prune.ts";
+import { isUnreadable } from "./manifest.ts";
 import { hasOtherPassphrase } from "./passphrase-change.ts";
 import type { Origin } from "./source.ts";
 
@@ -137,7 +138,7 @@ async function deleteChosen(
         const items = readSeries({ destination, id, kind: "blobs", keys: null }, blobChunks);
         for await (const { digest } of blobsIn(items)) referenced.add(digest);
       } catch (error) {
-        if (errorCode(error) !== "corrupt" && errorCode(error) !== "newer-format") throw error;
+        if (!isUnreadable(error)) throw error;
         const effect = `no blobs are removed until backup ${id} is readable or deleted`;
         warnings.push(`${effect}: ${errorMessage(error)}`);
       }

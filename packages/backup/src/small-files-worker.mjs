@@ -99,12 +99,22 @@ function inFolder(path, create) {
   }
 }
 
+/** @param {string} path */
+function readableSize(path) {
+  const stat = fs.statSync(path, { throwIfNoEntry: false });
+  if (stat === undefined) return null;
+  try {
+    fs.accessSync(path, fs.constants.R_OK);
+    return stat.size;
+  } catch {
+    return "denied";
+  }
+}
+
 /** @param {Request} request */
 async function perform(request) {
   if (request.type === "write") return await write(request.files, request.content);
-  if (request.type === "sizes") {
-    return request.paths.map((path) => fs.statSync(path, { throwIfNoEntry: false })?.size ?? null);
-  }
+  if (request.type === "sizes") return request.paths.map(readableSize);
   const content = new Uint8Array(request.files.reduce((sum, { bytes }) => sum + bytes, 1));
   return { content, areRead: read(request.files, content) };
 }

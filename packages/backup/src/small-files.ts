@@ -4,6 +4,7 @@
 import { statfs } from "node:fs/promises";
 import { Worker } from "node:worker_threads";
 import { errorMessage, IoError } from "@sampan/env";
+import type { ReadableSize } from "./destinations/destination.ts";
 import type { Answer, Request, SizedFile } from "./small-files-messages.ts";
 
 const idleMs = 5_000;
@@ -37,7 +38,7 @@ export class SmallFiles {
   #nextId = 0;
 
   /** Returns null for a file that does not exist. */
-  sizes(paths: readonly string[]): Promise<(number | null)[]> {
+  sizes(paths: readonly string[]): Promise<ReadableSize[]> {
     return this.#ask({ type: "sizes", paths });
   }
 

@@ -45,6 +45,10 @@ export interface Origin {
   readonly installation: string;
   /** Unlike `installation`, it changes with a restore. A backup prunes only those that share it. */
   readonly incarnation?: string;
+  /** The ID of the master key that a restored registry needs. Releases before 0.6.0 do not record it. */
+  readonly masterKey?: string;
+  /** The IDs of the keys that the source's master key file had. It is set together with `masterKey`. */
+  readonly masterKeysInFile?: readonly string[];
   /** The version of Sampan. */
   readonly version: string;
   /** The format version of the records. */

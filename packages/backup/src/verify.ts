@@ -1,6 +1,7 @@
 // Reads the whole of a backup and reports everything that is missing or damaged.
 
 import { type Env, IoError } from "@sampan/env";
+import { isAccessDenied } from "@sampan/oci/s3/errors";
 import {
   afterBatches,
   blobsIn,
@@ -16,11 +17,13 @@ import { blobPath } from "./layout.ts";
 import { type BackupInfo, describe } from "./manifest.ts";
 import { createMeter, type OnProgress } from "./progress.ts";
 import { lockForReading, type OpenOptions } from "./reader.ts";
-import type { BlobItem } from "./source.ts";
+import type { BlobItem, Item } from "./source.ts";
 
 const problemsMax = 10_000;
 
 export interface VerifyOptions extends OpenOptions {
+  /** Receives the records and files, unless they stay encrypted. */
+  readonly onItems?: ((items: readonly Item[]) => void) | undefined;
   readonly onProgress?: OnProgress | undefined;
 }
 
@@ -41,7 +44,7 @@ export interface VerifyResult {
 export async function verifyBackup(
   env: Env,
   destination: Destination,
-  { id: wanted = null, passphrase = null, onProgress }: VerifyOptions,
+  { id: wanted = null, passphrase = null, onProgress, onItems }: VerifyOptions,
   signal: AbortSignal,
 ): Promise<VerifyResult> {
   const problems: string[] = [];
@@ -69,6 +72,7 @@ export async function verifyBackup(
           await readStored(records, chunk);
         } else {
           for await (const batch of readChunk(records, chunk)) {
+            onItems?.(batch);
             counts.records += batch.filter(({ type }) => type === "record").length;
           }
         }
@@ -92,8 +96,9 @@ export async function verifyBackup(
       } catch (error) {
         stopped.throwIfAborted();
         note(error);
-        // A file on a bad sector has the right size, so a backup would skip it too.
-        if (error instanceof IoError && error.code === "io") {
+        // A file on a bad sector has the right size, so a backup would skip it too. A denied file needs
+        // no mark, because a backup tests that itself.
+        if (error instanceof IoError && error.code === "io" && !isAccessDenied(error)) {
           await markDamaged(destination, blob.digest);
         }
       }

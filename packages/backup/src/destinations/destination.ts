@@ -7,6 +7,9 @@ import { forEachConcurrently, Semaphore } from "@sampan/env/async";
 const callsAtOnce = 16;
 const removalsAtOnce = 64;
 
+/** `denied`: the permissions, key or storage class of the file prevent reading it. */
+export type ReadableSize = number | null | "denied";
+
 export interface Destination {
   /** The directory or `s3://` URL, for messages. */
   readonly name: string;
@@ -16,6 +19,8 @@ export interface Destination {
   read(path: string): Promise<AsyncIterable<Uint8Array> | null>;
   /** Returns null if the file does not exist. */
   size(path: string): Promise<number | null>;
+  /** Like `size`, and also tests that the file can be read. Absent if every file can. */
+  readableSize?(path: string): Promise<ReadableSize>;
   /**
    * Yields the path of every file below a folder, in any order. `folder` is "" or ends with "/". Of a
    * subfolder that is more than `depth` levels down, it may leave out all files but one.
@@ -50,8 +55,8 @@ export interface ByteRange {
 }
 
 export interface Batches {
-  /** Like `size` for each path. */
-  sizes(paths: readonly string[]): Promise<(number | null)[]>;
+  /** Like `readableSize` for each path. */
+  sizes(paths: readonly string[]): Promise<ReadableSize[]>;
   /** Like `write` for each file. After a failure, some of them may have been written. */
   write(files: readonly { readonly path: string; readonly content: Uint8Array }[]): Promise<void>;
   /** Returns null for a file that cannot be read or has another size. */
@@ -60,15 +65,19 @@ export interface Batches {
   ): Promise<(Uint8Array | null)[]>;
 }
 
+export function readableSizeOf(destination: Destination, path: string): Promise<ReadableSize> {
+  return destination.readableSize?.(path) ?? destination.size(path);
+}
+
 /** Returns the destination's own batches, or ones that make a call for each file. */
 export async function batchesOf(destination: Destination): Promise<Batches> {
   const calls = new Semaphore(callsAtOnce);
   return (
     (await destination.batches?.()) ?? {
       async sizes(paths) {
-        const sizes: (number | null)[] = paths.map(() => null);
+        const sizes: ReadableSize[] = paths.map(() => null);
         await forEachConcurrently(paths, callsAtOnce, async (path, index) => {
-          sizes[index] = await calls.run(1, () => destination.size(path));
+          sizes[index] = await calls.run(1, () => readableSizeOf(destination, path));
         });
         return sizes;
       },

@@ -4,9 +4,16 @@ import { randomUUID } from "node:crypto";
 import { mkdir, open, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { isAccessDenied } from "@sampan/oci/s3/errors";
 import { isBackupId } from "../layout.ts";
 import { isOnLocalDisk, SmallFiles } from "../small-files.ts";
-import type { Batches, ByteRange, RangedDestination, SizedStream } from "./destination.ts";
+import type {
+  Batches,
+  ByteRange,
+  RangedDestination,
+  ReadableSize,
+  SizedStream,
+} from "./destination.ts";
 
 const partialFolder = ".partial";
 /** File systems and file servers create these at the top of a volume. */
@@ -63,6 +70,16 @@ export function createDirectoryDestination(directory: string): RangedDestination
         await file.close();
       }
     })();
+  }
+
+  async function readableSize(path: string): Promise<ReadableSize> {
+    try {
+      const file = await unlessAbsent(open(join(root, path), "r"));
+      return file && (await file.stat().finally(() => file.close())).size;
+    } catch (error) {
+      if (isAccessDenied(error)) return "denied";
+      throw explain("read", path, error);
+    }
   }
 
   async function* list(folder: string, depth = Number.POSITIVE_INFINITY): AsyncGenerator<string> {
@@ -160,6 +177,7 @@ export function createDirectoryDestination(directory: string): RangedDestination
     read: (path, range) => explained("read", path, read(path, range)),
     size: async (path) =>
       (await explained("read", path, unlessAbsent(stat(join(root, path)))))?.size ?? null,
+    readableSize,
     list,
     remove: (path) => explained("remove", path, remove(path)),
     sync: (path) =>

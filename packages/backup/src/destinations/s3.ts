@@ -1,5 +1,6 @@
 // A destination under a prefix of an S3 bucket. An object is durable and visible once it is complete.
 
+import { buffer } from "node:stream/consumers";
 import { assert, type Env, errorCode, IoError } from "@sampan/env";
 import {
   chooseRegion,
@@ -8,7 +9,8 @@ import {
   type S3RequestOptions,
   s3Error,
 } from "@sampan/oci/s3";
-import type { ByteRange, RangedDestination, SizedStream } from "./destination.ts";
+import { isAccessDenied } from "@sampan/oci/s3/errors";
+import type { ByteRange, RangedDestination, ReadableSize, SizedStream } from "./destination.ts";
 
 const defaultPartBytes = 8 * 1024 * 1024;
 /** The limit of S3. */
@@ -89,6 +91,20 @@ export async function openS3Destination(
     })();
   }
 
+  async function readableSize(path: string): Promise<ReadableSize> {
+    try {
+      const stat = await at(path, (key) => objects.head(key));
+      if (stat === null || stat.bytes === 0 || stat.isTiered) return stat?.bytes ?? null;
+      const first = await read(path, { start: 0, end: 1 });
+      if (first === null) return null;
+      await buffer(first);
+      return stat.bytes;
+    } catch (error) {
+      if (isAccessDenied(error)) return "denied";
+      throw error;
+    }
+  }
+
   async function* list(folder: string, depth = Number.POSITIVE_INFINITY): AsyncGenerator<string> {
     let pages = objects.pages(prefix + folder);
     for (;;) {
@@ -113,6 +129,7 @@ export async function openS3Destination(
         : writeStream(path, content),
     read,
     size,
+    readableSize,
     list,
     remove: (path) => at(path, (key) => objects.delete(key)),
     sync: async () => undefined,

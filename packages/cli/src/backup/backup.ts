@@ -91,6 +91,10 @@ function addVerify(group: Command, terminal: Terminal): void {
         "The exit code is 0 if nothing is wrong, and 1 otherwise.",
     )
     .option("--backup <ID>", "the backup to check [default: the newest]")
+    .option(
+      "--master-key-file <FILE>",
+      "check that this file has the master key that the backup needs",
+    )
     .option("--json", "print JSON");
   addAccess(command, { withPassphrase: true })
     .addHelpText("after", "\nExamples:\n  sampan backup verify /mnt/backups")

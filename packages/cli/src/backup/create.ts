@@ -2,7 +2,7 @@
 
 import { createBackup, describeMissingBlobs } from "@sampan/backup";
 import { errorMessage } from "@sampan/env";
-import { backupsPath, backupTextCharsMax } from "@sampan/registry/schema";
+import { type ApiBackupResult, backupsPath, backupTextCharsMax } from "@sampan/registry/schema";
 import { limitHeap, planMemory } from "@sampan/server/config";
 import { checkBackupDestination, checkBlobOverlap } from "@sampan/server/config/backup";
 import { connect, type ServerOptions } from "../admin/client/server-client.ts";
@@ -37,9 +37,10 @@ export async function create(
   limitHeap(planMemory(config));
   const server = await connect(terminal, options);
   // The report is for the registry's status page, so its failure does not fail the backup.
-  const report = ({ error, warning }: { error?: string; warning?: string }) => {
+  const report = ({ error, warning, master_key }: Omit<ApiBackupResult, "destination">) => {
     const result = {
       destination: access.name.slice(0, backupTextCharsMax),
+      master_key,
       warning: warning?.slice(0, backupTextCharsMax),
       error: error?.slice(0, backupTextCharsMax),
     };
@@ -72,9 +73,15 @@ export async function create(
     throw error;
   });
 
-  const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
+  const { backup, copiedBlobs, copiedBytes, deleted, warnings, obstacle } = created;
   const lack = describeMissingBlobs(backup);
-  await report({ warning: (lack === null ? warnings : [lack, ...warnings]).join("; ") });
+  const { masterKey } = backup.origin;
+  const notes = lack === null ? warnings : [lack, ...warnings];
+  await report(
+    obstacle === undefined
+      ? { warning: notes.join("; "), ...(masterKey && { master_key: masterKey }) }
+      : { error: obstacle },
+  );
   for (const warning of warnings) terminal.err(`sampan: ${warning}\n`);
   if (!backup.encrypted) {
     terminal.err(
@@ -94,6 +101,7 @@ export async function create(
       ...(deleted.length === 0 ? {} : { deleted: plural(deleted.length, "older backup") }),
     });
   }
+  if (obstacle !== undefined) throw new CommandFailure(obstacle);
   if (lack === null) return;
   if (options.allowMissingBlobs !== true) throw new CommandFailure(lack, 6);
   terminal.err(`sampan: ${lack}\n`);

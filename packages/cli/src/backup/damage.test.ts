@@ -108,3 +108,30 @@ test("verify takes BR's form of a directory, and does not print the keys in its 
   assert.match(err, /--backup-s3-endpoint/);
   assert.doesNotMatch(err, /SECRET/);
 });
+
+test("a backup whose master key is gone is not good, and displaces no other", async (t) => {
+  const root = await createDirectory(t);
+  const [backups, keys] = [join(root, "backups"), join(root, "keys")];
+  const [first, second] = [digestOf("first").slice(7), digestOf("second").slice(7)];
+  await writeFile(keys, first);
+  const { url } = await up(t, join(root, "data"), {
+    ...withoutLogin,
+    SAMPAN_MASTER_KEY_FILE: keys,
+  });
+  const backup = (verb: string, ...flags: string[]) =>
+    sampan(url, "backup", verb, backups, ...flags);
+  await backup("create");
+  assert.equal((await backup("verify", "--master-key-file", keys)).code, 0);
+  assert.match((await backup("verify")).err, /needs the master key k\w+; to check/);
+
+  await writeFile(keys, second);
+  assert.equal((await backup("verify", "--master-key-file", keys)).code, 1);
+  assert.equal((await backup("create", "--keep", "1")).code, 1);
+  assert.match((await backup("list", "-q")).out, /^\S+\n\S+\n$/);
+
+  const rotated = await sampan(url, "keys", "rotate", "master", "--yes");
+  assert.equal(rotated.code, 0, rotated.err);
+  assert.match((await sampan(url, "doctor")).out, /ERROR backup-key-missing/);
+  assert.match((await backup("create")).err, /lacks the keys of older backups/);
+  assert.doesNotMatch((await sampan(url, "doctor")).out, /backup-key-missing/);
+});

@@ -1,12 +1,6 @@
 // `sampan backup list`, `verify` and `delete`, which work on stored backups without a registry.
 
-import {
-  type BackupInfo,
-  deleteBackup,
-  listBackups,
-  type VerifyOptions,
-  verifyBackup,
-} from "@sampan/backup";
+import { type BackupInfo, deleteBackup, listBackups, type VerifyOptions } from "@sampan/backup";
 import { listLogs, mergeRanges, verifyLogs } from "@sampan/backup/log";
 import { binarySize } from "../admin/client/sizes.ts";
 import { CommandFailure } from "../failure.ts";
@@ -74,7 +68,7 @@ export async function list(terminal: Terminal, text: string, options: StoredOpti
 }
 
 export async function verify(terminal: Terminal, text: string, options: StoredOptions) {
-  const { access } = await readTarget(terminal, text, options);
+  const { access, config } = await readTarget(terminal, text, options);
   const interrupted = "the check was interrupted";
   const result = await withDestination(terminal, { access, interrupted }, async (work) => {
     const { env, destination, line, signal } = work;
@@ -87,7 +81,8 @@ export async function verify(terminal: Terminal, text: string, options: StoredOp
       passphrase: access.passphrase,
       onProgress: (progress) => line.show(describeProgress(progress)),
     };
-    const verified = await verifyBackup(env, destination, wanted, signal);
+    const { verifyWithKey } = await import("./verify-with-key.ts");
+    const verified = await verifyWithKey(work, wanted, config.masterKeyFile);
     if (wanted.id !== undefined) return { report: verified, log: null };
     return {
       report: verified,

@@ -72,6 +72,21 @@ export function isAbsent(error: unknown): boolean {
   return statusOf(error) === 404 && absentNames.includes(readS3Failure(error).name);
 }
 
+const deniedFileCodes: readonly (string | null)[] = ["EACCES", "EPERM", "ENOKEY"];
+/** These concern the request, and say nothing about the object. */
+const requestNames = [...rejectedKeyNames, "RequestTimeout", "RequestTimeTooSkewed"];
+
+/**
+ * Returns true if a read was refused, as for the permissions, encryption key or storage class of an
+ * object or a file. Unlike an outage, that lasts until an operator acts. The bytes may be intact.
+ */
+export function isAccessDenied(error: unknown): boolean {
+  if (error instanceof IoError) return isAccessDenied(error.cause);
+  if (deniedFileCodes.includes(errorCode(error))) return true;
+  const { name, status } = readS3Failure(error);
+  return (status === 400 || status === 403) && !requestNames.includes(name);
+}
+
 /** How services reject a header that they do not support. Google leaves it out of the signature. */
 const rejectionNames = [
   "NotImplemented",

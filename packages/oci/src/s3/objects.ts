@@ -53,6 +53,8 @@ export interface S3RequestOptions extends Partial<ClientOptions> {
 }
 
 export interface ObjectStat {
+  /** It is in an online tier of Intelligent-Tiering, where any read moves it to the dearest one. */
+  readonly isTiered?: true;
   readonly bytes: number;
   readonly modifiedMs: number;
   readonly metadata: Readonly<Record<string, string>>;
@@ -150,7 +152,10 @@ export class S3Objects {
       const options = abortSignal === undefined ? {} : { abortSignal };
       const got = await this.#client.send(new HeadObjectCommand(this.#at(key)), options);
       const modifiedMs = got.LastModified?.getTime() ?? 0;
-      return { bytes: got.ContentLength ?? 0, modifiedMs, metadata: got.Metadata ?? {} };
+      const stat = { bytes: got.ContentLength ?? 0, modifiedMs, metadata: got.Metadata ?? {} };
+      const isTiered =
+        got.StorageClass === "INTELLIGENT_TIERING" && got.ArchiveStatus === undefined;
+      return isTiered ? { ...stat, isTiered } : stat;
     } catch (error) {
       if (isAbsent(error)) return null;
       throw s3Error("head", error);

@@ -95,6 +95,8 @@ export interface BlobSpace {
 }
 
 export interface BlobStat {
+  /** The store reports that it is not archived, and a test read would raise the price of keeping it. */
+  readonly isTiered?: true;
   readonly bytes: number;
   /** Wall clock of the last append, milliseconds since the epoch. */
   readonly modifiedMs: number;

@@ -2,6 +2,7 @@
 
 import { errorCode } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
+import { isAccessDenied } from "@sampan/oci/s3/errors";
 import { decodeTag } from "../content/manifests/manifest-records.ts";
 import { addSuspects, suspectAt } from "../features/storage/suspects.store.ts";
 import { isBrokenFile } from "../features/storage/verification.ts";
@@ -18,7 +19,7 @@ export async function noteFailedPull(
   error: unknown,
 ): Promise<void> {
   if (match.type !== "route" || match.route.needs !== "pull") return;
-  const isBroken = isBrokenFile(error);
+  const isBroken = isBrokenFile(error) || isAccessDenied(error);
   if (!isBroken && !isUnreadable(error) && errorCode(error) !== "not-found") return;
   const repository = parseRepositoryName(match.name);
   if (!repository.ok) return;
@@ -30,6 +31,7 @@ export async function noteFailedPull(
   const digest = named.ok ? named.value : readable(tagged, decodeTag)?.digest;
   if (digest !== undefined) {
     await damage.report(digest, isBroken ? "digest" : "size");
+    if (isAccessDenied(error)) return;
     keys.push(blobKey(digest), contentKey(digest));
     keys.push(blobLinkKey(repository.value, digest), manifestKey(repository.value, digest));
   }

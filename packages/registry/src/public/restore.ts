@@ -15,5 +15,7 @@ export { copyBackup, isFormatRecord, waitForTimestamp } from "../features/backup
 export { reviewDamage } from "../features/backup/restore-damage.ts";
 export type { EnabledPolicies } from "../features/backup/restore-policies.ts";
 export { disablePolicies, listEnabledPolicies } from "../features/backup/restore-policies.ts";
+export { masterIdIn } from "../features/keys/rings.store.ts";
 export { countGrants } from "../features/oidc/grants.store.ts";
 export { isRebuilding } from "../features/rebuild/marker.store.ts";
+export { createMasterKeys } from "../meta/master-keys.ts";

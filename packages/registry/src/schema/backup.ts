@@ -51,6 +51,8 @@ export const backupResultSchema = {
     error: text,
     /** What a successful backup lacks, or could not do. */
     warning: text,
+    /** The ID of the master key that the backup needs. */
+    master_key: text,
   },
 } as const;
 export type ApiBackupResult = XStatic<typeof backupResultSchema>;
@@ -63,6 +65,7 @@ const outcomeSchema = {
     destination: { type: "string" },
     error: { type: "string" },
     warning: { type: "string" },
+    master_key: { type: "string" },
   },
 } as const;
 export type ApiBackupOutcome = XStatic<typeof outcomeSchema>;
@@ -106,6 +109,8 @@ export interface ApiBackupOrigin {
   readonly kind: "registry";
   readonly installation: string;
   readonly incarnation: string;
+  readonly masterKey?: string;
+  readonly masterKeysInFile?: readonly string[];
   readonly version: string;
   readonly recordFormat: number;
   readonly timestamp: string;

@@ -15,7 +15,11 @@ const leaseMarginMs = 60_000;
 export interface ScheduleDeps {
   readonly store: Store;
   /** Makes one backup and returns fields for the log. Throws if it fails or is aborted. */
-  backUp(signal: AbortSignal): Promise<Readonly<{ warning?: string; [field: string]: unknown }>>;
+  backUp(
+    signal: AbortSignal,
+  ): Promise<
+    Readonly<{ warning?: string; masterKey?: string | undefined; [field: string]: unknown }>
+  >;
 }
 
 export interface ScheduleOptions {
@@ -111,7 +115,16 @@ export function createBackupSchedule(
       const times = { succeededMs: beganMs, nextMs: cron.next(beganMs) };
       const warning = fields.warning?.slice(0, backupTextCharsMax);
       const lack = warning === undefined ? null : { startedMs: beganMs, warning };
-      return (state: State) => ({ ...state, ...times, lack, failures: 0, failedMs: null });
+      const masterKey =
+        fields.masterKey === undefined ? null : { startedMs: beganMs, id: fields.masterKey };
+      return (state: State) => ({
+        ...state,
+        ...times,
+        lack,
+        masterKey,
+        failures: 0,
+        failedMs: null,
+      });
     } catch (error) {
       if (stopping.aborted) return (state: State) => state;
       metrics.failures.add();

@@ -72,12 +72,16 @@ export async function openScheduledBackups(
         (ends) => createBackup(env, ends, options, signal),
       );
       const { backup, copiedBlobs, copiedBytes, deleted, warnings } = created;
-      for (const warning of warnings) env.log.warn(`scheduled backup: ${warning}`);
-      const fields = { id: backup.id, copiedBlobs, copiedBytes, deletedBackups: deleted.length };
-      const warning = describeMissingBlobs(backup);
-      if (warning === null) return fields;
-      env.log.warn(`scheduled backup: ${warning}`);
-      return { ...fields, warning };
+      const notes = [created.obstacle ?? [], describeMissingBlobs(backup) ?? [], warnings].flat();
+      for (const warning of notes) env.log.warn(`scheduled backup: ${warning}`);
+      const fields = {
+        id: backup.id,
+        copiedBlobs,
+        copiedBytes,
+        deletedBackups: deleted.length,
+        masterKey: backup.origin.masterKey,
+      };
+      return notes.length === 0 ? fields : { ...fields, warning: notes.join("; ") };
     } finally {
       destination.close();
     }

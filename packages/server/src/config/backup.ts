@@ -17,6 +17,7 @@ export {
   backupLocation,
   formatBackupLocation,
 } from "./backup-settings.ts";
+export { readMasterKeys } from "./master-key-file.ts";
 
 /** The settings for a backup location in S3. */
 export const backupS3SettingNames = Object.keys(backupS3Settings) as readonly SettingName[];

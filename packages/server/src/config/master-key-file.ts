@@ -36,7 +36,7 @@ export function parseMasterKeys(text: string): Result<string[], string> {
   return keys.length > 0 ? ok(keys) : err(`it has no key; ${remedy}`);
 }
 
-async function readMasterKeys(path: string): Promise<Result<string[], string>> {
+export async function readMasterKeys(path: string): Promise<Result<string[], string>> {
   const file = await readTextFile(path, { noun: "master key file", bytesMax: fileBytesMax });
   if (!file.ok) {
     // The error for a missing file would print a key that was given in place of its path.

@@ -121,7 +121,9 @@ class S3BlobStore implements BlobStore {
       // If neither exists, the upload may have been completed between the two requests.
       return note === null ? await this.#objects.head(keys.object) : statOfNote(note);
     });
-    return found === null ? null : { bytes: found.bytes, modifiedMs: found.modifiedMs };
+    if (found === null) return null;
+    const { bytes, modifiedMs, isTiered }: BlobStat = found;
+    return { bytes, modifiedMs, ...(isTiered && { isTiered }) };
   }
 
   body(location: BlobLocation, range: { readonly start: number; readonly end: number }): BlobBody {

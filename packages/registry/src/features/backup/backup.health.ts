@@ -11,6 +11,7 @@ import {
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { listRepositories } from "../../content/repositories/repositories.ts";
 import { projectOf } from "../../core/project-name.ts";
+import { masterKeysOf } from "../../meta/master-keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupSchedule } from "../../schema/index.ts";
 import { findProject } from "../projects/projects.store.ts";
@@ -24,6 +25,7 @@ const ageMsMax = 8 * dayMs;
 const failuresForError = 3;
 const sampledRepositories = 64;
 const page = "/admin/backups";
+const keyRemedy = "Put the key back as a later line of the file, or make a new backup.";
 
 type Deps = Pick<BackupDeps, "store" | "host"> & { readonly clock: Clock };
 
@@ -72,6 +74,22 @@ export const backupChecks: readonly HealthCheck<Deps>[] = [
       return [...scheduleProblems(schedule), ...latestProblems(results, schedule, clock.now())];
     },
   },
+  {
+    name: "backup-key-missing",
+    severity: "error",
+    description: "The newest backup needs a master key that the master key file lacks.",
+    remedy: keyRemedy,
+    isLocal: true,
+    async run({ store, clock }) {
+      const { masterKey } = await withSnapshot(store, (reader) => readResults(reader, clock.now()));
+      if (masterKey === undefined) return [];
+      if ((await masterKeysOf(store).list()).some(({ id }) => id === masterKey)) return [];
+      const message =
+        "The newest backup needs this master key, which the master key file lacks. " +
+        "A restore without it loses the stored secrets.";
+      return [{ object: masterKey, message, remedy: keyRemedy, page }];
+    },
+  },
 ];
 
 /** A result from a clock that was ahead would otherwise count as the latest until that time. */
@@ -91,7 +109,11 @@ async function readResults(reader: Reader, nowMs: number) {
     lastMs = Math.max(lastMs ?? 0, succeededMs);
     expiresMs = Math.max(expiresMs, (nextMs ?? 0) + dayMs);
   }
-  return { manual, lastMs, expiresMs };
+  const masterKey =
+    lastMs === manualMs
+      ? manual.last_success?.master_key
+      : schedules.find((each) => each.masterKey?.startedMs === lastMs)?.masterKey?.id;
+  return { manual, lastMs, expiresMs, masterKey };
 }
 
 function isOnSchedule(schedule: ApiBackupSchedule | undefined, nowMs: number): boolean {

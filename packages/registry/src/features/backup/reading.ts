@@ -14,13 +14,15 @@ import { decodeBlob } from "../../content/blobs/blob-records.ts";
 import { decodeContent } from "../../content/manifests/content-records.ts";
 import { formatVersion } from "../../meta/format.ts";
 import { keyAfter, keyPrefixes, readKey, referencesRange, under } from "../../meta/keys.ts";
+import { masterKeysOf } from "../../meta/master-keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
+import { readMasterId } from "../keys/rotation.ts";
 import { findStored } from "../storage/stored.store.ts";
-import { reportSuspect } from "../storage/verification.ts";
+import { findDenial, reportSuspect } from "../storage/verification.ts";
 import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
 import { hasHold, holdRenewMs, lapsedMessage } from "./holds.store.ts";
 import { millisecondsOf, readIds } from "./origin.store.ts";
@@ -103,9 +105,12 @@ export async function openReading(env: Env, deps: BackupDeps, id: string): Promi
 
   try {
     await checkHold(snapshot, id);
+    const masterKey = await readMasterId(snapshot);
+    const masterKeysInFile = (await masterKeysOf(store).list()).map((key) => key.id);
     const origin: ApiBackupOrigin = {
       kind: "registry",
       ...(await readIds(snapshot)),
+      ...(masterKey !== null && { masterKey, masterKeysInFile }),
       version: deps.version,
       recordFormat: formatVersion,
       timestamp: String(snapshot.startTs),
@@ -224,8 +229,14 @@ export async function readHeldBlob(
     content.type === "location" && !isDamaged ? content.location : null,
   );
   for (const location of new Set([...current, parseBlobLocation(blob.location)])) {
-    if (location !== null && (await blobs.stat(location))?.bytes === blob.bytes)
-      return stream(location);
+    if (location === null) continue;
+    // One archived or locked blob must not stop the backup of all others.
+    const denial = await findDenial(blobs, location);
+    if (denial !== null) {
+      await report("digest");
+      throw new IoError("not-found", `blob ${blob.digest} cannot be read: ${denial}`);
+    }
+    if ((await blobs.stat(location))?.bytes === blob.bytes) return stream(location);
   }
   // A hold that lapsed just now must not be reported as lost data.
   await withSnapshot(store, (reader) => checkHold(reader, id));

@@ -19,6 +19,8 @@ export interface BackupScheduleState {
   readonly succeededMs: number | null;
   /** What the backup that started at `startedMs` lacks. Release 0.4.0 does not clear it. */
   readonly lack?: { readonly startedMs: number; readonly warning: string } | null;
+  /** The master key that the backup of `startedMs` needs. Release 0.5.0 does not clear it. */
+  readonly masterKey?: { readonly startedMs: number; readonly id: string } | null;
   /** When the one after it was due, for registries without this schedule. */
   readonly nextMs?: number | null;
   /** The number of failed attempts since then. */

@@ -43,12 +43,13 @@ export const backupStatusRoutes: readonly Route<BackupDeps>[] = [
     evenReadOnly: true,
     schema: { body: backupResultSchema },
     async handle({ env, store }, { body }: ApiRequest<unknown, unknown, ApiBackupResult>) {
-      const { destination, error, warning } = body;
+      const { destination, error, warning, master_key } = body;
       const outcome = {
         time: isoTime(env.clock.now()),
         destination,
         ...(error !== undefined && { error }),
         ...(warning && { warning }),
+        ...(master_key && { master_key }),
       };
       const stored = await recordManualBackup(store, outcome);
       return stored.ok ? reply(200, null) : commitFailed(stored.error);

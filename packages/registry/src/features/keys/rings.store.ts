@@ -5,7 +5,7 @@
 //
 // Until its first rotation, a kind has one key, in the setting where 0.4.0 reads it.
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Entry, Key, Reader, Transaction } from "@sampan/kv/txn";
 import { fingerprintOf } from "../../meta/box.ts";
 import { textSegment } from "../../meta/key-segments.ts";
 import { bytes, featurePrefix, settingKey } from "../../meta/keys.ts";
@@ -68,6 +68,14 @@ export async function readRing(reader: Reader, kind: RingKind): Promise<Ring> {
   if (material === undefined) return { masterId: null, keys: [] };
   const id = kid ?? fingerprintOf(Buffer.from(material, "base64url"));
   return { masterId: null, keys: [{ id, material, isOriginal: true }] };
+}
+
+const ringKeys = ringKinds.map(ringKey);
+
+/** For a reader of a backup's records. Returns null unless the record is a ring under a master key. */
+export function masterIdIn({ key, value }: Entry): string | null {
+  if (!ringKeys.some((each) => Buffer.compare(each, key) === 0)) return null;
+  return readable(value, (ring) => decodeJson<Ring>(ring, version))?.masterId ?? null;
 }
 
 export function putOriginal(

@@ -5,11 +5,18 @@ import { Semaphore, type SingleFlight, waitAtMost } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { describeUses } from "./affected-images.store.ts";
+import { dismissDenied, listDenied } from "./denied.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
 import { dismissSuspects, readStored, type StoredRecord } from "./stored.store.ts";
 import { listSuspects, type Suspect, type SuspectsPage, tidySuspects } from "./suspects.store.ts";
 import { findUnreadable } from "./unreadable-records.store.ts";
-import { type Damage, type Fault, type VerificationDeps, verifyStored } from "./verification.ts";
+import {
+  type Damage,
+  type Fault,
+  findDenial,
+  type VerificationDeps,
+  verifyStored,
+} from "./verification.ts";
 
 interface Deps extends VerificationDeps {
   readonly env: Env;
@@ -78,6 +85,38 @@ export const blobStoreEmpty: HealthCheck<Deps> = {
     if (fault?.damage !== "missing" || fault.isTransient !== true) return [];
     const message = "The blob store has none of the blobs that the registry looked for.";
     return [{ object: "blob store", message, remedy: blobStoreEmpty.remedy }];
+  },
+};
+
+export const contentUnreadable: HealthCheck<Deps> = {
+  name: "content-unreadable",
+  severity: "error",
+  description:
+    "The blob store refuses to read content, as for its permissions, key or storage class.",
+  remedy:
+    "Correct the owner or the permissions, enable the encryption key, or restore the objects from the " +
+    "archive. `sampan store check` lists them all.",
+  isLocal: true,
+  async run(deps) {
+    const { store, blobs } = deps;
+    const positions = await withSnapshot(store, listDenied);
+    const limit = new Semaphore(examinedTogetherMax);
+    const problems: Problem[] = [];
+    const cleared: string[] = [];
+    async function retry(position: string): Promise<void> {
+      const [record] = await withSnapshot(store, (reader) => readStored(reader, [position]));
+      if (record?.content.type !== "location") return void cleared.push(position);
+      const denial = await findDenial(blobs, record.content.location);
+      if (denial !== null) {
+        const problem = await problemOf(deps, record, `cannot be read: ${denial}`);
+        problems.push({ ...problem, remedy: contentUnreadable.remedy });
+      } else if ((await verifyStored(deps, record, "access"))?.isTransient !== true) {
+        cleared.push(position);
+      }
+    }
+    await Promise.all(positions.map((position) => limit.run(1, () => retry(position))));
+    if (cleared.length > 0) await dismissDenied(store, cleared);
+    return problems;
   },
 };
 

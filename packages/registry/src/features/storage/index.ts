@@ -6,7 +6,7 @@ import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createStoreCheck, type StoreCheckDeps, type StoreCheckOptions } from "./check.ts";
-import { blobStoreEmpty, contentDamaged } from "./damage.health.ts";
+import { blobStoreEmpty, contentDamaged, contentUnreadable } from "./damage.health.ts";
 import type { RepairDeps } from "./repair/attempt.ts";
 import { createRepair } from "./repair/repair.job.ts";
 import type { ScrubDeps } from "./scrub/pass.ts";
@@ -25,7 +25,11 @@ export function createStorageFeature(
   const verifying = new SingleFlight<string, Fault | null>();
   return {
     routes: withDeps({ check, graceMs: options.graceMs }, storageRoutes),
-    healthChecks: bindChecks({ ...deps, env, verifying }, [contentDamaged, blobStoreEmpty]),
+    healthChecks: bindChecks({ ...deps, env, verifying }, [
+      contentDamaged,
+      contentUnreadable,
+      blobStoreEmpty,
+    ]),
   };
 }
 

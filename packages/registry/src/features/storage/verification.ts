@@ -10,11 +10,14 @@ import {
   type DigestAlgorithm,
   digestAlgorithm,
 } from "@sampan/oci/model";
+import { isAccessDenied } from "@sampan/oci/s3/errors";
 import type { BlobBody, BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
+import { readBlobBody } from "../../blobs/whole-body.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isSameCopy, markDamage } from "./damage.store.ts";
+import { noteDenied } from "./denied.store.ts";
 import { findStored, listNeighbours, readStored, type StoredRecord } from "./stored.store.ts";
 import { addSuspects, findSuspect } from "./suspects.store.ts";
 
@@ -33,6 +36,8 @@ export interface Fault {
   readonly detail: string;
   /** The blob store is unavailable, refuses access or is empty, so the content may be intact. */
   readonly isTransient?: boolean;
+  /** The blob store refuses to read this content, so a retry does not help. */
+  readonly isDenied?: boolean;
   /** The modification time of the bytes, if they were read. */
   readonly modifiedMs?: number;
 }
@@ -44,8 +49,11 @@ export interface VerificationDeps {
   readonly hash?: (body: BlobBody, algorithm: DigestAlgorithm) => Promise<Digest>;
 }
 
-/** `size` reads no bytes, except those of marked content that is small or has changed since. */
-export type Depth = "size" | "digest";
+/**
+ * `size` reads no bytes, except those of marked content that is small or has changed since. `access`
+ * also reads the first byte, because an archived or locked object still has its size.
+ */
+export type Depth = "size" | "access" | "digest";
 
 /** The blob store counts as empty if it also lacks this many other blobs, or all the others. */
 const neighboursMax = 16;
@@ -70,6 +78,7 @@ export async function verifyStored(
   if (fault === null && !isDamaged) return null;
   const [now] = await withSnapshot(store, (reader) => readStored(reader, [position]));
   if (now === undefined || !isSameCopy(now.content, record.content)) return null;
+  if (fault?.isDenied === true) await noteDenied(store, position);
   const isRecorded = fault !== null && row !== null && row.modifiedMs === fault.modifiedMs;
   if (isRecorded || fault?.isTransient === true) return fault;
   const marked = await markDamage(store, record, fault !== null, fault?.modifiedMs);
@@ -129,16 +138,41 @@ async function findFault(
       return { damage: "wrong-size", detail };
     }
     const { modifiedMs } = stat;
-    if (depth === "size" && !record.isDamaged) return null;
-    if (depth === "size" && modifiedMs === wrongMs && stat.bytes > rereadBytesMax) {
+    if (depth !== "digest" && !record.isDamaged) {
+      if (depth === "size" || stat.bytes === 0 || stat.isTiered) return null;
+      // A reader of the whole content tells a broken file from an outage.
+      if (
+        await readFirstByte(deps.blobs, location).then(
+          () => true,
+          () => false,
+        )
+      )
+        return null;
+    } else if (depth !== "digest" && modifiedMs === wrongMs && stat.bytes > rereadBytesMax) {
       const detail = `the content at ${location} does not match its digest`;
       return { damage: "wrong-digest", detail, modifiedMs };
     }
     const fault = await readFault(deps, digest, location, stat.bytes);
     return fault && { ...fault, modifiedMs };
   } catch (error) {
-    return { damage: "unreadable", detail: errorMessage(error), isTransient: true };
+    // The response to HEAD has no body, so only a read tells a denied object from a rejected key.
+    const isOutage = errorCode(error) === "unavailable" && !isAccessDenied(error);
+    const denial = isOutage ? null : await findDenial(deps.blobs, location);
+    const detail = denial ?? errorMessage(error);
+    return { damage: "unreadable", detail, isTransient: true, isDenied: denial !== null };
   }
+}
+
+async function readFirstByte(blobs: BlobStore, location: BlobLocation): Promise<void> {
+  await readBlobBody(blobs.body(location, { start: 0, end: 1 }));
+}
+
+/** Returns why the blob store refuses to read the location. Any other failure gives null. */
+export function findDenial(blobs: BlobStore, location: BlobLocation): Promise<string | null> {
+  return readFirstByte(blobs, location).then(
+    () => null,
+    (error: unknown) => (isAccessDenied(error) ? errorMessage(error) : null),
+  );
 }
 
 async function readFault(

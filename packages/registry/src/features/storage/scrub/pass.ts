@@ -20,7 +20,7 @@ const saveMs = 5_000;
 const recordsPage = 64;
 /** Each record counts as this many more bytes, so that the rate also limits requests. */
 const recordCostBytes = 64 * 1024;
-/** An outage pauses the pass, but one object that stays unreadable is skipped after ten minutes. */
+/** An outage pauses the pass, but one object that stays unavailable is skipped after ten minutes. */
 const retryMs = 30_000;
 const triesMax = 20;
 
@@ -116,7 +116,7 @@ async function verify(
     const fault = await verifyStored(
       { ...deps, hash },
       record,
-      depth === "full" ? "digest" : depth,
+      depth === "full" ? "digest" : "access",
     );
     signal.throwIfAborted();
     if (fault === null) return "intact";
@@ -125,8 +125,8 @@ async function verify(
       if (!record.isDamaged) env.log.warn("the scrub found damaged content", fields);
       return "damaged";
     }
-    if (tries === triesMax) return "skipped";
     if (tries === 1) env.log.warn("the scrub cannot read stored content", fields);
+    if (tries === triesMax || fault.isDenied === true) return "skipped";
     // The health check then reports the empty blob store.
     if (fault.damage === "missing")
       await addSuspects(env, deps.store, [{ position: record.position }]);

@@ -4,7 +4,7 @@
 import { parseSize } from "@sampan/env/parse";
 import { parseTrashPeriod } from "../../../core/trash-period.ts";
 
-/** `size` checks that content exists with its recorded size. `full` also compares its digest. */
+/** `size` checks that content can be read and has its recorded size. `full` also compares its digest. */
 export type Depth = "full" | "size";
 
 export interface ScrubSettings {
@@ -23,7 +23,7 @@ export interface Pass {
   readonly checked: number;
   readonly bytes: number;
   readonly damaged: number;
-  /** The records for which the blob store stayed unavailable. */
+  /** The records for which the blob store stayed unavailable or denied access. */
   readonly skipped: number;
 }
 

@@ -3,16 +3,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import { computeDigest } from "@sampan/oci/model";
+import { s3Error } from "@sampan/oci/s3/errors";
 import { buildImage } from "@sampan/oci/testing";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { readBlobBody } from "../../../blobs/whole-body.ts";
 import { putEpoch } from "../../../meta/epoch.ts";
 import { type MetaWorld, repository, value, withMeta } from "../../../meta/testing/meta-world.ts";
+import { createHold } from "../../backup/holds.store.ts";
+import { readHeldBlob } from "../../backup/reading.ts";
 import { type Configuration, checkChange } from "../../configuration/configuration.core.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { layerOf, storeImage } from "../../lazy-pull/testing/images.ts";
+import { contentUnreadable } from "../damage.health.ts";
 import { damage, listMarked } from "../testing/damaging.ts";
 import type { ScrubDeps } from "./pass.ts";
 import { initialState, newPass, nextStartMs } from "./scrub.core.ts";
@@ -29,9 +34,13 @@ async function openWorld({ env, calm: store }: MetaWorld, isRemote: boolean) {
   const memory = createMemoryBlobs(env);
   await storeImage({ store, blobs: memory }, repository("library/app"), image);
   const stats: string[] = [];
-  const faults = { isDown: false };
+  const faults = { isDown: false, denial: null as Error | null };
   const blobs = overriding(memory, {
     isRemote,
+    body: (location, range) =>
+      faults.denial === null
+        ? memory.body(location, range)
+        : { type: "stream", bytes: range.end, open: () => Promise.reject(faults.denial) },
     async stat(location) {
       if (faults.isDown) throw new IoError("unavailable", "the bucket is down");
       stats.push(location);
@@ -131,6 +140,40 @@ scrubTest("an outage marks nothing, and what it made the scrub skip is a finding
   await w.after(20);
   assert.equal(await w.findings(), "[]");
 });
+
+for (const [cause, status] of [
+  ["InvalidObjectState", 403],
+  ["KMS.DisabledException", 400],
+  ["EACCES", null],
+] as const) {
+  scrubTest(
+    `content that gives ${cause} is reported, and neither marked nor waited for`,
+    async (w) => {
+      const found = async () =>
+        contentUnreadable.run(
+          { ...w, verifying: new SingleFlight() },
+          new AbortController().signal,
+        );
+      w.faults.denial =
+        status === null
+          ? new IoError("io", cause, { code: cause })
+          : s3Error("get", { name: cause, message: "", $metadata: { httpStatusCode: status } });
+      await requestScrub(w);
+      w.start("a");
+      assert.equal((await w.after(40)).last?.skipped, 29);
+      assert.match((await found())[0]?.message ?? "", new RegExp(`${cause}.*library/app`));
+      value(await createHold(w.env, w.store, { id: "b", actor: "tester" }));
+      const blob = { digest: lost.digest, bytes: lost.bytes.length, location: "" };
+      await assert.rejects(readHeldBlob(w.env, { ...w, version: "1" }, "b", blob), {
+        code: "not-found",
+      });
+      assert.deepEqual(await listMarked(w), []);
+      w.faults.denial = null;
+      assert.deepEqual(await found(), []);
+    },
+    status !== null,
+  );
+}
 
 scrubTest("a new epoch starts a check of existence, even if the scrub is off", async (w) => {
   await w.configure({ scrub_interval: "off" });
