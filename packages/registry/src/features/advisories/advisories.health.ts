@@ -5,8 +5,8 @@ import { type HealthCheck, type Problem, roughDuration, shellWord } from "@sampa
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Advisories } from "./advisories.job.ts";
-import { listContents } from "./advisories.store.ts";
-import { dataTimesOf } from "./age.core.ts";
+import { readAges } from "./advisories.store.ts";
+import { dataTimesOf, graceLeftMs } from "./age.core.ts";
 import { listUpdateStates } from "./update-state.store.ts";
 
 interface Deps {
@@ -31,13 +31,16 @@ export const advisoriesAge: HealthCheck<Deps> = {
   intervalMs,
   async run({ clock, store, advisories }) {
     const { maxAgeMs } = advisories;
-    const times = dataTimesOf(await withSnapshot(store, listContents));
-    return [...times].flatMap(([name, dataMs]): Problem | [] => {
+    const { contents, stale, grace } = await withSnapshot(store, readAges);
+    return [...dataTimesOf(contents)].flatMap(([name, dataMs]): Problem | [] => {
       const ageMs = clock.now() - dataMs;
       if (ageMs <= maxAgeMs / 4) return [];
-      const isStale = ageMs > maxAgeMs;
+      const graceMs =
+        name in stale ? 0 : graceLeftMs(grace, name, { nowMs: clock.now(), maxAgeMs });
+      const leftMs = Math.max(maxAgeMs - ageMs, graceMs);
+      const isStale = leftMs === 0;
       const whyOff = advisories.whyNotUpdated(name);
-      const when = isStale ? "Its" : `In ${roughDuration(maxAgeMs - ageMs)}, its`;
+      const when = isStale ? "Its" : `In ${roughDuration(leftMs)}, its`;
       const fix = whyOff === null ? "Refresh or repair the feed" : `Turn updates on (${whyOff})`;
       return {
         object: name,

@@ -7,9 +7,9 @@ import type { FeedProgress } from "@sampan/scanner/feed";
 import { optInEcosystems, ScanError } from "@sampan/scanner/model";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { listContents, readCoverage, readStaleDates } from "./advisories.store.ts";
-import { markStale } from "./advisory-writes.store.ts";
-import { defaultMaxAgeMs, nextStaleDates } from "./age.core.ts";
+import { readAges, readCoverage } from "./advisories.store.ts";
+import { beginGrace, markStale } from "./advisory-writes.store.ts";
+import { defaultMaxAgeMs, listLoadedWithoutLimit, nextStaleDates } from "./age.core.ts";
 import { createFeedMetrics, type FeedMetrics } from "./metrics.ts";
 import {
   isDue,
@@ -226,12 +226,12 @@ async function reviewAges(
   states: ReadonlyMap<string, UpdateState>,
 ): Promise<void> {
   const { store, metrics, advisories } = deps;
-  const [contents, stale] = await withSnapshot(store, (reader) =>
-    Promise.all([listContents(reader), readStaleDates(reader)]),
-  );
+  const { contents, stale, grace } = await withSnapshot(store, readAges);
   metrics.publish(states, contents);
+  const ecosystems = grace === null ? listLoadedWithoutLimit(contents, stale) : [];
+  if (ecosystems.length > 0) return beginGrace(store, { sinceMs: clock.now(), ecosystems });
   const all = { nowMs: clock.now(), maxAgeMs: advisories.maxAgeMs, settled: [...states.keys()] };
-  const next = nextStaleDates(contents, stale, all);
+  const next = nextStaleDates(contents, stale, all, grace);
   if (next === null) return;
   const settled: string[] = [];
   for (const [name, { failure, requested, running }] of states) {

@@ -15,6 +15,7 @@ import {
   contentsRange,
   decode,
   ecosystemsMax,
+  graceKey,
   headKey,
   nameRange,
   type Outline,
@@ -22,7 +23,7 @@ import {
   revisionKey,
   staleKey,
 } from "./advisory-keys.store.ts";
-import type { StaleDates } from "./age.core.ts";
+import type { Grace, StaleDates } from "./age.core.ts";
 
 type Head = Omit<Advisory, "affected">;
 type Affected = Pick<Advisory, "affected">;
@@ -52,6 +53,15 @@ export async function listContents(reader: Reader): Promise<Map<string, Contents
 export async function readStaleDates(reader: Reader): Promise<StaleDates> {
   const value = await reader.get(staleKey());
   return value === null ? {} : decode<{ dates: StaleDates }>(value).dates;
+}
+
+export async function readAges(reader: Reader) {
+  const [contents, stale, grace] = await Promise.all([
+    listContents(reader),
+    readStaleDates(reader),
+    reader.get(graceKey()),
+  ]);
+  return { contents, stale, grace: grace && decode<Grace>(grace) };
 }
 
 export interface FeedCoverage {

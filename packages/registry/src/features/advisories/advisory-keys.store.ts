@@ -10,6 +10,7 @@
 //                                          or its rating of one vulnerability; see ratings.store.ts
 //   8  name:text ecosystem:text id:text    (empty) an id or alias of the advisory, in upper case
 //   9                                      `StaleDates`: the ecosystems whose data is too old
+//  10                                      `Grace`: when the age limit began for data of 0.4.0
 //
 // A kernel advisory names hundreds of packages, and the package `linux` has thousands of
 // advisories. With one key per pair, no value grows with either number, and matching a package
@@ -75,6 +76,7 @@ function prefix(kind: number, ...texts: readonly string[]): string {
 
 export const revisionKey = (): Key => bytes(prefix(1));
 export const staleKey = (): Key => bytes(prefix(9));
+export const graceKey = (): Key => bytes(prefix(10));
 export const changeKey = (revision: number): Key => bytes(prefix(2) + u64Segment(BigInt(revision)));
 export const contentsKey = (ecosystem: string): Key => bytes(prefix(3, ecosystem));
 export const contentsRange = (): Range => under(prefix(3));

@@ -10,7 +10,7 @@ import type { FeedRecord, FeedUpdate, StoredRecord } from "@sampan/scanner/feed"
 import { readFeatureKey } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { listContents, readFeedRevision, readStaleDates } from "./advisories.store.ts";
+import { readAges, readFeedRevision } from "./advisories.store.ts";
 import {
   affectedKey,
   type Change,
@@ -21,6 +21,7 @@ import {
   decode,
   encode,
   encodeText,
+  graceKey,
   headKey,
   nameKey,
   type Outline,
@@ -29,7 +30,7 @@ import {
   revisionKey,
   staleKey,
 } from "./advisory-keys.store.ts";
-import { type AgeLimit, nextStaleDates } from "./age.core.ts";
+import { type AgeLimit, type Grace, nextStaleDates } from "./age.core.ts";
 import { commit, type Lease, writeWithLease } from "./update-state.store.ts";
 
 /** A transaction commits once it has this much. Small ones keep other commits from waiting. */
@@ -285,6 +286,13 @@ class Batch {
   }
 }
 
+/** Only the first call has an effect, so a restart does not extend the grace. */
+export async function beginGrace(store: Store, grace: Grace): Promise<void> {
+  await commit(store, async (transaction) => {
+    if ((await transaction.get(graceKey())) === null) transaction.put(graceKey(), encode(grace));
+  });
+}
+
 /** Records which ecosystems are stale. The re-match then opens or closes the gaps of their images. */
 export async function markStale(store: Store, limit: AgeLimit): Promise<void> {
   await commit(store, (transaction) => putStaleDates(transaction, limit));
@@ -292,8 +300,8 @@ export async function markStale(store: Store, limit: AgeLimit): Promise<void> {
 
 /** Returns true if they changed, in which case it adds a revision that changes every report. */
 async function putStaleDates(transaction: Transaction, limit: AgeLimit): Promise<boolean> {
-  const [all, before] = await Promise.all([listContents(transaction), readStaleDates(transaction)]);
-  const dates = nextStaleDates(all, before, limit);
+  const { contents, stale, grace } = await readAges(transaction);
+  const dates = nextStaleDates(contents, stale, limit, grace);
   if (dates === null) return false;
   transaction.put(staleKey(), encode({ dates }));
   await addRevision(transaction, { keys: null });

@@ -52,14 +52,44 @@ export interface AgeLimit {
   readonly settled: readonly string[];
 }
 
+/** Releases up to 0.4.0 had no age limit, so for what they loaded it counts from the upgrade. */
+export interface Grace {
+  readonly sinceMs: number;
+  readonly ecosystems: readonly string[];
+}
+
+export function listLoadedWithoutLimit(
+  all: ReadonlyMap<string, Loaded>,
+  stale: StaleDates,
+): string[] {
+  return [...all]
+    .filter(
+      ([name, { position, lastRead }]) =>
+        position !== null && lastRead === undefined && !(name in stale),
+    )
+    .map(([name]) => name);
+}
+
+/** Returns 0 if the ecosystem has no grace left. A start that a wrong clock recorded gives none. */
+export function graceLeftMs(
+  grace: Grace | null,
+  ecosystem: string,
+  { nowMs, maxAgeMs }: Omit<AgeLimit, "settled">,
+): number {
+  if (!grace?.ecosystems.includes(ecosystem) || grace.sinceMs > nowMs + dayMs) return 0;
+  return Math.max(0, grace.sinceMs + maxAgeMs - nowMs);
+}
+
 /** Returns null if nothing changes. */
 export function nextStaleDates(
   all: ReadonlyMap<string, Loaded>,
   before: StaleDates,
   { nowMs, maxAgeMs, settled }: AgeLimit,
+  grace: Grace | null,
 ): StaleDates | null {
+  const due = settled.filter((name) => graceLeftMs(grace, name, { nowMs, maxAgeMs }) === 0);
   const stale = [...dataTimesOf(all)]
-    .filter(([name, ms]) => nowMs - ms > maxAgeMs && (name in before || settled.includes(name)))
+    .filter(([name, ms]) => nowMs - ms > maxAgeMs && (name in before || due.includes(name)))
     .map(([name, ms]) => [name, new Date(ms).toISOString().slice(0, 10)] as const);
   const isSame =
     stale.length === Object.keys(before).length &&

@@ -10,6 +10,8 @@ import { buildImage } from "@sampan/oci/testing";
 import { debianLayer, npmLayer, osvRecord, writeFeed } from "@sampan/scanner/testing";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { createAdvisories } from "../advisories/advisories.job.ts";
+import { contentsKey, encode } from "../advisories/advisory-keys.store.ts";
+import { readContents } from "../advisories/advisory-writes.store.ts";
 import { listOutdatedTags } from "../lazy-pull/outdated-tags.store.ts";
 import { setLocalName } from "../routing/local-names.store.ts";
 import { declaredHostsKey, heldHostKey } from "../routing/names.store.ts";
@@ -72,19 +74,38 @@ check(
   { loadsFeed: true },
 );
 
+async function passDays(world: GateWorld, days: number): Promise<void> {
+  world.pass(days * dayMs);
+  // The loop of a second process starts with a round, which saves the wait for the next one.
+  const stop = new AbortController();
+  const round = createAdvisories(world.env, world, {}).run(stop.signal);
+  stop.abort();
+  await round;
+}
+
+gateTest("old data of release 0.4.0 denies pulls only 30 days after the upgrade", async (world) => {
+  await world.push(buildImage([npmLayer("lodash", "4.17.21")]), "v1");
+  await world.scan("v1");
+  await world.setPolicy({ prevent_vul_strict_coverage: "true" });
+  const { lastRead: _, position, ...rest } = await readContents(world.store, "npm");
+  const old = encode({ ...rest, position: { ...position, newestMs: 0, fullLoadMs: 0 } });
+  await world.store.transact(async (transaction) => transaction.put(contentsKey("npm"), old));
+  await passDays(world, 0);
+  await passDays(world, 29);
+  equal(await world.pull("v1"), "allowed");
+  deepEqual(await found(world.api, "advisories"), ["warning advisories-age npm"]);
+  await passDays(world, 2);
+  match(await world.pull("v1"), /npm advisories are out of date/);
+});
+
 gateTest(
   "with the feed off, data that grows old denies only under strict coverage",
   async (world) => {
-    const { env, store, pull } = world;
+    const { pull } = world;
     await world.push(buildImage([npmLayer("lodash", "4.17.21")]), "v1");
     await world.scan("v1");
     equal(await pull("v1"), "allowed");
-    world.pass(31 * dayMs);
-    // The loop of a second process starts with a round, which saves the wait for the next one.
-    const stop = new AbortController();
-    const round = createAdvisories(env, { store }, {}).run(stop.signal);
-    stop.abort();
-    await round;
+    await passDays(world, 31);
     deepEqual(await found(world.api, "advisories"), ["error advisories-age npm"]);
     await world.setPolicy({ prevent_vul_strict_coverage: "false" });
     equal(await pull("v1"), "allowed");
