@@ -50,6 +50,9 @@ export interface StoreState {
   readonly isCutFromPd?: boolean;
   /** True if it has refused requests in the last seconds. */
   readonly isOverloaded?: boolean;
+  /** The time since its start, or 0 once its replicas have caught up with their leaders. */
+  readonly catchingUpMs?: number;
+  readonly hasFailedTask?: boolean;
   readonly isSlow: boolean;
   /** How far its clock is ahead of `nowMs`, if it has reported that. */
   readonly skewMs?: number | null;

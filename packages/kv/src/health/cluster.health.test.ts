@@ -115,6 +115,18 @@ test("a store is reported as overloaded while its heartbeats say so", () =>
     await expect();
   }));
 
+test("a running store is reported while it stays not ready", () =>
+  withCluster(async ({ expect, pass, pd }) => {
+    const disk = { capacity: 2n ** 40n, available: 2n ** 39n };
+    await pass(0);
+    for (const cause of [{ catchingUpMs: 60_000n }, { hasFailedTask: true }]) {
+      await pd.beat(2, { ...disk, ...cause });
+      await expect("warning kv-store-not-ready store-2");
+      await pd.beat(2, { ...disk, catchingUpMs: 5_000n });
+      await expect();
+    }
+  }));
+
 test("stores that are down leave regions short of replicas, and then without a leader", () =>
   withCluster(async ({ call, expect, pass, pd }) => {
     await pass(10_000, [1, 2]);

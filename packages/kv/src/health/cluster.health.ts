@@ -94,6 +94,35 @@ const storeCutFromPd = stateCheck(
   },
 );
 
+const catchingUpMsMax = 60_000;
+
+const storeNotReady = stateCheck(
+  {
+    name: "kv-store-not-ready",
+    severity: "warning",
+    description:
+      "A store has not caught up a minute after its start, or one of its background tasks has failed.",
+    remedy: "Fix the cause in the store's log. Restart no other store until it is ready.",
+  },
+  ({ stores }) =>
+    stores.flatMap((store) => {
+      const { downMs, catchingUpMs = 0, hasFailedTask } = store;
+      if (downMs !== null || (!hasFailedTask && catchingUpMs < catchingUpMsMax)) return [];
+      const cause = hasFailedTask
+        ? "a background task has failed"
+        : `its replicas have not caught up in ${roughDuration(catchingUpMs)}`;
+      const remedy = hasFailedTask
+        ? "Read the store's log for the cause, and restart the store."
+        : "Check that the other stores can reach it, and that its disk has space. Its log names " +
+          "the regions. Restart no other store until it is ready.";
+      return {
+        object: objectOf(store),
+        message: `${titleOf(store)} is running but not ready: ${cause}.`,
+        remedy,
+      };
+    }),
+);
+
 const mixedKeys = stateCheck(
   {
     name: "kv-mixed-keys",
@@ -340,6 +369,7 @@ export const clusterChecks: readonly ClusterCheck[] = [
   memberDown,
   storeDown,
   storeCutFromPd,
+  storeNotReady,
   storeOverloaded,
   diskSlow,
   clockSkew,

@@ -44,6 +44,10 @@ export interface DiskUsage {
   readonly isFull?: boolean;
   /** The store refuses requests because its CPU or disk cannot keep up. */
   readonly isBusy?: boolean;
+  /** How long the store has been catching up since its start. It is 0 once it has caught up. */
+  readonly catchingUpMs?: bigint;
+  /** A background task of the store has ended with an error. */
+  readonly hasFailedTask?: boolean;
 }
 
 export class Stores {
@@ -84,9 +88,11 @@ export class Stores {
   }
 
   /** Records the disk usage from a heartbeat. A store that does not measure it sends 0. */
-  reportDisk(id: bigint, { available, capacity, isBusy = false, isFull = false }: DiskUsage): void {
+  reportDisk(id: bigint, usage: DiskUsage): void {
+    const { available, capacity, isBusy = false, isFull = false } = usage;
+    const { catchingUpMs = 0n, hasFailedTask = false } = usage;
     if (capacity > 0n && this.#byId.has(id))
-      this.#disks.set(id, { capacity, available, isBusy, isFull });
+      this.#disks.set(id, { capacity, available, isBusy, isFull, catchingUpMs, hasFailedTask });
   }
 
   diskOf(id: bigint): DiskUsage | null {

@@ -238,6 +238,8 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
   );
   const isDiskFull = () => diskSpace.isFull();
   const { cluster, placement } = openedPd;
+  let hasCaughtUp = false;
+  const startedMs = env.clock.monotonic();
   let others: ReplicationDeps | null = null;
   if (cluster !== null) {
     const logs = await openRocksEngine(env, {
@@ -249,8 +251,12 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
     engines.push(logs);
     closers.add("Raft log engine", () => logs.close());
     const connect = (id: number) => connectStore(cluster, id, identity);
-    const beat: typeof cluster.beat = (id, _disk, ...health) =>
-      cluster.beat(id, usageOf(diskSpace, store), ...health);
+    const beat: typeof cluster.beat = (id, _disk, ...health) => {
+      const usage = usageOf(diskSpace, store);
+      const catchingUpMs = BigInt(hasCaughtUp ? 0 : Math.round(env.clock.monotonic() - startedMs));
+      const report = usage && { ...usage, catchingUpMs, hasFailedTask: life.loopFailed };
+      return cluster.beat(id, report, ...health);
+    };
     others = { placement: { ...cluster, beat }, logs, connect };
   }
   const parts = {
@@ -297,7 +303,6 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
       fenceOlderReleases(env, { path, version, hasFeatures }, until),
     );
   }
-  let hasCaughtUp = false;
   background.start("catching up", async (until) => {
     await store.untilCaughtUp(until);
     hasCaughtUp = true;

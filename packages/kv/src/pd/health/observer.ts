@@ -120,6 +120,8 @@ function storeState(
     isLeaving: stores.isLeaving(id),
     isSlow: isSlowScore(stores.slowScoreOf(store.id)),
     isOverloaded: disk?.isBusy ?? false,
+    catchingUpMs: Number(disk?.catchingUpMs ?? 0n),
+    hasFailedTask: disk?.hasFailedTask ?? false,
     isCutFromPd: stores
       .witnessesOfCut(store.id)
       .some((witness) => scheduler.silenceMs(Number(witness)) < silentMs),

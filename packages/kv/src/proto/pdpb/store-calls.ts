@@ -72,6 +72,9 @@ const storeStats = {
   isFull: bool(1000),
   /** A Sampan extension: the other stores that have told this one that they cannot reach PD. */
   cutFromPd: repeated(uint64(1010)),
+  /** Sampan extensions: why the store is not ready. */
+  catchingUpMs: uint64(1020),
+  hasFailedTask: bool(1021),
 };
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);
