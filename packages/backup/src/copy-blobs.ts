@@ -47,6 +47,7 @@ export async function copyBlobs(
   const repaired: string[] = [];
   const lost = new Map<string, string>();
   const denied = new Set<string>();
+  let lastCopied: string | null = null;
   const turns = new Semaphore(Number.POSITIVE_INFINITY, { perKeyMax: 1 });
   const batches = await batchesOf(destination);
   const weights = new Semaphore(weightInFlightMax);
@@ -114,6 +115,7 @@ export async function copyBlobs(
     lost.delete(digest);
     denied.delete(digest);
     if (damaged.delete(damagePath(digest))) repaired.push(damagePath(digest));
+    lastCopied = digest;
     counts.copiedBlobs += 1;
     counts.copiedBytes += bytes;
   }
@@ -167,6 +169,9 @@ export async function copyBlobs(
 
   const singles = session.readSmallBlobs === undefined ? blobs : afterBatches(blobs, copyBatch);
   await forEachBlob(singles, copyInTurn, signal);
+  // A policy that allows writing blobs but not reading them shows in any new copy.
+  if (lastCopied !== null && (await destination.readableSize?.(blobPath(lastCopied))) === "denied")
+    noteDenied(lastCopied);
   await destination.sync();
   for (const path of repaired) await destination.remove(path);
   return { lost, denied };

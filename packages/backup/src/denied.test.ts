@@ -57,3 +57,10 @@ test("an unreadable backup stops no new one, and keeps its blobs", async () => {
   archived.clear();
   assert.deepEqual((await restore(destination, { id })).blobs, ["one", "two"]);
 });
+
+test("a first backup is not good if its new blobs cannot be read back", async () => {
+  const inner = createMemoryDestination();
+  const readableSize = async (path: string) => (await inner.size(path)) && ("denied" as const);
+  const created = await backUp(createMemorySource({ blobs: ["one"] }), { ...inner, readableSize });
+  assert.match(created.obstacle ?? "", /refuses to read/);
+});

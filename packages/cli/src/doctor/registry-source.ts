@@ -42,15 +42,10 @@ async function examine(server: ServerClient): Promise<DoctorReport> {
   if (outage?.isPartial === false) stop.abort();
   const own = await requested;
   if (outage?.isPartial === false && !own.ok) {
-    const { finding } = outage;
+    const findings = [outage.finding, ...failing];
+    const checks = [...new Set(findings.map(({ check }) => check))];
     const skipped = ["everything else, until this is fixed."];
-    return {
-      status: "error",
-      findings: [finding, ...failing],
-      mutes: [],
-      checks: [finding.check],
-      skipped,
-    };
+    return { status: "error", findings, mutes: [], checks, skipped };
   }
 
   const mutes = own.ok ? own.value.mutes : [];

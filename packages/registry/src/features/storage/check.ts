@@ -137,5 +137,6 @@ async function checkRecord(deps: StoreCheckDeps, record: StoredRecord): Promise<
   const fault = await verifyStored(deps, record, "digest");
   if (fault === null) return null;
   const uses = await withSnapshot(deps.store, (it) => describeUses(it, record, namedImagesMax));
-  return { kind, digest, damage: fault.damage, detail: `${fault.detail}; ${uses}` };
+  const advice = fault.isDenied ? "; restore access to it, since a push would skip it" : "";
+  return { kind, digest, damage: fault.damage, detail: `${fault.detail}${advice}; ${uses}` };
 }
