@@ -106,7 +106,7 @@ export async function copyBlobs(
 
   function noteDenied(digest: string): void {
     if (denied.add(digest).size <= missingBlobsMax) return;
-    const problem = `${destination.name} refuses to read more than ${missingBlobsMax} blobs, such as ${digest}`;
+    const problem = `${destination.name} refuses to read over ${missingBlobsMax} blobs, such as ${digest}`;
     throw new IoError("refused", `${problem}; check their permissions, key and storage class`);
   }
 

@@ -6,8 +6,7 @@ import {
   type VerifyResult,
   verifyBackup,
 } from "@sampan/backup";
-import { createMasterKeys, masterIdIn } from "@sampan/registry/restore";
-import { readMasterKeys } from "@sampan/server/config/backup";
+import { masterIdIn, readMasterKeyIds } from "@sampan/server/restore/master-key-ids";
 import type { Work } from "./with-destination.ts";
 
 export async function verifyWithKey(
@@ -34,13 +33,9 @@ export async function verifyWithKey(
     );
     return { ...result, backup };
   }
-  const lines = await readMasterKeys(keyFile);
-  const keys = lines.ok ? await createMasterKeys(async () => lines.value).list() : [];
-  const lack = describeMissingKey(
-    backup,
-    keys.map(({ id }) => id),
-  );
+  const ids = await readMasterKeyIds(keyFile);
+  const lack = describeMissingKey(backup, ids.ok ? ids.value : []);
   if (lack === null) return { ...result, backup };
-  const problems = [lines.ok ? lack : `${lack}: ${lines.error}`, ...result.problems];
+  const problems = [ids.ok ? lack : `${lack}: ${ids.error}`, ...result.problems];
   return { ...result, backup, problems, problemCount: result.problemCount + 1 };
 }

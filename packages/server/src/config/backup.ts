@@ -17,7 +17,6 @@ export {
   backupLocation,
   formatBackupLocation,
 } from "./backup-settings.ts";
-export { readMasterKeys } from "./master-key-file.ts";
 
 /** The settings for a backup location in S3. */
 export const backupS3SettingNames = Object.keys(backupS3Settings) as readonly SettingName[];

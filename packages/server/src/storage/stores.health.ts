@@ -42,7 +42,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
     name: "blob-store-unreachable",
     severity: "error",
     description:
-      "The bucket cannot be listed and read within 3 s, or the blob directory is missing, unmounted or read-only.",
+      "The bucket cannot be read within 3 s, or the blob directory is missing, unmounted or read-only.",
     remedy: "Restore access to the bucket, or mount the directory.",
     explainsFailures: true,
     isLocal: true,

@@ -10,7 +10,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 
 const version = 1;
-/** One lifecycle rule can archive millions of objects. The scrub counts them, and the store check lists them. */
+/** One lifecycle rule can archive millions of objects. The store check lists them all. */
 const sampleMax = 16;
 
 const deniedKey = (): Key => bytes(featurePrefix("storage", 2));
