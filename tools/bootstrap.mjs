@@ -2,9 +2,17 @@
 // before anything is installed, so it depends only on Node. It skips the install if a hash of the lock
 // file is unchanged, and `tsc -b` builds only what has changed.
 
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
@@ -16,6 +24,7 @@ import { stagePackage } from "./package/stage.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = (name) => join(root, "node_modules", ".bin", name);
+const lockWaitMsMax = 30 * 60_000;
 
 const commands = {
   start: (args) => node(["packages/cli/bin/sampan.cjs", "up", ...args]),
@@ -47,6 +56,9 @@ if (name !== "prepare" && !Object.hasOwn(commands, name)) {
 requireNode();
 const runtime = readRuntime();
 let nodePath = process.execPath;
+const parent = process.ppid;
+/** The descriptor of the clone's lock, while this process holds it. */
+let lock = null;
 // A server that a test or a benchmark starts must not download the public advisory feed.
 if (name !== "start") process.env["SAMPAN_ADVISORY_FEED"] = "off";
 process.chdir(root);
@@ -61,14 +73,17 @@ if (name === "prepare") {
   // tools/suites builds once for all of its suites.
   if (name === "build" || process.env.SAMPAN_BUILT_CLONE !== root) {
     await requireSystem();
-    await install();
-    await build();
+    await withCloneLocked(async () => {
+      await install();
+      await build();
+    });
   }
   // Each suite of a soak run selects its runtime itself.
   if (runtime === "release" && name !== "soak") await useReleaseRuntime();
   // Servers warn of SAMPAN_ variables that are not settings.
   delete process.env.SAMPAN_BUILT_CLONE;
   if (name !== "soak") delete process.env.SAMPAN_RUNTIME;
+  if (hasNpmExited()) fail("npm has exited, so the command was not started");
   process.exitCode = await commands[name](args);
 }
 
@@ -149,11 +164,29 @@ async function requireSystem() {
   if (still.length > 0) fail(`still missing after the install: ${still.join(" and ")}`);
 }
 
+/**
+ * The install of a killed `npm start` goes on, and a second one beside it would damage both. Child processes
+ * inherit the lock, so it lasts until the last of them ends. A system without flock has no lock.
+ */
+async function withCloneLocked(work) {
+  lock = openSync(root, "r");
+  const stdio = ["ignore", "ignore", "ignore", lock];
+  if (spawnSync("flock", ["-n", "3"], { stdio }).status === 1) {
+    say("waiting for an earlier install or build in this clone to end");
+    const { error } = spawnSync("flock", ["3"], { stdio, timeout: lockWaitMsMax });
+    if (error) fail("the earlier install or build has not ended; stop it, and try again");
+  }
+  await work();
+  closeSync(lock);
+  lock = null;
+}
+
 async function install() {
   const stampFile = join(root, "node_modules", ".sampan-stamp");
   const stamp = lockStamp();
   if (existsSync(stampFile) && readFileSync(stampFile, "utf8") === stamp) return;
   say("installing packages (once, until the lock file changes)");
+  rmSync(stampFile, { force: true });
   const npm = process.env.npm_execpath;
   // The npm that started this script passes its own flags on through the environment.
   const local = [`--prefix=${root}`, "--global=false", "--dry-run=false", "--include=dev"];
@@ -201,7 +234,8 @@ async function quiet(
   args,
   { env = process.env, allowFailure = false, showWarnings = false, hint = "" } = {},
 ) {
-  const child = spawn(command, args, { cwd: root, env, stdio: ["ignore", "pipe", "pipe"] });
+  const stdio = ["ignore", "pipe", "pipe", lock ?? "ignore"];
+  const child = spawn(command, args, { cwd: root, env, stdio });
   let said = "";
   child.stdout.on("data", (chunk) => (said += chunk));
   if (showWarnings) child.stderr.pipe(process.stderr);
@@ -232,14 +266,16 @@ function node(args) {
 
 /** Stops the child when npm exits, because npm's shell does not forward the signal that ends it. */
 function stopWithNpm(child) {
-  if (process.env.npm_lifecycle_event === undefined) return;
-  const parent = process.ppid;
   const watch = setInterval(() => {
-    if (process.ppid === parent) return;
+    if (!hasNpmExited()) return;
     clearInterval(watch);
     child.kill("SIGTERM");
   }, 250);
   watch.unref();
+}
+
+function hasNpmExited() {
+  return process.env.npm_lifecycle_event !== undefined && process.ppid !== parent;
 }
 
 function signalNumber(signal) {

@@ -1,0 +1,52 @@
+// Runs the bootstrap script in a clone whose build steps are empty, and whose npm waits for the test.
+
+import { deepEqual, match } from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+
+const skip = spawnSync("flock", ["--version"]).error && "flock is not installed";
+const emptyFiles = [
+  ...["package-lock.json", "node_modules/.bin/tsc", "tools/bundle/main.mjs"],
+  ...["rocksdb", "env", "p2p", "portal"].map((name) => `packages/${name}/build.mjs`),
+];
+
+test("a build waits for the install that a killed one has left running", {
+  skip,
+}, async (context) => {
+  const root = await mkdtemp(join(tmpdir(), "sampan-"));
+  context.after(() => rm(root, { recursive: true }));
+  const files = {
+    ...Object.fromEntries(emptyFiles.map((name) => [name, ""])),
+    "tools/bootstrap.mjs": await readFile(new URL("../bootstrap.mjs", import.meta.url)),
+    "tools/package/stage.mjs": "export let stagePackage;",
+    "packages/rocksdb/toolchain.mjs":
+      "export let findPackageManager, installAdvice, findToolchain = () => ({ missing: [] });",
+    "npm.js": 'import("node:net").then((net) => net.connect("s").resume());',
+  };
+  for (const [name, text] of Object.entries(files)) {
+    await mkdir(dirname(join(root, name)), { recursive: true });
+    await writeFile(join(root, name), text);
+  }
+  const installs = createServer();
+  await once(installs.listen(join(root, "s")), "listening");
+  context.after(() => installs.close());
+  const env = { ...process.env, npm_execpath: join(root, "npm.js"), SAMPAN_RUNTIME: "local" };
+  const build = () =>
+    spawn(process.execPath, [join(root, "tools/bootstrap.mjs"), "build"], { env });
+
+  const first = build();
+  const [orphan] = await once(installs, "connection");
+  first.kill("SIGKILL");
+  await once(first, "exit");
+  installs.on("connection", (install) => install.end());
+  const second = build();
+  const [said] = await once(second.stderr, "data");
+  orphan.end();
+  deepEqual(await once(second, "exit"), [0, null]);
+  match(String(said), /^sampan: waiting for an earlier install/);
+});
