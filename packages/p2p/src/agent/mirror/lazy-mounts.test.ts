@@ -73,6 +73,26 @@ test("a mount's read waits for a new login, also across a restart of the agent",
     for (const login of ["own", "borrowed"]) equal((await read(restarted, url)).status, 503, login);
   }));
 
+test("a lent login serves only an existing mount, and only while the registry accepts it", () =>
+  play(async (cluster, clock) => {
+    const { agent, url } = await mountAndRotate(cluster, clock);
+    const lend = async (authorization: string) =>
+      (await get(`${blobUrl}&lend`, { ...connectTo(agent.agent), headers: { authorization } }))
+        .status;
+    equal(await lend("wrong"), 401);
+    equal((await check(agent, url, "old")).status, 401);
+    equal(await lend("new"), 204);
+    equal((await check(agent, url, "old")).status, 206);
+    deepEqual((await read(agent, url)).body, file);
+    equal((await check(agent, blobUrl, "old")).status, 401);
+    equal((await check(agent, url, "another")).status, 401);
+
+    cluster.source.close("library/app", "old");
+    await clock.sleep(70_000);
+    equal((await check(agent, url, "old")).status, 401);
+    equal((await check(agent, url, "old")).status, 206);
+  }));
+
 test("a shared base may be reconnected in another repository, but not in another registry", () =>
   play(async (cluster, clock) => {
     const { agent, url } = await mountAndRotate(cluster, clock);

@@ -3,13 +3,14 @@
 // A mount gets a URL with a grant for its one layer. If the registry later refuses a read at that URL, the
 // response is a 503, which the snapshotter retries. Its checks still get the refusal, so `agent watch-layers`
 // reconnects the layer with a new login. The waiting read keeps its old headers, and borrows that login.
+// If the snapshotter cannot take a new login, the watcher lends it to the agent, and checks borrow it too.
 // The snapshotter's errors quote the URL, so a grant is valid only with the login that it was given to.
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
-import { isDenial } from "../../source/refusals.ts";
+import { isDenial, isOutage } from "../../source/refusals.ts";
 import { isLoopbackName } from "../../source/registry-location.ts";
 import type { Refusal } from "../../source/source.ts";
 import type { BlobRequest } from "../../wire/messages.ts";
@@ -45,6 +46,8 @@ export class LazyMounts {
   readonly #key: string;
   /** For each layer, the last mount or check that its registry allowed. */
   readonly #allowed = new BoundedCache<string, BlobRequest>({ max: loginsMax });
+  /** For each layer, the login that the watcher has lent, until its registry refuses it. */
+  readonly #lent = new BoundedCache<string, BlobRequest>({ max: loginsMax });
   /** The layers that the snapshotter has recently asked for with a grant. */
   readonly #served: BoundedCache<string, true>;
   readonly #refused: BoundedCache<string, true>;
@@ -70,6 +73,8 @@ export class LazyMounts {
     if (request.url?.endsWith("&mounted") && isFromThisMachine(request))
       // `agent watch-layers` fetches a layer in full unless its reads come here.
       incoming.response.writeHead(this.#served.has(layerKey(wanted)) ? 204 : 410).end();
+    else if (request.url?.endsWith("&lend") && isFromThisMachine(request))
+      await this.#lend(incoming, wanted);
     else if (hasGrant && !isCheck) await this.#read(incoming, wanted);
     else if (hasGrant) await this.#check(incoming, wanted);
     else if (isCheck && isSnapshotter(request, wanted)) await this.#mount(incoming, wanted);
@@ -89,12 +94,20 @@ export class LazyMounts {
     incoming.response.writeHead(300, { location, "content-length": 0 }).end();
   }
 
-  async #check(incoming: MirrorRequest, wanted: BlobRequest): Promise<void> {
-    // After a challenge, the snapshotter would use this URL with another login. Without one, it reconnects.
-    const checking = {
-      ...incoming,
-      present: (refusal: Refusal) => ({ ...refusal, challenge: null }),
+  async #lend(incoming: MirrorRequest, wanted: BlobRequest): Promise<void> {
+    if (!(await this.#authorize(incoming, wanted))) return;
+    this.#lent.set(layerKey(wanted), wanted);
+    incoming.response.writeHead(204).end();
+  }
+
+  async #check(incoming: MirrorRequest, own: BlobRequest): Promise<void> {
+    const wanted = this.#lent.get(layerKey(own)) ?? own;
+    const present = (refusal: Refusal): Refusal => {
+      if (wanted !== own && !isOutage(refusal)) this.#lent.delete(layerKey(own));
+      // After a challenge, the snapshotter would use this URL with another login. Without one, it reconnects.
+      return { ...refusal, challenge: null };
     };
+    const checking = { ...incoming, present };
     if (await this.#authorize(checking, wanted))
       await sendBlob(this.#env, this.#deps, checking, [wanted]);
   }

@@ -6,7 +6,7 @@ import { type Env, IoError } from "@sampan/env";
 import { isLoopback } from "@sampan/env/parse";
 import { manifestMediaTypes } from "@sampan/oci/model";
 import { createHttpClient } from "@sampan/oci/remote";
-import { type Login, repositoryOf } from "./lazy-node.ts";
+import { type Login, repositoryOf, type Snapshot } from "./lazy-node.ts";
 
 export interface AgentRequest {
   /** `REGISTRY/REPOSITORY` */
@@ -90,4 +90,24 @@ export async function findPullOutlook(
   if (status === 200) return "served";
   if (status >= 500 || status === 429) return "outage";
   return isDenial(status) && logins.length === 0 ? "needs-login" : "refused";
+}
+
+/**
+ * Makes the agent use a login for a layer that is already mounted. A FUSE manager gives no new login to the
+ * layers that it mounted before the snapshotter's last start. Returns false if the login is not accepted.
+ */
+export async function lendLogin(
+  ask: AskAgent,
+  { digest }: Snapshot,
+  image: string,
+  login: Login,
+): Promise<boolean> {
+  if (digest === undefined) return false;
+  const request = { repository: repositoryOf(image), path: `blobs/${digest}`, query: "lend" };
+  try {
+    return (await ask({ ...request, logins: async () => [login] })) === 204;
+  } catch (error) {
+    if (!(error instanceof IoError)) throw error;
+    return false;
+  }
 }

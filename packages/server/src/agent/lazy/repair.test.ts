@@ -14,6 +14,8 @@ interface Case {
   /** The passwords in the pod's secrets, or null if the Kubernetes API is down. */
   readonly secrets?: readonly string[] | null;
   readonly isPulled?: boolean;
+  /** The layers were mounted before a restart of a snapshotter with a FUSE manager. */
+  readonly ignoresLogins?: boolean;
   readonly pod?: null;
   readonly container?: Partial<Container>;
   /** The agent's response for a manifest, or null if the agent is down. */
@@ -43,7 +45,9 @@ async function repair(given: Case, requests: string[] = []): Promise<string[]> {
     ["top", app],
   ]);
   const passwords = new Map<string, string>();
-  const access = () => [...sources.values()].map((name) => passwords.get(name) ?? name);
+  const lent = new Map<string, string>();
+  const access = () =>
+    [...sources].map(([layer, name]) => lent.get(`blobs/${layer}`) ?? passwords.get(name) ?? name);
   const parents = { base: "", top: "base", "k8s.io/1/c": "top", "k8s.io/2/plain": "" };
   const node: LazyNode = {
     snapshots: async () =>
@@ -51,6 +55,7 @@ async function repair(given: Case, requests: string[] = []): Promise<string[]> {
         name,
         parent,
         source: sources.get(name) ?? null,
+        digest: name,
       })),
     images: async () => [
       { names: [app], chainId: "top", isPulled },
@@ -69,7 +74,7 @@ async function repair(given: Case, requests: string[] = []): Promise<string[]> {
     setSource: async ({ name }, image) => void sources.set(name, image),
     async setLogin(image, { password }) {
       deepEqual(passwords.get(image) ?? password, password, "another layer may use this login");
-      passwords.set(image, password);
+      if (!given.ignoresLogins) passwords.set(image, password);
     },
     async stop() {
       state = "stopped";
@@ -80,10 +85,14 @@ async function repair(given: Case, requests: string[] = []): Promise<string[]> {
       void done.push(names.includes(app) ? "remove app" : "remove another image"),
   };
   const deps: RepairDeps = {
-    async askAgent({ path }) {
+    async askAgent({ logins, path, query }) {
       requests.push(path);
       if (status === null) throw new IoError("unreachable", "connection refused");
-      return status;
+      if (query !== "lend") return status;
+      const [login] = await logins();
+      if (login === undefined || login.password !== works) return 401;
+      lent.set(path, login.password);
+      return 204;
     },
     node,
     log: { info() {}, warn() {} },
@@ -105,6 +114,10 @@ const cases: Record<string, readonly [Case, readonly string[]]> = {
   "the base of a deleted image is read under another name": [
     { state: "running", works: app },
     [app, app],
+  ],
+  "the agent gets a rotated secret that the snapshotter cannot take": [
+    { state: "running", works: "new", secrets: ["bad", "new"], ignoresLogins: true },
+    ["new", "new"],
   ],
   "every layer gets a rotated secret": [
     { state: "running", works: "new", secrets: ["bad", "new"] },

@@ -9,7 +9,7 @@
 
 import { createHmac, randomBytes } from "node:crypto";
 import { IoError, type Log } from "@sampan/env";
-import { type AskAgent, findPullOutlook, type PullOutlook } from "./agent-requests.ts";
+import { type AskAgent, findPullOutlook, lendLogin, type PullOutlook } from "./agent-requests.ts";
 import { describeFault, findLayerFaults, type LayerFault } from "./faults.ts";
 import type {
   Availability,
@@ -146,7 +146,7 @@ async function repairLayer(
   const users = await listContainers();
   const secrets = await sourcesFromSecrets(deps, users);
   const names = images.flatMap((image) => image.names).filter(namesRepository);
-  const availability = await trySources(node, layer, [
+  const availability = await trySources(deps, layer, [
     ...secrets.sources,
     ...names.filter((name) => name !== layer.source).map((name) => ({ name })),
   ]);
@@ -224,7 +224,7 @@ async function removeImages({ node, log }: RepairDeps, images: readonly Image[])
 
 /** Leaves the layer with the first source that works, or else with the one that it had. */
 async function trySources(
-  node: LazyNode,
+  { askAgent, node }: RepairDeps,
   layer: Snapshot,
   sources: readonly Source[],
 ): Promise<Availability> {
@@ -235,6 +235,8 @@ async function trySources(
       if (login !== undefined) await node.setLogin(name, login);
       await node.setSource(layer, name);
       availability = await node.check(layer);
+      if (availability === "broken" && login && (await lendLogin(askAgent, layer, name, login)))
+        availability = await node.check(layer);
       if (availability === "available") return availability;
       if (availability === "silent" && ++silences === silencesMax) break;
     }
