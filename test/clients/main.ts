@@ -6,6 +6,7 @@ import { chart } from "./chart/chart.ts";
 import type { Client, Need } from "./client.ts";
 import { install, searchPath } from "./install.ts";
 import { kvClients } from "./kv/kv.ts";
+import { lazyManager } from "./lazy/fuse-manager.ts";
 import { lazyPodman } from "./lazy/podman.ts";
 import { lazyStargz } from "./lazy/stargz.ts";
 import { lazyTrees } from "./lazy/trees.ts";
@@ -62,7 +63,7 @@ const parts: Readonly<Record<string, readonly Client[]>> = {
   ],
   swarm: [
     ...[agent, agentOutage, dockerEngine, dfget, huggingFace, preheat, preheatPull, ...upgrades],
-    ...[lazyStargz, lazyTrees, lazyPodman],
+    ...[lazyStargz, lazyManager, lazyTrees, lazyPodman],
   ],
   // Chromium aborts its requests when an interface changes, so it must not follow a container.
   features: [

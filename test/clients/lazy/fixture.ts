@@ -5,7 +5,9 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buildImage, buildLayer, seededRandom, writeLayout } from "@sampan/oci/testing";
+import { waitFor } from "../../harness/wait.ts";
 import type { Bench } from "../client.ts";
+import { credentials, pushWithSkopeo } from "../registry/containers-tools.ts";
 import type { Layout } from "../registry/images.ts";
 import { type Relay, startRelay } from "../relay.ts";
 import {
@@ -52,6 +54,28 @@ export async function writeFileImage(
   const sums = files.map(({ bytes }) => createHash("sha256").update(bytes).digest("hex"));
   const sumOf = (index: number) => `${sums[index]}  /data/${index}\n`;
   return { path, tag: "v1", digest: image.manifest.digest, sumOf };
+}
+
+export interface Pushed extends FileImage {
+  /** The name of the eStargz copy. */
+  readonly lazy: string;
+}
+
+/** The repository's project must convert its images. */
+export async function pushConverted(
+  bench: Bench,
+  swarm: CountedSwarm,
+  repository: string,
+  seed: number,
+): Promise<Pushed> {
+  const { host } = bench.registry;
+  const image = await writeFileImage(bench.folder, seed);
+  await pushWithSkopeo(bench, image, { image: `${host}/${repository}:1` });
+  const headers = { authorization: `Basic ${btoa(credentials(bench))}`, accept: "*/*" };
+  const url = `http://${host}/v2/${repository}/manifests/1-esgz`;
+  const isConverted = async () => (await fetch(url, { method: "HEAD", headers })).ok;
+  await waitFor(`the copy of ${repository}`, isConverted, { pollMs: 500 });
+  return { ...image, lazy: `${swarm.registry.address}/${repository}:1-esgz` };
 }
 
 /** The bytes that the registry sent, that the agent received, and that the agent sent to the runtime. */

@@ -21,7 +21,9 @@ import { sampan } from "../swarm/cluster.ts";
 const daemonName = "containerd-stargz-grpc";
 
 /** STARGZ_BIN is the daemon's path or its folder. ctr-remote must be beside the daemon. */
-export function stargzProgram(name: typeof daemonName | "ctr-remote"): string {
+export function stargzProgram(
+  name: typeof daemonName | "ctr-remote" | "stargz-fuse-manager",
+): string {
   const given = process.env["STARGZ_BIN"];
   if (!given) return `$STARGZ_BIN/${name}`;
   return resolve(basename(given) === daemonName ? dirname(given) : given, name);
@@ -49,6 +51,8 @@ export interface StargzOptions {
    */
   readonly route: { readonly mirror: string } | "direct" | "none";
   readonly backgroundFetch: boolean;
+  /** More tables for the snapshotter's configuration. */
+  readonly settings?: string;
   /** The file of a network namespace, such as `/run/netns/NAME` or `/proc/PID/ns/net`. */
   readonly network?: string;
 }
@@ -72,7 +76,12 @@ export interface StargzNode {
   /** Throws if the snapshotter did not mount every layer, as containerd then downloads it silently. */
   pull(image: string, options?: PullOptions): Promise<void>;
   /** Starts a container with `ctr run`, whose output is the container's. */
-  run(image: string, command: readonly string[], snapshotter?: Snapshotter): Container;
+  run(
+    image: string,
+    command: readonly string[],
+    snapshotter?: Snapshotter,
+    flags?: readonly string[],
+  ): Container;
   /** Starts ctr in the containerd namespace that CRI uses. */
   ctr(...args: string[]): Child;
   /** Runs a command that sees the node's mounts. */
@@ -80,7 +89,7 @@ export interface StargzNode {
   /** Runs `sampan agent COMMAND stargz` for this node. */
   agent(command: "setup" | "doctor", ...args: string[]): Promise<string>;
   /** Starts `sampan agent watch-layers` for this node. */
-  watch(): Child;
+  watch(...args: string[]): Child;
   /** Returns the number of layers that the snapshotter has mounted, and has failed to mount. */
   mounts(): { readonly lazy: number; readonly failed: number };
   /** Removes the containers, stops the daemons and deletes the folder. */
@@ -159,7 +168,7 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
     ctr,
     enter: (...command) => run("nsenter", [...inside, ...command]),
     agent: (command, ...args) => sampan(["agent", command, "stargz", ...files, ...args]),
-    watch: () => launch("nsenter", [...inside, ...watcherCommand(), ...files]),
+    watch: (...args) => launch("nsenter", [...inside, ...watcherCommand(), ...files, ...args]),
     mounts: () => ({ lazy: count(true), failed: count(false) }),
     async pull(image, { login, snapshotter: name = "stargz" } = {}) {
       const args = ["--hosts-dir", at("hosts"), ...(login ? ["--user", login] : []), image];
@@ -174,7 +183,7 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
         ?.at(-1);
       throw new Error(`${image} was not pulled lazily: ${cause}`);
     },
-    run(image, command, name = "stargz") {
+    run(image, command, name = "stargz", flags = []) {
       if (stopping !== null) throw new Error("the node has stopped");
       const id = `lazy-${randomBytes(6).toString("hex")}`;
       const child = ctr(
@@ -184,6 +193,7 @@ export async function startStargzNode(options: StargzOptions): Promise<StargzNod
         name,
         "--cgroup",
         "",
+        ...flags,
         image,
         id,
         ...command,
@@ -291,12 +301,16 @@ ${route === "direct" ? plugin : ""}`;
 }
 
 /** Verification is on by default. */
-function snapshotterConfiguration({ backgroundFetch, registry }: StargzOptions): string {
+function snapshotterConfiguration({
+  backgroundFetch,
+  registry,
+  settings = "",
+}: StargzOptions): string {
   return `no_background_fetch = ${!backgroundFetch}
 
 # The registry has no TLS.
 [[resolver.host."${registry}".mirrors]]
 host = "${registry}"
 insecure = true
-`;
+${settings}`;
 }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "../../harness/wait.ts";
 import type { Bench, Check, Client } from "../client.ts";
-import { containersNeeds, credentials, pushWithSkopeo } from "../registry/containers-tools.ts";
+import { containersNeeds } from "../registry/containers-tools.ts";
 import { type CriAuth, connectImageService } from "../registry/cri-service.ts";
 import { end, sampan } from "../swarm/cluster.ts";
 import {
@@ -18,8 +18,9 @@ import {
   fileBytes,
   fileCount,
   imageBytes,
+  type Pushed,
+  pushConverted,
   startCountedSwarm,
-  writeFileImage,
 } from "./fixture.ts";
 import { type Container, type StargzNode, stargzNeeds, startStargzNode } from "./stargz-node.ts";
 
@@ -36,11 +37,6 @@ export const lazyStargz: Client = {
 
 /** With its default settings, the snapshotter gives up a read within 2 s, and the kernel asks twice. */
 const outageMs = 5_000;
-
-interface Pushed extends FileImage {
-  /** The name of the eStargz copy. */
-  readonly lazy: string;
-}
 
 async function prepare(bench: Bench): Promise<readonly Check[]> {
   const { host, password, username } = bench.registry;
@@ -60,15 +56,7 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
   const admin = (...args: string[]) =>
     sampan(args, { SAMPAN_URL: `http://${host}`, SAMPAN_PASSWORD: password });
 
-  const push = async (repository: string, seed: number): Promise<Pushed> => {
-    const image = await writeFileImage(bench.folder, seed);
-    await pushWithSkopeo(bench, image, { image: `${host}/${repository}:1` });
-    const headers = { authorization: `Basic ${btoa(credentials(bench))}`, accept: "*/*" };
-    const url = `http://${host}/v2/${repository}/manifests/1-esgz`;
-    const isConverted = async () => (await fetch(url, { method: "HEAD", headers })).ok;
-    await waitFor(`the copy of ${repository}`, isConverted, { pollMs: 500 });
-    return { ...image, lazy: `${registry}/${repository}:1-esgz` };
-  };
+  const push = (repository: string, seed: number) => pushConverted(bench, swarm, repository, seed);
   const pulled: string[] = [];
   const pull = async (socket: string, image: string, login: CriAuth | null = null) => {
     const service = connectImageService(socket);

@@ -226,5 +226,5 @@ const examples = `
 Examples:
   sudo sampan agent setup containerd
   sudo sampan agent setup podman --registry registry.example.com
-  sudo sampan agent setup stargz --registry registry.example.com
+  sudo sampan agent setup stargz --fuse-manager --registry registry.example.com
   sudo sampan agent setup containerd --undo`;

@@ -6,13 +6,16 @@ import { IoError } from "@sampan/env";
 import { CommandFailure } from "../../failure.ts";
 import type { SetupRequest } from "../container-runtime.ts";
 import { readContainerdConfig } from "../containerd/config.ts";
+import type { Table } from "../containerd/toml.ts";
 import { checkRetries, hasFuseManager, loginSocketOf } from "../stargz/config.ts";
 import { criSnapshotter, hasLoadedPlugin, proxyAddress } from "../stargz/containerd.ts";
 import { dropInPath, spareManager } from "../stargz/drop-in.ts";
+import { managerSocketOf } from "../stargz/fuse-manager.ts";
 import {
   checkSnapshotter,
   findSnapshotter,
   kubeletUses,
+  probeSocket,
   readSnapshotterSettings,
   type Snapshotter,
 } from "../stargz/host.ts";
@@ -71,13 +74,7 @@ async function findFaults(request: SetupRequest): Promise<Finding[]> {
   const settings = await readSnapshotterSettings(snapshotter);
   const impatience = checkRetries(settings);
   if (impatience !== null) add(false, impatience, `the file is ${config}`);
-  if (unit !== null && hasFuseManager(settings)) {
-    const dropIn = await readFile(dropInPath(request, unit), "utf8").catch(() => "");
-    if (!dropIn.includes(spareManager)) {
-      const says = `a restart of ${unit} may also stop its FUSE manager, which serves containers' files`;
-      add(null, says, "repeat the setup, then: systemctl daemon-reload");
-    }
-  }
+  found.push(...(await checkManager(request, snapshotter, settings)));
   const logins = loginSocketOf(settings, socket);
   const usesLogins = await kubeletUses(request.root, logins);
   if (!(await isWatched(snapshotter))) {
@@ -101,6 +98,42 @@ async function findFaults(request: SetupRequest): Promise<Finding[]> {
       "does not get the kubelet's logins, so it cannot read private images from the agent",
       remedy,
     );
+  }
+  return found;
+}
+
+async function checkManager(
+  request: SetupRequest,
+  { unit }: Snapshotter,
+  settings: Table,
+): Promise<Finding[]> {
+  if (!hasFuseManager(settings)) {
+    const says = "has no FUSE manager, so running containers lose their files when it restarts";
+    return [
+      { check, good: null, says, next: "drain the node, and repeat the setup with --fuse-manager" },
+    ];
+  }
+  const found: Finding[] = [];
+  const socket = managerSocketOf(settings);
+  if ((await probeSocket(socket)) !== "listening") {
+    const next = `drain the node, then: systemctl restart ${unit ?? defaultUnit}`;
+    found.push({
+      check,
+      good: false,
+      says: `the FUSE manager does not respond at ${socket}`,
+      next,
+    });
+  }
+  if (unit === null) return found;
+  const dropIn = await readFile(dropInPath(request, unit), "utf8").catch(() => "");
+  if (!dropIn.includes(spareManager)) {
+    const says = `a restart of ${unit} may also stop its FUSE manager, which serves containers' files`;
+    found.push({
+      check,
+      good: null,
+      says,
+      next: "repeat the setup, then: systemctl daemon-reload",
+    });
   }
   return found;
 }

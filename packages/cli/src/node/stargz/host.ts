@@ -1,7 +1,9 @@
 // Finds the stargz-snapshotter of this node, and the kubelet that may depend on it.
 
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
+import { createConnection } from "node:net";
 import { isAbsolute, join, resolve } from "node:path";
 import { errorCode, errorMessage } from "@sampan/env";
 import { createSnapshotService } from "@sampan/server/cri";
@@ -98,6 +100,21 @@ export async function checkSnapshotter(
   }
   const device = join(root, "dev/fuse");
   return existsSync(device) ? null : `${device} does not exist; load FUSE with: modprobe fuse`;
+}
+
+/** An `abandoned` socket has outlived its process. */
+export async function probeSocket(
+  path: string,
+): Promise<"listening" | "abandoned" | "unreachable"> {
+  const connection = createConnection(path);
+  try {
+    await once(connection, "connect");
+    return "listening";
+  } catch (error) {
+    return errorCode(error) === "ECONNREFUSED" ? "abandoned" : "unreachable";
+  } finally {
+    connection.destroy();
+  }
 }
 
 /** Quotes a command for a systemd unit. */

@@ -3,7 +3,7 @@
 
 import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
-import { mkdir, readdir, readFile, rm, utimes, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, symlink, utimes, writeFile } from "node:fs/promises";
 import { createServer } from "node:http2";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -15,6 +15,7 @@ import { writeManagedFile } from "../config-files/managed-file.ts";
 import { valueAt } from "../config-files/toml-edit.ts";
 import { parseTable } from "../containerd/toml.ts";
 import { mirrorsOf } from "./config.ts";
+import { superviseManager } from "./fuse-manager.ts";
 import { stargz } from "./setup.ts";
 
 const containerd = "etc/containerd/config.toml";
@@ -191,7 +192,9 @@ test("setup writes nothing if pods could not start afterwards", async (context) 
 test("--fuse-manager enables a lasting manager, and later runs keep it", async (context) => {
   const host = await createHost(context);
   const dropIn = `etc/systemd/system/${unit}.d/50-sampan.conf`;
+  await host.write({ [snapshotter]: `[fuse_manager]\naddress = "${host.root}/m"\n` });
   await host.configure("r.test");
+  match((await host.doctor("stargz")).text, /has no FUSE manager.*\n.*--fuse-manager/);
   const withoutManager = await host.read(dropIn);
   match((await host.setup("--fuse-manager")).text, /cannot find stargz-fuse-manager/);
   await host.write({
@@ -204,10 +207,30 @@ test("--fuse-manager enables a lasting manager, and later runs keep it", async (
   await host.configure("other.test");
   equal(valueAt(await host.settings(snapshotter), ["fuse_manager", "enable"]), true);
   match(await host.read(dropIn), /^KillMode=process$/m);
-  match(await host.read(dropIn), /^ExecStartPre=.*rm -f \\"\$\$0\\"" ".*fuse-manager\.sock"$/m);
+  match(await host.read(dropIn), /^ExecStartPre=.*rm -f \\"\$\$0.*\/m" ".*fusestore\.db"$/m);
+  match((await host.doctor("stargz")).text, /FAIL stargz +the FUSE manager does not respond/);
+  await symlink(host.socket, join(host.root, "m"));
   doesNotMatch((await host.doctor("stargz")).text, /FUSE manager/);
   await host.write({ [dropIn]: withoutManager });
   match((await host.doctor("stargz")).text, /may also stop its FUSE manager/);
+});
+
+test("the snapshotter is restarted only if its manager has crashed", async (context) => {
+  const host = await createHost(context, {
+    "usr/bin/systemctl": '#!/bin/sh\necho "$@" >>"$0.log"',
+  });
+  const supervise = (address: string) =>
+    superviseManager(
+      { root: host.root, environment: {} },
+      { unit },
+      { fuse_manager: { enable: true, address } },
+    );
+  const abandoned = join(host.root, "m");
+  equal(await supervise(host.socket), host.socket);
+  equal(await supervise(abandoned), null);
+  await host.write({ m: "" });
+  await rejects(supervise(abandoned), /has crashed; restarting/);
+  equal(await host.read("usr/bin/systemctl.log"), `try-restart --no-block ${unit}\n`);
 });
 
 test("undo waits until the kubelet and its images do not need the snapshotter", async (context) => {

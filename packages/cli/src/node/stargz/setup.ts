@@ -3,6 +3,7 @@
 
 import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { shellWord } from "@sampan/env/health";
 import { CommandFailure } from "../../failure.ts";
 import { composeFile, type FilePlan } from "../config-files/managed-file.ts";
 import { TomlEditor } from "../config-files/toml-edit.ts";
@@ -29,6 +30,7 @@ import {
   proxyAddress,
 } from "./containerd.ts";
 import { dropInPath, planDropIn } from "./drop-in.ts";
+import { cleanupCommand } from "./fuse-manager.ts";
 import {
   checkSnapshotter,
   findSnapshotter,
@@ -70,7 +72,7 @@ export const stargz: ContainerRuntime = {
         own,
         ...(unit === null
           ? []
-          : [planWatcher(request, snapshotter), planDropIn(request, unit, settings)]),
+          : [planWatcher(request, snapshotter), planDropIn(request, snapshotter, unit, settings)]),
         containerdFile,
       ],
       notes: setupNotes(request, snapshotter, settings),
@@ -225,13 +227,20 @@ function setupNotes({ mirror }: SetupRequest, snapshotter: Snapshotter, settings
     "  systemctl restart containerd",
     ...(hasFuseManager(settings)
       ? [
-          "If the FUSE manager is already running, containers keep their files, and their layers keep",
-          "the host and the login that they were mounted with. Otherwise drain the node first.",
+          "If the FUSE manager is already running, containers keep their files. Otherwise drain the",
+          "node first, if it has containers from lazily pulled images.",
         ]
       : [
           "Containers keep running, but those from lazily pulled images lose their files whenever",
           "the snapshotter restarts. If there are any, drain the node first. See also --fuse-manager.",
         ]),
+    ...(unit === null && hasFuseManager(settings)
+      ? [
+          "",
+          "Start the snapshotter again whenever it exits, and run this before each start:",
+          `  ${cleanupCommand(snapshotter, settings).map(shellWord).join(" ")}`,
+        ]
+      : []),
     ...(logins === null
       ? []
       : [

@@ -3,7 +3,7 @@
 
 import { once } from "node:events";
 import { rm } from "node:fs/promises";
-import { createConnection, createServer, type Server } from "node:net";
+import { createServer, type Server } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -16,10 +16,12 @@ import type { SetupRequest } from "../container-runtime.ts";
 import { containerdSocket } from "../containerd/socket.ts";
 import { argumentsOfRunning, flagIn } from "../running-program.ts";
 import { agentOf, loginSocketOf } from "./config.ts";
+import { superviseManager } from "./fuse-manager.ts";
 import {
   checkSnapshotter,
   findSnapshotter,
   formatUnitCommand,
+  probeSocket,
   readSnapshotterSettings,
   type Snapshotter,
   unitsFolder,
@@ -100,6 +102,7 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
     createUseReports,
     findPodLogins,
     layerFiles,
+    mountMissingLayers,
   } = await import("@sampan/server/lazy-layers");
   const repairLayers = createLayerRepair();
   const reportUse = createUseReports(env);
@@ -111,12 +114,17 @@ async function watch(terminal: Terminal, options: WatchOptions): Promise<void> {
     const settings = await readSnapshotterSettings(snapshotter);
     const askAgent = createAskAgent(env, (registry) => agentOf(settings, registry));
     const node = await connectLazyNode(request, snapshotter);
-    return { log: env.log, files: layerFiles, node, loginsOf, askAgent };
+    return { log: env.log, files: layerFiles, node, loginsOf, askAgent, settings };
   };
   let deps: Awaited<ReturnType<typeof connect>> | null = null;
   const check = async (): Promise<void> => {
     try {
       deps = await connect();
+      // A snapshotter that responds has finished its own mounts.
+      const snapshots = await deps.node.snapshots();
+      const socket = await superviseManager(request, snapshotter, deps.settings);
+      if (socket !== null)
+        await mountMissingLayers(env.log, { socket, root: snapshotter.root }, snapshots);
       await repairLayers(deps);
       await reportUse(deps);
     } catch (error) {
@@ -186,13 +194,7 @@ async function announce(snapshotter: Snapshotter): Promise<Server> {
 }
 
 export async function isWatched(snapshotter: Snapshotter): Promise<boolean> {
-  const connection = createConnection(presenceSocket(snapshotter));
-  const isConnected = await once(connection, "connect").then(
-    () => true,
-    () => false,
-  );
-  connection.destroy();
-  return isConnected;
+  return (await probeSocket(presenceSocket(snapshotter))) === "listening";
 }
 
 export const watcherPath = ({ root }: SetupRequest): string => join(root, unitsFolder, watcherUnit);

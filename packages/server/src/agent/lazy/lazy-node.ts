@@ -14,6 +14,7 @@ export interface Snapshot {
   readonly source: string | null;
   /** The layer's blob, if the kubelet has pulled it. */
   readonly digest?: string | undefined;
+  readonly labels?: ReadonlyMap<string, string>;
 }
 
 /** Returns a layer's chain ID or a container's ID. */
@@ -125,6 +126,7 @@ export function createLazyNode(sockets: LazySockets): LazyNode & MountedLayers {
           parent: info.text(2),
           source: labels.has(lazyLabel) ? source : null,
           digest: labels.get("containerd.io/snapshot/cri.layer-digest"),
+          labels,
         };
       });
     },
