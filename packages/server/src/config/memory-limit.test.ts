@@ -17,6 +17,7 @@ const cases: [string, string, Record<string, string>, number | null][] = [
     7,
   ],
   ["v1 without a limit", v1, { [`${root}/memory/a/b/memory.limit_in_bytes`]: none }, null],
+  ["only a soft limit in v1", v1, { [`${root}/memory/a/b/memory.soft_limit_in_bytes`]: "7" }, null],
   ["a parent in v1", v1, { [`${root}/memory/a/memory.limit_in_bytes`]: "7" }, 7],
   [
     "a hidden parent in v1",

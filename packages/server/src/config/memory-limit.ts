@@ -20,8 +20,9 @@ const versions = [
     membership: /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m,
     mountType: / - cgroup \S+ \S*\bmemory\b/,
     usualMount: "/sys/fs/cgroup/memory",
-    // `memory.stat` also covers the parents that a container cannot see.
-    files: ["memory.limit_in_bytes", "memory.soft_limit_in_bytes", "memory.stat"],
+    // `memory.stat` also covers the parents that a container cannot see. The soft limit is only a
+    // reservation (`docker run --memory-reservation`), which the process may exceed.
+    files: ["memory.limit_in_bytes", "memory.stat"],
   },
 ] as const;
 
