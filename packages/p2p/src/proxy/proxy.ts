@@ -13,6 +13,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { writeChunk } from "@sampan/env/chunk-writer";
+import { DeliveryWatch } from "@sampan/env/delivery-watch";
 import { type HttpClient, openConnection, withAnnouncedWaits } from "@sampan/oci/remote";
 import { redactUrl } from "../files/file-request.ts";
 import type { FileSource } from "../files/file-source.ts";
@@ -119,7 +120,7 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
     const closed = new AbortController();
     tunnels.add(client);
     client.on("error", () => {});
-    client.setTimeout(idleMs, () => client.destroy());
+    client.setTimeout(idleMs).on("timeout", () => closeIfIdle(client));
     client.once("close", () => tunnels.delete(client));
     const answer = (route: Route, status: number, message = ""): void => {
       count(route, status);
@@ -181,7 +182,12 @@ export function createProxy(env: Env, deps: ProxyDeps, options: ProxyOptions): H
     onConnect(request, request.socket, head).catch(dropAfter(request.socket));
   });
   server.maxConnections = connectionsMax;
-  server.timeout = idleMs;
+  const deliveries = new DeliveryWatch(server, idleMs);
+  const closeIfIdle = (socket: Socket): void => {
+    if (deliveries.isDelivering(socket)) socket.setTimeout(idleMs);
+    else socket.destroy();
+  };
+  server.setTimeout(idleMs, closeIfIdle);
   return {
     server,
     close: () => {

@@ -12,6 +12,7 @@ import {
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
 import type { Socket } from "node:net";
 import { type Env, errorMessage } from "@sampan/env";
+import { DeliveryWatch } from "@sampan/env/delivery-watch";
 import { createClientOfSocket, limitConnections } from "./connection-limit.ts";
 import { Connections, type Exchange } from "./connections.ts";
 import { createResolveForwarding } from "./forwarding.ts";
@@ -149,9 +150,12 @@ function equip(env: Env, server: Server, { handler, options }: Equipment): void 
     clientOf,
   };
   limitConnections(env, { server, connections }, limits);
+  const deliveries = new DeliveryWatch(server, options.stallMs);
   server.on("timeout", (socket) => {
     const exchange = connections.current(socket);
-    if (exchange === null || !isWorking(handler, exchange)) socket.destroy();
+    const isAlive =
+      deliveries.isDelivering(socket) || (exchange !== null && isWorking(handler, exchange));
+    if (!isAlive) socket.destroy();
     else socket.setTimeout(options.stallMs); // tidy: the socket's own, which counts from a byte
   });
   server.on("clientError", (error: NodeJS.ErrnoException, socket: Socket) => {

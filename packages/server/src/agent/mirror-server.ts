@@ -2,6 +2,7 @@
 
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
+import { DeliveryWatch } from "@sampan/env/delivery-watch";
 import type { HttpHandler } from "@sampan/p2p/agent";
 import { isLoopbackName } from "@sampan/p2p/source";
 import { headBytesMax, refuseLargeHead, takeOriginForm } from "@sampan/registry/http/target";
@@ -31,11 +32,12 @@ export function createMirrorServer(
     // Without this listener, Node also closes the connection while the client is waiting for the
     // agent. That wait can be long if pieces arrive over slow links.
     response.on("timeout", (socket: Socket) => {
-      if (socket.writableLength > 0) socket.destroy();
+      if (socket.writableLength > 0 && !deliveries.isDelivering(socket)) socket.destroy();
       else socket.setTimeout(stallMs);
     });
     handle(request, response);
   });
+  const deliveries = new DeliveryWatch(server, stallMs);
   server.maxConnections = connectionsMax;
   server.timeout = stallMs;
   return server;
