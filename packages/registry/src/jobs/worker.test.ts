@@ -8,14 +8,15 @@ import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { keyPrefixes } from "../meta/keys.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
-import { persist, value } from "../meta/testing/meta-world.ts";
-import { listExecutions, listTasks, stopExecution } from "./executions.ts";
+import { persist, value, withMeta } from "../meta/testing/meta-world.ts";
+import { listExecutions, listTasks, startExecution, stopExecution } from "./executions.ts";
 import { queueRange } from "./job-keys.ts";
 import { type JobKind, JobPostponed } from "./job-kind.ts";
 import { giveUpMs, lossesMax, takeoverMs } from "./jobs.core.ts";
 import type { Task } from "./records.ts";
 import { logPiecesMax, readLog } from "./runs.ts";
 import { type JobWorld, testVendor, togetherMost, withJobs } from "./testing/job-world.ts";
+import { createJobWorker, runsHereMax } from "./worker.ts";
 
 async function taskOf(world: JobWorld, execution: number): Promise<Task> {
   const found = await world.find(execution);
@@ -307,4 +308,38 @@ test("a postponed task frees its slot, outlives its process and uses no attempt"
     await world.pass(12 * lossesMax);
     const { status, fails, losses } = await taskOf(world, id);
     assert.deepEqual([status, fails, losses, await logOf(world, id)], ["Success", 0, 0, ""]);
+  }));
+
+test("slow tasks that take every slot do not hold up another kind", () =>
+  withMeta({}, async ({ env, calm: store }) => {
+    const started: string[] = [];
+    const kinds = ["SLOW", "OTHER"].map(
+      (name): JobKind => ({
+        name,
+        runsMax: 2 * runsHereMax,
+        triesMax: 1,
+        kept: 100,
+        async run(_context, _parameters, signal) {
+          started.push(name);
+          await env.clock.sleep(3_600_000, signal);
+        },
+      }),
+    );
+    const tasks = kinds.flatMap(({ name, runsMax }) =>
+      Array.from({ length: runsMax }, () => ({ kind: name, parameters: {} })),
+    );
+    const request = {
+      vendor: testVendor,
+      attributes: {},
+      tasks,
+      nowMs: env.clock.now(),
+      actor: null,
+    };
+    value(await startExecution(store, { ...request, trigger: "MANUAL" }));
+    const closing = new AbortController();
+    const running = createJobWorker(env, { store, kinds }, { owner: "a" }).run(closing.signal);
+    await env.clock.sleep(5_000);
+    closing.abort();
+    await running;
+    assert.deepEqual(started, [...Array(runsHereMax).fill("SLOW"), "OTHER"]);
   }));

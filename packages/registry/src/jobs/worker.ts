@@ -47,7 +47,7 @@ export interface WorkerOptions {
 
 const pollMs = 1_000;
 const failedMs = 5_000;
-/** Tasks that this process runs at once. */
+/** Beyond this many tasks, a process starts only kinds that it is not running, so slow kinds block no other. */
 export const runsHereMax = 8;
 /** The shutdown grace period. A job that exceeds it is taken over as if the process had died. */
 const closeMsMax = 8_000;
@@ -230,7 +230,7 @@ class QueueWorker implements JobWorker {
 
   /** Starts one task of the kind. Returns false if none is due or the limits allow no more. */
   async #begin(kind: JobKind, signal: AbortSignal): Promise<boolean> {
-    if (signal.aborted || this.#runs.size >= runsHereMax) return false;
+    if (signal.aborted || (this.#runs.size >= runsHereMax && this.#runsOf(kind) > 0)) return false;
     const { clock } = this.#env;
     const sinceMs = clock.monotonic();
     const by = { owner: this.owner, nowMs: clock.now() };

@@ -12,7 +12,6 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { isPaused, schedulerQueue } from "../../jobs/queues.ts";
 import { findSchedule } from "../../jobs/records.ts";
 import { listLeases } from "../../jobs/runs.ts";
-import { runsHereMax } from "../../jobs/worker.ts";
 import { type CheckDeps, type FindStalls, stuckMs } from "../../meta/health.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { garbageCollection } from "../gc/collect.job.ts";
@@ -68,7 +67,7 @@ export const jobQueueStuck: HealthCheck<Deps & { readonly findStalls: FindStalls
     const running = leases.filter(({ beatMs }) => beatMs > oldMs).map(({ kind }) => kind);
     const waiting = new Map<string, number>();
     for (const { name, isPaused, first } of queues) {
-      const hasRoom = running.length < runsHereMax && !running.includes(name);
+      const hasRoom = !running.includes(name);
       // A postponed job and a schedule come back with the same ID, but with a later time.
       if (first !== null && !isPaused && hasRoom) waiting.set(name, first.dueMs + first.id);
     }
