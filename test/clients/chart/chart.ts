@@ -195,6 +195,7 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     const kept = manifests.filter((it) => it.metadata.annotations?.["helm.sh/resource-policy"]);
     assert.deepEqual(kept.map(({ kind }) => kind).sort(), ["PersistentVolumeClaim", "Secret"]);
     assert.equal(registryOf(manifests).strategy, "Recreate");
+    assert.deepEqual(fixedStorageOf(manifests), { storage: "store=embedded blobs=filesystem" });
   },
   "node-port.yaml": (manifests) => {
     const { variables } = registryOf(manifests);
@@ -229,6 +230,9 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     assert.equal(variables["SAMPAN_STORE"], "postgres://sampan@db:5432/registry?schema=eu");
     assert.ok(variables["SAMPAN_STORE_PASSWORD_FILE"]);
     assert.ok(variables["SAMPAN_STORE_CA"]);
+    assert.deepEqual(fixedStorageOf(manifests), {
+      storage: `store=external blobs=${variables["SAMPAN_BLOBS"]}`,
+    });
     assert.equal(variables["SAMPAN_S3_CACHE_DISK"], "20GiB");
     const mounts = workloadsOf(manifests).flatMap((it) =>
       it.containers.flatMap((of) => of.volumeMounts ?? []),
@@ -277,6 +281,13 @@ const expectations: Readonly<Record<string, (manifests: readonly Manifest[]) => 
     );
   },
 };
+
+/** Returns what the API server will refuse to change. */
+function fixedStorageOf(manifests: readonly Manifest[]) {
+  const guard = manifests.find(({ metadata }) => metadata.name === "sampan-fixed-storage");
+  assert.deepEqual(fieldsNamed("immutable", guard), [true]);
+  return guard?.data;
+}
 
 function registryOf(manifests: readonly Manifest[]) {
   const workload = workloadsOf(manifests).find(
