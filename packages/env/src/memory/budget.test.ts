@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "../simulated/index.ts";
 import {
+  jobPatienceMs,
   MemoryBudget,
   MemorySpentError,
   overdraftsMax,
@@ -98,4 +99,12 @@ test("the heap of a job follows the container, not the share of one worker", () 
   const heapOf = (workers: number) =>
     new MemoryBudget(clock, 42 * 2 ** 20, workers).threadHeapMiB(256);
   assert.deepEqual([1, 4].map(heapOf), [84, 256]);
+});
+
+test("a job starts beside a slow one only if the container has room for both", async () => {
+  const { world, budget } = begin();
+  for (let count = 0; count < 3; count += 1) void budget.take("job", 600);
+  assert.equal(budget.usedBytes, 600);
+  await world.drive(world.env.clock.sleep(10 * jobPatienceMs));
+  assert.equal(budget.usedBytes, 1_200);
 });

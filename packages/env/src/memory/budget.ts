@@ -2,7 +2,7 @@
 //
 // Each use has a queue of its own, and a use that holds nothing is always granted its next request. So
 // no deadlock is possible as long as an operation waits for each use at most once at a time, in the order
-// `job`, `download` or `upload`, `part`. For the same reason, a request that is larger than the whole
+// `job` or `backup`, `download` or `upload`, `part`. For the same reason, a request that is larger than the whole
 // budget runs alone among its use instead of waiting forever.
 
 import type { Clock, Env, Timer } from "../env.ts";
@@ -10,8 +10,8 @@ import { IoError } from "../errors.ts";
 
 const MiB = 1024 * 1024;
 
-/** A `part` is the buffer of an upload to S3 that cannot go to disk. A `job` scans, converts or backs up. */
-export const memoryUses = ["download", "upload", "part", "job"] as const;
+/** A `part` is the buffer of an upload to S3 that cannot go to disk. A `job` scans or converts. */
+export const memoryUses = ["download", "upload", "part", "job", "backup"] as const;
 export type MemoryUse = (typeof memoryUses)[number];
 
 /** The share of the budget that no other use can take. */
@@ -20,6 +20,7 @@ const reservedShares: Record<MemoryUse, number> = {
   upload: 1 / 8,
   part: 0,
   job: 0,
+  backup: 0,
 };
 /** Optional memory is granted only while no more than this share is in use. */
 const optionalShare = 1 / 2;
@@ -28,6 +29,8 @@ const optionalShare = 1 / 2;
  * a healthy queue can stand for minutes. Stalled clients are disconnected much sooner.
  */
 export const standstillMsMax = 15 * 60_000;
+/** After this long behind slow jobs, the next one starts beside them if the container has room. */
+export const jobPatienceMs = 5_000;
 /** The length of each queue. */
 export const waitingMax = 4_096;
 /** The requests of each use that may run beyond the budget. See `takeFor`. */
@@ -40,6 +43,11 @@ export interface MemoryGrant {
   release(): void;
 }
 
+export interface ResizableGrant extends MemoryGrant {
+  /** Follows what the holder uses. Like `charge`, it does not wait. After `release`, it does nothing. */
+  resize(bytes: number): void;
+}
+
 export class MemorySpentError extends IoError {
   constructor() {
     super("unavailable", "the server has no memory left for transfers; try again");
@@ -49,7 +57,7 @@ export class MemorySpentError extends IoError {
 interface Waiter {
   readonly owner: string | null;
   readonly bytes: number;
-  readonly settle: (outcome: MemoryGrant | MemorySpentError) => void;
+  readonly settle: (outcome: ResizableGrant | MemorySpentError) => void;
 }
 
 class Account {
@@ -94,6 +102,7 @@ export class MemoryBudget {
     upload: new Account(),
     part: new Account(),
     job: new Account(),
+    backup: new Account(),
     optional: new Account(),
   };
   #usedBytes = 0;
@@ -113,7 +122,7 @@ export class MemoryBudget {
 
   /**
    * Waits for the memory, first come first served. Some clients do not retry, so this rejects with
-   * `MemorySpentError` only if the queue is full or stands still. A job waits however long it takes.
+   * `MemorySpentError` only if the queue is full or stands still. Jobs and backups wait on.
    */
   take(use: MemoryUse, bytes: number, signal?: AbortSignal): Promise<MemoryGrant> {
     return this.takeFor(null, use, bytes, signal);
@@ -125,7 +134,7 @@ export class MemoryBudget {
     use: MemoryUse,
     bytes: number,
     signal?: AbortSignal,
-  ): Promise<MemoryGrant> {
+  ): Promise<ResizableGrant> {
     signal?.throwIfAborted();
     const account = this.#accounts[use];
     if (account.queue.size === 0 && this.#fits(use, bytes)) return this.#grant(account, bytes);
@@ -152,13 +161,17 @@ export class MemoryBudget {
   }
 
   /** Takes memory that only makes the caller faster. Returns null if the budget has none to spare. */
-  tryTake(bytes: number): MemoryGrant | null {
-    if (this.#usedBytes + bytes > this.bytes * optionalShare) return null;
-    return this.#grant(this.#accounts.optional, bytes);
+  tryTake(bytes: number, shareMax?: number): MemoryGrant | null {
+    return this.canSpare(bytes, shareMax) ? this.#grant(this.#accounts.optional, bytes) : null;
+  }
+
+  /** Returns true if, with `bytes` more, at most `shareMax` of the budget would be in use. */
+  canSpare(bytes: number, shareMax: number = optionalShare): boolean {
+    return this.#usedBytes + bytes <= this.bytes * shareMax;
   }
 
   /** Takes memory at once, even beyond the budget. Another limit must bound the total of such calls. */
-  charge(use: MemoryUse | "optional", bytes: number): MemoryGrant {
+  charge(use: MemoryUse | "optional", bytes: number): ResizableGrant {
     return this.#grant(this.#accounts[use], bytes);
   }
 
@@ -193,7 +206,7 @@ export class MemoryBudget {
     return Math.max(0, this.bytes * reservedShares[use] - this.#accounts[use].bytes);
   }
 
-  #overdraw(owner: string, use: MemoryUse, bytes: number): MemoryGrant {
+  #overdraw(owner: string, use: MemoryUse, bytes: number): ResizableGrant {
     const account = this.#accounts[use];
     account.overdrafts.push(owner);
     return this.#grant(account, bytes, () => {
@@ -206,20 +219,33 @@ export class MemoryBudget {
     });
   }
 
-  #grant(account: Account, bytes: number, onRelease?: () => void): MemoryGrant {
-    account.bytes += bytes;
-    this.#usedBytes += bytes;
+  #grant(account: Account, bytes: number, onRelease?: () => void): ResizableGrant {
+    let heldBytes = 0;
     let isHeld = true;
+    const hold = (wanted: number): void => {
+      account.bytes += wanted - heldBytes;
+      this.#usedBytes += wanted - heldBytes;
+      heldBytes = wanted;
+    };
+    hold(bytes);
     return {
+      resize: (wanted) => {
+        if (!isHeld || wanted === heldBytes) return;
+        hold(wanted);
+        this.#serveAll();
+      },
       release: () => {
         if (!isHeld) return;
         isHeld = false;
-        account.bytes -= bytes;
-        this.#usedBytes -= bytes;
+        hold(0);
         onRelease?.();
-        for (const use of memoryUses) if (this.#accounts[use].queue.size > 0) this.#serve(use);
+        this.#serveAll();
       },
     };
+  }
+
+  #serveAll(): void {
+    for (const use of memoryUses) if (this.#accounts[use].queue.size > 0) this.#serve(use);
   }
 
   /** Grants what fits, and restarts the queue's timer if it has moved. */
@@ -232,11 +258,24 @@ export class MemoryBudget {
       settle(this.#grant(account, bytes));
     }
     if (queue.size < waiting || queue.size === 0) account.stopTimer();
-    if (queue.size === 0 || use === "job") return;
-    account.standstill ??= this.#clock.timer(standstillMsMax, () => {
-      account.standstill = null;
-      for (const { settle } of queue) settle(this.refuse());
-    });
+    if (queue.size === 0 || use === "backup") return;
+    account.standstill ??= this.#clock.timer(
+      use === "job" ? jobPatienceMs : standstillMsMax,
+      () => {
+        account.standstill = null;
+        if (use === "job") this.#passSlowJobs();
+        else for (const { settle } of queue) settle(this.refuse());
+      },
+    );
+  }
+
+  #passSlowJobs(): void {
+    const account = this.#accounts.job;
+    const [next] = account.queue;
+    if (next !== undefined && this.#usedBytes + next.bytes <= this.aloneBytesMax) {
+      next.settle(this.#grant(account, next.bytes));
+    }
+    this.#serve("job");
   }
 }
 

@@ -153,7 +153,15 @@ export type BlobBody =
   | { readonly type: "bytes"; readonly bytes: Uint8Array }
   | {
       readonly type: "stream";
-      readonly open: () => Promise<BlobStream>;
+      /** `chunkBytes` returns the size that the consumer prefers for the next chunk. */
+      readonly open: (chunkBytes?: () => number) => Promise<BlobStream>;
+      /** True if the stream follows `chunkBytes`, and reads nothing ahead. */
+      readonly isUnbuffered?: boolean;
+      /** Continues a stream that was closed early. The range counts from the start of this body. */
+      readonly reopen?: (range: {
+        readonly start: number;
+        readonly end: number;
+      }) => Promise<BlobStream>;
       readonly bytes: number;
       /** Returns a temporary URL from which a redirected client can fetch the whole blob. */
       readonly signedUrl?: () => Promise<string>;

@@ -6,6 +6,8 @@ import type { MemoryBudget } from "@sampan/env/memory";
 import type { BlobBody } from "./blobs.ts";
 import { explained } from "./file-errors.ts";
 
+/** What a stream from S3 holds: the chunk being sent, and the queues of its connection. */
+export const streamMemoryBytes = 256 * 1024;
 const largeChunkBytes = 1024 * 1024;
 const smallChunkBytes = 64 * 1024;
 

@@ -26,6 +26,9 @@ const tiers = [
 ] as const;
 export const bufferBytesMax = 4 * MiB;
 export const smallestBytes = 64 * KiB;
+/** The size for a slow client, which would leave most of a larger buffer empty. */
+export const slowBufferBytes = 16 * KiB;
+const sizes = [...tiers.map((tier) => tier.bytes), slowBufferBytes];
 /** No buffer is larger than this share of the budget. */
 const bufferShareMax = 1 / 128;
 
@@ -63,7 +66,7 @@ export function copyInto(target: Buffer, part: Uint8Array, at: number): void {
 }
 
 export class BufferPool {
-  readonly #free = new Map<number, PooledBuffer[]>(tiers.map((tier) => [tier.bytes, []]));
+  readonly #free = new Map<number, PooledBuffer[]>(sizes.map((bytes) => [bytes, []]));
   #freeBytes = 0;
   #streams = 0;
   readonly #budget: MemoryBudget;
@@ -85,13 +88,17 @@ export class BufferPool {
   }
 
   /** Returns a buffer sized for the current load and for a stream with `wanted` bytes left. */
-  take(wanted: number): PooledBuffer {
+  take(wanted: number, shareMax?: number): PooledBuffer {
     const bytes = this.#bufferBytes(wanted);
-    const grant = bytes > smallestBytes ? this.#budget.tryTake(bytes) : null;
+    const grant = bytes > smallestBytes ? this.#budget.tryTake(bytes, shareMax) : null;
     if (grant === null) return this.#reuse(smallestBytes);
     const buffer = this.#reuse(bytes);
     this.#grants.set(buffer, grant);
     return buffer;
+  }
+
+  takeForSlowClient(): PooledBuffer {
+    return this.#reuse(slowBufferBytes);
   }
 
   #reuse(bytes: number): PooledBuffer {
@@ -121,6 +128,7 @@ export class BufferPool {
 
   /** Drops the surplus of small buffers that a burst of streams has left. */
   #trim(): void {
+    this.#drop(slowBufferBytes, 0);
     this.#drop(smallestBytes, 0);
   }
 
@@ -129,7 +137,7 @@ export class BufferPool {
    * upload that follows many pulls would allocate every buffer.
    */
   #makeRoom(bytes: number): void {
-    for (const tier of tiers) if (tier.bytes !== bytes) this.#drop(tier.bytes, bytes);
+    for (const size of sizes) if (size !== bytes) this.#drop(size, bytes);
   }
 
   /** Drops free buffers of this size until `room` more bytes fit. */

@@ -21,18 +21,14 @@ function setUp(signal: AbortSignal) {
   return { backUp, budget, destination };
 }
 
-test("under a small budget, a backup copies one blob at a time and lets other jobs run", async (context) => {
+test("under a small budget, a backup copies one blob at a time", async (context) => {
   const { backUp, budget, destination } = setUp(context.signal);
   const steps: string[] = [];
   destination.beforeChange = (_, path) => {
     if (path.startsWith("blobs/")) steps.push(`blob ${budget.usedBytes / MiB}`);
   };
-  const backup = backUp();
-  const scan = await budget.take("job", MiB);
-  steps.push(`scan ${budget.usedBytes / MiB}`);
-  scan.release();
-  equal((await backup).copiedBlobs, 3);
-  deepEqual(steps, ["scan 1", "blob 1", "blob 1", "blob 1"]);
+  equal((await backUp()).copiedBlobs, 3);
+  deepEqual(steps, ["blob 1", "blob 1", "blob 1"]);
   equal(budget.usedBytes, 0);
 });
 
@@ -45,4 +41,17 @@ test("a failed backup returns its memory", async (context) => {
     await rejects(backUp(), /no space/);
     equal(budget.usedBytes, 0);
   }
+});
+
+test("a scan starts at once during any write of a backup", async (context) => {
+  const { backUp, budget, destination } = setUp(context.signal);
+  const { write } = destination;
+  const waiting = new Set<number>();
+  context.mock.method(destination, "write", async (...args: Parameters<typeof write>) => {
+    void budget.take("job", 64 * MiB).then((scan) => scan.release());
+    waiting.add(budget.usage("job").waiting);
+    await write(...args);
+  });
+  await backUp();
+  deepEqual([...waiting], [0]);
 });

@@ -1,5 +1,5 @@
-// Charges a backup to the memory budget (ADR 0060). A backup can last hours, so it queues for each stage
-// and each large blob, and scans and conversions get their turns in between.
+// Charges a backup to the memory budget (ADR 0060). A slow destination can take hours for one blob, so a
+// backup has its own queue, and scans and conversions never wait for it to end.
 
 import type { Destination } from "@sampan/backup";
 import type { BackupSource } from "@sampan/backup/source";
@@ -25,7 +25,7 @@ export async function withinBudget<T>(
   signal: AbortSignal,
   backUp: (ends: BackupEnds) => Promise<T>,
 ): Promise<T> {
-  let stage = await budget.take("job", stageBytes, signal);
+  let stage = await budget.take("backup", stageBytes, signal);
 
   const open: BackupSource["open"] = async (until) => {
     const session = await source.open(until);
@@ -39,20 +39,20 @@ export async function withinBudget<T>(
         stage.release();
         await session.close();
         // Pruning follows.
-        if (!signal.aborted) stage = await budget.take("job", stageBytes, signal);
+        if (!signal.aborted) stage = await budget.take("backup", stageBytes, signal);
       },
     };
   };
 
   const write: Destination["write"] = async (path, content) => {
     if (content instanceof Uint8Array) return destination.write(path, content);
-    // A job that waits while it holds memory could wait for itself.
+    // A backup that waits while it holds memory could wait for itself.
     stage.release();
     const bytes = Math.min(content.bytes, blobBytesMax);
     const grant =
       bytes < queuedBytesMin
         ? budget.charge("optional", bytes)
-        : await budget.take("job", bytes, signal);
+        : await budget.take("backup", bytes, signal);
     await destination.write(path, content).finally(() => grant.release());
   };
 

@@ -149,7 +149,18 @@ export function createBlobCache(
           seenMs.delete(blob.location);
           throw error;
         });
-      return { ...direct, open: async () => (await open(blob, range)) ?? (await openDirect()) };
+      const reopen = async (part: ByteRange) => {
+        refuseMismatch(blob.location);
+        const rest = { start: range.start + part.start, end: range.start + part.end };
+        // The memory tier would fetch a whole evicted blob again for each range.
+        const cached = blob.bytes > smallBytesMax ? await open(blob, rest) : null;
+        return cached ?? streamBlobBody(blobs.body(blob.location, rest));
+      };
+      return {
+        ...direct,
+        reopen,
+        open: async () => (await open(blob, range)) ?? (await openDirect()),
+      };
     },
     async isStored(location, check) {
       const nowMs = clock.monotonic();

@@ -132,6 +132,12 @@ class S3BlobStore implements BlobStore {
     const body = {
       type: "stream",
       bytes: end - start,
+      reopen: (part: typeof range) =>
+        openObject(this.#env, this.#objects, {
+          key,
+          start: start + part.start,
+          end: start + part.end,
+        }),
       open: async (): Promise<AsyncIterable<Uint8Array>> => {
         // Parts cannot be read, so a writer that hashes its upload completes it first. If the object
         // exists, this may be a pull of what another registry committed, and the writer is left alone.

@@ -3,6 +3,7 @@
 // that makes them a blob of the repository and ends the upload.
 
 import { assert, errorCode } from "@sampan/env";
+import type { ResizableGrant } from "@sampan/env/memory";
 import {
   type Digest,
   type DigestAlgorithm,
@@ -248,6 +249,7 @@ interface Target {
   readonly upload: Upload;
   readonly session: UploadSession;
   readonly file: UploadFile;
+  readonly memory: ResizableGrant;
 }
 
 interface FinalTarget extends Target {
@@ -288,8 +290,10 @@ async function withUpload(
     const current = isStale ? await findAgain(context, upload) : upload;
     if (current === null) return unknownUpload(upload.id);
     if (session === null) return await refuseSecondWriter(context, call, current);
-    const grant = await takeUploadMemory(context.env, call.request.body, who);
-    return await withFile(context, { upload: current, session }, work).finally(grant.release);
+    const memory = await takeUploadMemory(context.env, call.request.body, who);
+    return await withFile(context, { upload: current, session, memory }, work).finally(
+      memory.release,
+    );
   } catch (error) {
     if (error instanceof UnrecordedError)
       return tryAgainReply("the metadata store is busy; try again");
@@ -335,7 +339,7 @@ async function withFile(
   // Another registry may have stored other bytes of the same length since the last request.
   if (file.bytes > 0 && file.revision !== session.revision) context.sessions.dropHash(session);
   try {
-    const reply = await work({ upload, session, file });
+    const reply = await work({ ...held, file });
     await file.close();
     return reply;
   } catch (error) {
@@ -400,7 +404,7 @@ async function receive(
   const metered = allowance !== null && bytesExpected === null;
   const source = metered ? allowance.meter(body, storedBytes) : body;
   const store = (from: RequestBody) =>
-    context.intake.receive(from, { file, hash: session.hash, bytesMax });
+    context.intake.receive(from, { file, hash: session.hash, bytesMax, memory: target.memory });
   try {
     const received =
       isWhole && bytesExpected === null

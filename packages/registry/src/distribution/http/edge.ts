@@ -14,12 +14,13 @@ import type { Distribution } from "../distribution.ts";
 import type { Match } from "../matcher.ts";
 import type { Reply } from "../reply.ts";
 import { failureReply, storageUnavailableReply, tryAgainReply } from "../reply.ts";
-import { sendStream, streamMemoryBytes, waitForConnection } from "./body-sender.ts";
+import { smallPartBytes, waitForConnection } from "./body-sender.ts";
 import { Exchange } from "./exchange.ts";
 import { FileResponses } from "./file-responses.ts";
 import { createRequestBatches } from "./request-batch.ts";
 import { createRequestMetrics } from "./request-metrics.ts";
 import { causeOf, stepOf } from "./request-steps.ts";
+import { sendStream } from "./stream-responses.ts";
 
 /** The status recorded for a client that disconnected before its response, as in nginx. */
 const statusGone = 499;
@@ -52,7 +53,7 @@ export interface HttpEdgeDeps {
 
 export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   const { distribution, originOf } = deps;
-  const files = new FileResponses(memoryBudget(env));
+  const files = new FileResponses(env.clock, memoryBudget(env));
   const metrics = createRequestMetrics(env.metrics);
   const chunks = createChunkRelease();
   const joinBatch = createRequestBatches();
@@ -183,32 +184,25 @@ async function send(
   } else if (body.type === "bytes") {
     response.writeHead(reply.status, reply.headers as string[]);
     sendBytes(response, body.bytes);
-  } else if (body.type === "file") {
-    if (response.socket === null) await waitForConnection(response);
-    // A wait for memory must not count as a stalled client.
-    exchange.waitsForClient = false;
-    await files.send(response, body, {
-      project: projectOfMatch(match),
-      admitted: () => {
-        exchange.waitsForClient = true;
-      },
-      opened: () => response.writeHead(reply.status, reply.headers as string[]),
-    });
-    response.end();
   } else {
     if (response.socket === null) await waitForConnection(response);
     // Neither a wait for memory nor a blob store that hangs must count as a stalled client.
     exchange.waitsForClient = false;
-    const bytes = Math.min(body.bytes, streamMemoryBytes);
-    const grant = await memoryBudget(env).takeFor(projectOfMatch(match), "download", bytes);
-    try {
-      const stream = await body.open();
-      exchange.waitsForClient = true;
-      response.writeHead(reply.status, reply.headers as string[]);
-      await sendStream(response, stream, chunks);
-    } finally {
-      grant.release();
-    }
+    const download = {
+      owner: ownerOf(match, body.type === "file" ? body.end - body.start : body.bytes),
+      admitted: () => {
+        exchange.waitsForClient = true;
+      },
+      opened: () => response.writeHead(reply.status, reply.headers as string[]),
+    };
+    if (body.type === "file") await files.send(response, body, download);
+    else
+      await sendStream(
+        { clock: env.clock, budget: memoryBudget(env), chunks },
+        response,
+        body,
+        download,
+      );
     response.end();
   }
   if (!request.complete) linger(env, request, exchange);
@@ -239,9 +233,13 @@ function linger(env: Env, request: IncomingMessage, exchange: Exchange): void {
   request.once("close", stop);
 }
 
-/** A project owns its downloads, because a proxy cache's slow upstream holds up those of many clients. */
-function projectOfMatch(match: Match): string {
-  return match.type === "route" ? (match.name.split("/", 1)[0] ?? "") : "";
+/**
+ * A project owns its downloads, because a proxy cache's slow upstream holds up those of many clients. Small
+ * bodies count separately: they fit in a socket's buffer, so they end at once however slow the client is.
+ */
+function ownerOf(match: Match, bytes: number): string {
+  const project = match.type === "route" ? (match.name.split("/", 1)[0] ?? "") : "";
+  return bytes <= smallPartBytes ? `${project}/small` : project;
 }
 
 function transferFailureReply(error: unknown): Reply {

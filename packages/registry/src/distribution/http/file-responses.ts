@@ -3,31 +3,21 @@
 
 import { type FileHandle, open } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
-import { errorCode, errorMessage, IoError } from "@sampan/env";
+import { type Clock, errorCode, errorMessage, IoError } from "@sampan/env";
 import type { MemoryBudget } from "@sampan/env/memory";
 import { CachedReader, FileSender, pacingBytes, sendfileBytesMin } from "@sampan/env/sendfile";
 import type { BlobBody } from "../../blobs/blobs.ts";
-import { sendPart } from "./body-sender.ts";
+import { type Download, largePartBytes, PartWriter, smallPartBytes } from "./body-sender.ts";
 import { SendBuffers } from "./send-buffers.ts";
 
-/** A TLS response leaves its own buffer untouched unless it must copy, but node:tls holds as much. */
-const tlsBufferBytes = 256 * 1024;
 /** Larger reads cost less CPU time, so the first few copies get them. */
 const copying = { largeBytes: 1024 * 1024, largeStreamsMax: 8, bytes: 256 * 1024 };
 
 type FileBody = BlobBody & { readonly type: "file" };
 
-interface Download {
-  /** The owner of its memory. */
-  readonly project: string;
-  /** Called when the response has its memory. */
-  admitted(): void;
-  /** Writes the headers. Until then, a failure can still set the status. */
-  opened(): void;
-}
-
 interface Transfer {
   readonly response: ServerResponse;
+  readonly writer: PartWriter;
   readonly body: FileBody;
   readonly file: FileHandle;
   readonly buffer: Buffer;
@@ -36,12 +26,14 @@ interface Transfer {
 }
 
 export class FileResponses {
+  readonly #deps: { readonly clock: Clock; readonly budget: MemoryBudget };
   readonly #buffers: SendBuffers;
   #copies = 0;
   /** The plain text of all TLS responses passes through this buffer, so it stays in the CPU's cache. */
   #shared: Buffer | null = null;
 
-  constructor(budget: MemoryBudget) {
+  constructor(clock: Clock, budget: MemoryBudget) {
+    this.#deps = { clock, budget };
     this.#buffers = new SendBuffers(budget);
   }
 
@@ -50,18 +42,21 @@ export class FileResponses {
     const bytes = body.end - body.start;
     const isSmall = bytes <= sendfileBytesMin;
     const sender = isSmall ? null : FileSender.of(response);
-    const partBytes = sender === null ? tlsBufferBytes : pacingBytes;
-    const buffer = await this.#buffers.take(download.project, isSmall ? bytes : partBytes);
+    // A TLS response leaves its own buffer untouched unless it must copy, but node:tls holds as much.
+    const partBytes = sender === null ? smallPartBytes : pacingBytes;
+    const buffer = await this.#buffers.take(download.owner, isSmall ? bytes : partBytes);
+    const writer = new PartWriter(this.#deps, response);
     let file: FileHandle | null = null;
     try {
       download.admitted();
       file = await openFile(body);
       download.opened();
-      const transfer = { response, body, file, buffer: buffer.bytes, position: body.start };
+      const transfer = { response, writer, body, file, buffer: buffer.bytes, position: body.start };
       if (sender !== null) await sendUncopied(transfer, sender);
       else if (!isSmall) await this.#sendFromCache(transfer);
       await this.#copyRest(transfer);
     } finally {
+      writer.close();
       buffer.release();
       await file?.close();
     }
@@ -73,12 +68,15 @@ export class FileResponses {
     let loadedEnd = transfer.position;
     while (reader !== null && transfer.position < body.end) {
       if (transfer.position === loadedEnd) loadedEnd += await reader.load(loadedEnd, body.end);
-      this.#shared ??= Buffer.allocUnsafeSlow(tlsBufferBytes);
-      const into = this.#shared.subarray(0, loadedEnd - transfer.position);
+      this.#shared ??= Buffer.allocUnsafeSlow(largePartBytes);
+      const into = this.#shared.subarray(
+        0,
+        Math.min(loadedEnd - transfer.position, transfer.writer.partBytes()),
+      );
       const count = reader.read(into, transfer.position);
       if (count === 0) return;
       transfer.position += count;
-      await this.#sendShared(transfer.response, into.subarray(0, count));
+      await this.#sendShared(transfer, into.subarray(0, count));
     }
   }
 
@@ -86,11 +84,11 @@ export class FileResponses {
    * node:tls normally encrypts a write at once, which frees the buffer for the next response. Without proof
    * of that, as for a pipelined response that awaits its turn, the write keeps the buffer for good.
    */
-  #sendShared(response: ServerResponse, part: Buffer): Promise<void> {
+  #sendShared({ response, writer }: Transfer, part: Buffer): Promise<void> {
     const wasIdle = response.writableLength === 0 && encryptedBytes(response) === 0;
     // Unless the socket is corked already, node:http corks it until the next tick.
     response.socket?.cork();
-    const sent = sendPart(response, part);
+    const sent = writer.write(part);
     response.socket?.uncork();
     const isEncrypted = wasIdle && encryptedBytes(response) > part.length;
     if (!isEncrypted) this.#shared = null;
@@ -98,20 +96,24 @@ export class FileResponses {
   }
 
   async #copyRest(transfer: Transfer): Promise<void> {
-    const { body, buffer, response } = transfer;
-    const left = body.end - transfer.position;
-    const partBytes = this.#copies < copying.largeStreamsMax ? copying.largeBytes : copying.bytes;
-    const pair = left > buffer.length ? this.#buffers.tryTake(2 * Math.min(left, partBytes)) : null;
-    if (pair === null) {
-      while (transfer.position < body.end) await sendPart(response, await read(transfer, buffer));
-      return;
-    }
-    this.#copies += 1;
-    try {
-      await copyOverlapped(transfer, pair.bytes);
-    } finally {
-      this.#copies -= 1;
-      pair.release();
+    const { body, buffer, writer } = transfer;
+    while (transfer.position < body.end) {
+      const left = body.end - transfer.position;
+      const partBytes = this.#copies < copying.largeStreamsMax ? copying.largeBytes : copying.bytes;
+      const pairBytes = 2 * Math.min(left, partBytes);
+      const pair =
+        left > buffer.length ? this.#buffers.tryTake(pairBytes, writer.pace.optionalShare) : null;
+      if (pair === null) {
+        await writer.write(await read(transfer, buffer));
+        continue;
+      }
+      this.#copies += 1;
+      try {
+        await copyOverlapped(transfer, pair.bytes);
+      } finally {
+        this.#copies -= 1;
+        pair.release();
+      }
     }
   }
 }
@@ -127,9 +129,9 @@ async function openFile(body: FileBody): Promise<FileHandle> {
 
 /** Leaves the last byte to an ordinary write, or the client could leave before its bytes are counted. */
 async function sendUncopied(transfer: Transfer, sender: FileSender): Promise<void> {
-  const { body, buffer, file, response } = transfer;
+  const { body, buffer, file, writer } = transfer;
   while (transfer.position < body.end && sender.isUsable) {
-    await sendPart(response, await read(transfer, buffer));
+    await writer.write(await read(transfer, buffer));
     transfer.position += await sender.send(file.fd, transfer.position, body.end - 1);
   }
 }
@@ -149,7 +151,7 @@ async function copyOverlapped(transfer: Transfer, memory: Buffer): Promise<void>
     while (transfer.position < transfer.body.end) {
       const part = await read(transfer, into);
       await sent;
-      sent = sendPart(transfer.response, part);
+      sent = transfer.writer.write(part);
       // This prevents an unhandled rejection during the next read.
       sent.catch(() => undefined);
       [into, other] = [other, into];

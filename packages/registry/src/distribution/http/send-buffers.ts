@@ -23,15 +23,15 @@ export class SendBuffers {
   }
 
   /** Waits for the budget. Throws IoError `unavailable` if it stays spent. */
-  async take(project: string, wanted: number): Promise<SendBuffer> {
+  async take(owner: string, wanted: number): Promise<SendBuffer> {
     const size = sizeFor(wanted);
-    return this.#lend(size, await this.#budget.takeFor(project, "download", size));
+    return this.#lend(size, await this.#budget.takeFor(owner, "download", size));
   }
 
   /** Returns null if the budget has nothing to spare. */
-  tryTake(wanted: number): SendBuffer | null {
+  tryTake(wanted: number, shareMax?: number): SendBuffer | null {
     const size = sizeFor(wanted);
-    const grant = this.#budget.tryTake(size);
+    const grant = this.#budget.tryTake(size, shareMax);
     return grant === null ? null : this.#lend(size, grant);
   }
 

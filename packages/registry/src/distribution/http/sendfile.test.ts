@@ -44,7 +44,7 @@ async function serve(t: TestContext, { isSecure = false, budgetBytes = 2 ** 28 }
   const env = createNodeEnv({ service: "test", log: { level: "info", format: "json", stream } });
   const log = createAccessLog(env);
   const budget = new MemoryBudget(env.clock, budgetBytes);
-  const files = new FileResponses(budget);
+  const files = new FileResponses(env.clock, budget);
   const outcomes: Promise<string | null>[] = [];
   const handle: RequestListener = (incoming, response) => {
     log(incoming, response);
@@ -54,7 +54,7 @@ async function serve(t: TestContext, { isSecure = false, budgetBytes = 2 ** 28 }
     const sent = files.send(
       response,
       { type: "file", path, start, end },
-      { project: "library", admitted() {}, opened },
+      { owner: "library", admitted() {}, opened },
     );
     sent.then(
       () => response.end(),
@@ -88,7 +88,7 @@ async function serve(t: TestContext, { isSecure = false, budgetBytes = 2 ** 28 }
   };
   const get = async (url = "/0"): Promise<IncomingMessage> =>
     (await once(request({ path: url, createConnection: dial }).end(), "response"))[0];
-  return { path, sockets, logged, dial, get, outcomes: () => Promise.all(outcomes) };
+  return { budget, path, sockets, logged, dial, get, outcomes: () => Promise.all(outcomes) };
 }
 
 for (const isSecure of [false, true]) {
@@ -206,3 +206,16 @@ test("a process without a spare descriptor still sends the file", onLinux, async
   const { get } = await serve(t);
   ok((await buffer(await get("/0/500000"))).equals(content.subarray(0, 500_000)));
 });
+
+for (const hasCachedReads of [true, false]) {
+  const how = hasCachedReads ? "from the page cache" : "by ordinary reads";
+  test(`slow clients that are served over TLS ${how} block no other`, onLinux, async (t) => {
+    if (!hasCachedReads) t.mock.method(addon(), "readCached", () => -constants.errno.EOPNOTSUPP);
+    const { budget, get } = await serve(t, { isSecure: true, budgetBytes: 512 * 1024 });
+    for (let count = 1; count <= 6; count += 1) {
+      await get();
+      equal(budget.usedBytes, count * 32 * 1024);
+    }
+    ok((await buffer(await get("/0/900000"))).equals(content.subarray(0, 900_000)));
+  });
+}

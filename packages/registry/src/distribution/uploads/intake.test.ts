@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
-import { memoryBudget } from "@sampan/env/memory";
+import { memoryBudget, setMemoryBudget } from "@sampan/env/memory";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { computeDigest } from "@sampan/oci/model";
 import type { BlobUpload } from "../../blobs/blobs.ts";
@@ -10,7 +10,7 @@ import { readBlobBody } from "../../blobs/whole-body.ts";
 import { BufferPool, bufferBytesMax } from "../buffer-pool.ts";
 import type { RequestBody, TakeChunk } from "../request.ts";
 import { HashPool } from "./hash-pool.ts";
-import { createUploadIntake } from "./intake.ts";
+import { createUploadIntake, takeUploadMemory } from "./intake.ts";
 
 const env = createSimulatedWorld(1).env;
 
@@ -120,4 +120,27 @@ test("a disk that fails ends the body, and nothing is written behind the hole", 
   assert.equal(error.code, "disk-full");
   assert.equal(appends, 2);
   assert.equal(stored.byteLength, 512 * 1024);
+});
+
+test("under a tight budget, an upload holds little memory while its client is slow", async () => {
+  const world = createSimulatedWorld(2);
+  const budget = setMemoryBudget(world.env, 512 * 1024);
+  const chunks = chunksOf(5_000_000, 10_000);
+  const heldKiB: number[] = [];
+  const body: RequestBody = {
+    bytes: null,
+    async drain(take) {
+      for (const [index, chunk] of chunks.entries()) {
+        await take(chunk);
+        await world.env.clock.sleep(index < 20 ? 300 : 5);
+        if (heldKiB.at(-1) !== budget.usedBytes / 1024) heldKiB.push(budget.usedBytes / 1024);
+      }
+    },
+  };
+  const memory = await takeUploadMemory(world.env, body, "ann");
+  const file = await createMemoryBlobs(world.env).create();
+  const intake = createUploadIntake(world.env, { pool: new BufferPool(budget) });
+  await world.drive(intake.receive(body, { file, hash: null, bytesMax: 5_000_000, memory }));
+  assert.deepEqual(heldKiB, [256, 80, 32, 256]);
+  assert.equal(file.bytes, 5_000_000);
 });

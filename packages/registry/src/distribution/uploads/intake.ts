@@ -3,10 +3,11 @@
 // one fills. If all buffers are busy, the client gets backpressure. Hot path.
 
 import { type Env, IoError } from "@sampan/env";
-import { type MemoryGrant, memoryBudget } from "@sampan/env/memory";
+import { type MemoryBudget, memoryBudget, type ResizableGrant } from "@sampan/env/memory";
 import type { BlobUpload } from "../../blobs/blobs.ts";
 import type { BufferPool, PooledBuffer } from "../buffer-pool.ts";
-import { copyInto, smallestBytes } from "../buffer-pool.ts";
+import { copyInto, slowBufferBytes, smallestBytes } from "../buffer-pool.ts";
+import { ClientPace } from "../client-pace.ts";
 import type { RequestBody } from "../request.ts";
 import type { StreamHash } from "./hash-pool.ts";
 
@@ -32,6 +33,8 @@ export interface IntakeTarget {
   readonly file: BlobUpload;
   readonly hash: StreamHash | null;
   readonly bytesMax: number;
+  /** The result of `takeUploadMemory`. It shrinks while the client is slow. */
+  readonly memory?: ResizableGrant;
 }
 
 /** A small body has arrived already, and does not queue. The limit on concurrent uploads bounds those. */
@@ -39,7 +42,7 @@ export async function takeUploadMemory(
   env: Env,
   { bytes }: RequestBody,
   client: string,
-): Promise<MemoryGrant> {
+): Promise<ResizableGrant> {
   const budget = memoryBudget(env);
   const isSmall = bytes !== null && bytes <= smallestBytes;
   if (isSmall) return budget.charge("upload", uploadMemoryBytes);
@@ -52,7 +55,7 @@ export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }
   });
   return {
     async receive(body: RequestBody, target: IntakeTarget): Promise<number> {
-      const intake = new Intake(deps.pool, target, body.bytes);
+      const intake = new Intake(env, deps.pool, target, body.bytes);
       deps.pool.enter();
       try {
         await body.drain(intake.take);
@@ -69,6 +72,10 @@ export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }
 
 class Intake {
   bytes = 0;
+  readonly #budget: MemoryBudget;
+  readonly #pace: ClientPace;
+  /** True from when a slow client meets a tight budget, until the client speeds up. */
+  #savesMemory = false;
   readonly #pool: BufferPool;
   readonly #target: IntakeTarget;
   /** Null if the client has not announced it. */
@@ -82,10 +89,13 @@ class Intake {
   #onFree: (() => void) | null = null;
   #later: Promise<void> | null = null;
 
-  constructor(pool: BufferPool, target: IntakeTarget, bodyBytes: number | null) {
+  constructor(env: Env, pool: BufferPool, target: IntakeTarget, bodyBytes: number | null) {
     this.#pool = pool;
     this.#target = target;
     this.#bodyBytes = bodyBytes;
+    this.#budget = memoryBudget(env);
+    this.#pace = new ClientPace(env.clock, () => this.#fitMemory());
+    this.#pace.beginWait();
   }
 
   readonly take = (chunk: Uint8Array): Promise<void> | null => {
@@ -94,6 +104,7 @@ class Intake {
       throw new IoError("too-large", `received more than ${this.#target.bytesMax} bytes`);
     }
     this.bytes += chunk.byteLength;
+    this.#pace.endWait(chunk.byteLength);
     const rest = this.#copy(chunk);
     if (rest === null) return null;
     this.#later = this.#takeLater(rest);
@@ -102,6 +113,7 @@ class Intake {
 
   /** Flushes the last buffer and waits for all writes. Throws if one failed. */
   async drain(): Promise<void> {
+    this.#pace.stop();
     await Promise.allSettled([this.#later]);
     this.#flush();
     while (this.#busy > 0) await this.#aBufferIsFree();
@@ -114,7 +126,9 @@ class Intake {
     while (from < chunk.byteLength) {
       if (this.#filling === null) {
         if (this.#busy >= this.#busyMax) return chunk.subarray(from);
-        this.#filling = this.#pool.take(this.#bufferBytes());
+        this.#filling = this.#savesMemory
+          ? this.#pool.takeForSlowClient()
+          : this.#pool.take(this.#bufferBytes(), this.#pace.optionalShare);
         this.#filled = 0;
         this.#busyMax = this.#filling.bytes.byteLength > smallestBytes ? buffersBusyMax : 1;
       }
@@ -126,7 +140,20 @@ class Intake {
       from = end;
       if (this.#filled === this.#filling.bytes.byteLength) this.#flush();
     }
+    this.#pace.beginWait();
     return null;
+  }
+
+  /** The queues of a connection are empty while the upload waits for its client. */
+  #fitMemory(): void {
+    this.#savesMemory =
+      this.#pace.isSlow && (this.#savesMemory || !this.#budget.canSpare(uploadMemoryBytes));
+    // A buffer above the smallest size has a grant of its own.
+    const bufferBytes =
+      this.#filling?.bytes.length === smallestBytes ? smallestBytes : slowBufferBytes;
+    this.#target.memory?.resize(
+      this.#savesMemory ? bufferBytes + slowBufferBytes : uploadMemoryBytes,
+    );
   }
 
   #bufferBytes(): number {

@@ -7,7 +7,7 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { memoryBudget } from "@sampan/env/memory";
 import type { ByteRange, Digest } from "@sampan/oci/model";
-import { streamBlobBody } from "../../blobs/body-stream.ts";
+import { streamBlobBody, streamMemoryBytes } from "../../blobs/body-stream.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { createBlobTransfers, newState, type Wanted } from "./blob-transfers.ts";
@@ -17,7 +17,7 @@ import type { CacheDeps, CachedRepository, Fetched } from "./upstream.ts";
 export interface BlobReader {
   /** The size of the whole blob. */
   readonly bytes: number;
-  read(range: ByteRange): AsyncIterable<Uint8Array>;
+  read(range: ByteRange, chunkBytes?: () => number): AsyncIterable<Uint8Array>;
 }
 
 export interface Download {
@@ -73,18 +73,21 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
     const started = new Promise<Fetched<BlobReader | null>>((resolve) => {
       announce = resolve;
     });
-    async function* read({ start, end }: ByteRange): AsyncGenerator<Uint8Array> {
+    async function* read(
+      { start, end }: ByteRange,
+      chunkBytes?: () => number,
+    ): AsyncGenerator<Uint8Array> {
       // A response that has waited for memory can start after the spool is gone.
       if (spool?.isClosed === true && (await stored).ok) {
         const blob = await withSnapshot(deps.store, (reader) =>
           findBlob(reader, repository.name, digest),
         );
         const body = blob && deps.blobs.body(blob.location, { start, end });
-        if (body !== null) return yield* streamBlobBody(body, memoryBudget(env));
+        if (body !== null) return yield* charged(streamBlobBody(body, memoryBudget(env)));
       }
       let position = start;
       try {
-        for await (const chunk of spool?.read({ start, end }) ?? []) {
+        for await (const chunk of spool?.read({ start, end }, chunkBytes) ?? []) {
           position += chunk.length;
           yield chunk;
         }
@@ -93,7 +96,9 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
         if (result.ok || result.error.code !== "unstored") throw error;
       }
       if (position < end)
-        yield* transfers.passThrough({ ...wanted, size: state.bytes }, { start: position, end });
+        yield* charged(
+          transfers.passThrough({ ...wanted, size: state.bytes }, { start: position, end }),
+        );
     }
     const onStart = (opened: Spool): void => {
       spool = opened;
@@ -127,6 +132,16 @@ export function createBlobDownloads(env: Env, deps: CacheDeps): BlobDownloads {
       return result.error.code === "unstored" ? ok("none") : result;
     };
     return { started, stored, verifiedCopy, progressMs: () => state.progressMs };
+  }
+
+  /** A response has taken only the memory for reading a spool, but these sources read ahead. */
+  async function* charged(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const grant = memoryBudget(env).charge("download", streamMemoryBytes);
+    try {
+      yield* source;
+    } finally {
+      grant.release();
+    }
   }
 
   async function linger(spool: Spool, forget: () => void, isWanted: () => boolean): Promise<void> {

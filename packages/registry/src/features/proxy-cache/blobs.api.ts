@@ -111,7 +111,8 @@ function servedBlob(digest: Digest, { bytes, read }: BlobReader): ServedBlob {
     body: (range) => ({
       type: "stream",
       bytes: range.end - range.start,
-      open: async () => read(range),
+      isUnbuffered: true,
+      open: async (chunkBytes) => read(range, chunkBytes),
     }),
   };
 }

@@ -10,8 +10,7 @@ import type { MemoryBudget } from "@sampan/env/memory";
 import type { ByteRange } from "@sampan/oci/model";
 import type { BlobStore, BlobUpload } from "../../blobs/blobs.ts";
 
-/** This is what a download takes from the memory budget. */
-const readBytesMax = 256 * 1024;
+const usualReadBytes = 256 * 1024;
 /** The download pauses while this much waits to be written. */
 const queuedBytesMax = 1024 * 1024;
 /** A blob up to this size, such as most configs, needs no temporary file. */
@@ -132,7 +131,7 @@ export class Spool {
   }
 
   /** Must first be iterated before `release`. Throws if the download fails. */
-  async *read({ start, end }: ByteRange): AsyncGenerator<Uint8Array> {
+  async *read({ start, end }: ByteRange, chunkBytes?: () => number): AsyncGenerator<Uint8Array> {
     if (this.isClosed) throw new IoError("unavailable", "the download is no longer available");
     this.#users += 1;
     try {
@@ -141,7 +140,10 @@ export class Spool {
           throw new IoError("interrupted", "the download from the upstream registry failed");
         }
         const readable = this.#state === "verified" ? end : Math.min(this.#written, this.bytes - 1);
-        const count = Math.min(Math.min(readable, end) - position, readBytesMax);
+        const count = Math.min(
+          Math.min(readable, end) - position,
+          chunkBytes?.() ?? usualReadBytes,
+        );
         if (count <= 0) {
           await new Promise<void>((resolve) => this.#waiting.push(resolve));
           continue;
