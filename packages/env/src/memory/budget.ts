@@ -2,8 +2,8 @@
 //
 // Each use has a queue of its own, and a use that holds nothing is always granted its next request. So
 // no deadlock is possible as long as an operation waits for each use at most once at a time, in the order
-// `job` or `backup`, `download` or `upload`, `part`. For the same reason, a request that is larger than the whole
-// budget runs alone among its use instead of waiting forever.
+// `job` or `backup`, `download` or `upload`, `part`. For the same reason, a request that is larger than
+// the whole budget runs alone among its use instead of waiting forever.
 
 import type { Clock, Env, Timer } from "../env.ts";
 import { IoError } from "../errors.ts";

@@ -47,7 +47,7 @@ export interface WorkerOptions {
 
 const pollMs = 1_000;
 const failedMs = 5_000;
-/** Beyond this many tasks, a process starts only kinds that it is not running, so slow kinds block no other. */
+/** Beyond this many tasks, only kinds that are not running start, so slow kinds block no other. */
 export const runsHereMax = 8;
 /** The shutdown grace period. A job that exceeds it is taken over as if the process had died. */
 const closeMsMax = 8_000;
