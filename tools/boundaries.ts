@@ -186,11 +186,11 @@ export const areas: readonly Area[] = [
     values: ["packages/env"],
     why: "an engine is below transactions",
   },
-  {
-    path: "packages/kv/src/engine/rocksdb.ts",
+  ...["rocksdb.ts", "tables/disk-tables.ts", "tables/disk-writes.ts"].map((file) => ({
+    path: `packages/kv/src/engine/${file}`,
     values: ["packages/kv/src/engine", "packages/env", "packages/rocksdb"],
-    why: "only this file uses the addon",
-  },
+    why: "only the engine on disk uses the addon",
+  })),
   {
     path: "packages/kv/src/txn",
     values: ["packages/env"],

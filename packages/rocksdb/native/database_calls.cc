@@ -328,14 +328,20 @@ napi_value WriteSst(napi_env env, napi_callback_info info) {
   });
 }
 
-// ingestSst(database, path): Promise<void>
-napi_value IngestSst(napi_env env, napi_callback_info info) {
+// ingest(database, family, paths): Promise<void>. A zero byte separates the paths.
+napi_value Ingest(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   const auto database = arguments.Object<Database>(0);
-  const std::string path = arguments.Text(1);
   if (!arguments.Ok()) return nullptr;
-  return Promised(env, database, [database, path](napi_deferred deferred) {
-    return std::make_unique<Completed>(deferred, IngestSstFile(database->Rocks(), path));
+  const size_t family = arguments.Family(1, *database);
+  const std::string joined = arguments.Copy(2);
+  if (!arguments.Ok()) return nullptr;
+  std::vector<std::string> paths;
+  for (size_t at = 0; at < joined.size(); at += paths.back().size() + 1) {
+    paths.emplace_back(joined.c_str() + at);
+  }
+  return Promised(env, database, [database, family, paths](napi_deferred deferred) {
+    return std::make_unique<Completed>(deferred, database->Rocks().Ingest(family, paths));
   });
 }
 
@@ -395,7 +401,7 @@ const std::vector<Call> database_calls = {
     {"kick", Kick},           {"flush", Flush},       {"checkpoint", Checkpoint},
     {"property", Property},   {"commits", Commits},   {"familyIds", FamilyIds},
     {"version", Version},     {"compact", Compact},   {"approximateSize", ApproximateSize},
-    {"writeSst", WriteSst},   {"ingestSst", IngestSst},
+    {"writeSst", WriteSst},   {"ingest", Ingest},
     {"flushWal", FlushWal},   {"rangeSerial", RangeSerial}, {"refreshDeleted", RefreshDeleted},
 };
 

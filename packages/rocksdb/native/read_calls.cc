@@ -21,6 +21,11 @@ struct ReadTarget {
   std::shared_ptr<Snapshot> snapshot;
   size_t family = 0;
 
+  // Makes a read of the latest data see the state of this moment, however late it runs.
+  void Pin() {
+    const Failure closed = database->Usable();
+    if (snapshot == nullptr && !closed) snapshot = std::make_shared<Snapshot>(database);
+  }
   ReadView View() const { return snapshot != nullptr ? snapshot->View() : ReadView(); }
   std::shared_ptr<const DeletedRanges> Deleted() const { return database->Rocks().Deleted(family); }
   const rocksdb_readoptions_t* Options(ReadTier tier) const {
@@ -256,6 +261,7 @@ napi_value GetFull(napi_env env, napi_callback_info info) {
   std::string key = arguments.Copy(3);
   if (!arguments.Ok()) return nullptr;
   const std::shared_ptr<Database> database = place.database;
+  place.Pin();
   return Promised(env, database,
                   [place = std::move(place), key = std::move(key)](napi_deferred deferred) {
                     auto got = std::make_unique<Got>(deferred);
@@ -319,7 +325,7 @@ napi_value FirstFull(napi_env env, napi_callback_info info) {
   if (!arguments.Ok()) return nullptr;
   const std::shared_ptr<Database> database = place.database;
   if (const Failure closed = database->Usable()) return Throw(env, *database, closed);
-  if (place.snapshot == nullptr) place.snapshot = std::make_shared<Snapshot>(database);
+  place.Pin();
   return Promised(env, database, [place = std::move(place), lower, upper](napi_deferred deferred) {
     auto got = std::make_unique<Got>(deferred);
     const SearchRange range(place, {lower.data(), lower.size()}, {upper.data(), upper.size()});
@@ -353,7 +359,7 @@ napi_value GetManyCached(napi_env env, napi_callback_info info) {
   if (const Failure closed = place.database->Usable()) return Throw(env, *place.database, closed);
   if (place.database->Rocks().IsWalStalled()) return nullptr;
 
-  if (place.snapshot == nullptr) place.snapshot = std::make_shared<Snapshot>(place.database);
+  place.Pin();
   PackedWriter neighbours(scratch, scratch_bytes);
   const size_t done = ReadNeighbours(place, keys, &neighbours);
   PinnedValues values(count - done);
@@ -385,6 +391,7 @@ napi_value GetManyFull(napi_env env, napi_callback_info info) {
   const size_t count = arguments.Number(4);
   if (!arguments.Ok()) return nullptr;
   const std::shared_ptr<Database> database = place.database;
+  place.Pin();
   return Promised(
       env, database,
       [place = std::move(place), packed = std::move(packed), count](napi_deferred deferred) {
@@ -405,13 +412,15 @@ napi_value GetManyFull(napi_env env, napi_callback_info info) {
       });
 }
 
-// snapshot(database, fillCache): SnapshotHandle
+// snapshot(database, fillCache, snapshot to copy or null): SnapshotHandle
 napi_value TakeSnapshot(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   const auto database = arguments.Object<Database>(0);
   const bool fill_cache = arguments.Flag(1);
+  const auto other = arguments.IsNull(2) ? nullptr : arguments.Object<Snapshot>(2);
   if (!arguments.Ok()) return nullptr;
   if (const Failure closed = database->Usable()) return Throw(env, *database, closed);
+  if (other != nullptr) return Box(env, std::make_shared<Snapshot>(*other, fill_cache));
   return Box(env, std::make_shared<Snapshot>(database, fill_cache));
 }
 

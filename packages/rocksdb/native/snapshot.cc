@@ -12,6 +12,14 @@ Snapshot::Snapshot(std::shared_ptr<Database> database, bool fill_cache)
   database_->Add(this);
 }
 
+Snapshot::Snapshot(const Snapshot& other, bool fill_cache)
+    : database_(other.database_),
+      rocks_(other.rocks_),
+      view_{rocks_.get(), fill_cache},
+      tiers_(view_) {
+  database_->Add(this);
+}
+
 Snapshot::Snapshot(std::shared_ptr<Database> database, std::shared_ptr<SharedSnapshot> shared)
     : database_(std::move(database)),
       view_(shared->View()),

@@ -15,6 +15,8 @@ class Snapshot : public Resource {
 
   // JavaScript thread.
   explicit Snapshot(std::shared_ptr<Database> database, bool fill_cache = true);
+  // JavaScript thread of the owner. Sees the same state as `other`.
+  Snapshot(const Snapshot& other, bool fill_cache);
   // A borrower's thread.
   Snapshot(std::shared_ptr<Database> database, std::shared_ptr<SharedSnapshot> shared);
   // Runs on the thread that releases the last reference.

@@ -55,14 +55,4 @@ Failure WriteSstFile(const std::string& path, const SstContent& content) {
   return TakeFailure(message);
 }
 
-Failure IngestSstFile(Store& store, const std::string& path) {
-  rocksdb_ingestexternalfileoptions_t* options = rocksdb_ingestexternalfileoptions_create();
-  rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
-  const char* const paths[] = {path.c_str()};
-  char* message = nullptr;
-  rocksdb_ingest_external_file(store.Handle(), paths, 1, options, &message);
-  rocksdb_ingestexternalfileoptions_destroy(options);
-  return TakeFailure(message);
-}
-
 }  // namespace sampan

@@ -1,4 +1,4 @@
-// Writes and ingests SST files. Both calls block.
+// Writes SST files that TiKV can read. The call blocks.
 
 #pragma once
 
@@ -20,8 +20,5 @@ struct SstContent {
 };
 
 Failure WriteSstFile(const std::string& path, const SstContent& content);
-
-// Moves the file into the default column family.
-Failure IngestSstFile(Store& store, const std::string& path);
 
 }  // namespace sampan

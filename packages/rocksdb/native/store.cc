@@ -327,6 +327,19 @@ Failure Store::FlushFamily(size_t family) {
   return TakeFailure(message);
 }
 
+Failure Store::Ingest(size_t family, const std::vector<std::string>& paths) {
+  const std::shared_lock<std::shared_mutex> lock(flushing_);
+  rocksdb_ingestexternalfileoptions_t* options = rocksdb_ingestexternalfileoptions_create();
+  rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
+  std::vector<const char*> names;
+  for (const std::string& path : paths) names.push_back(path.c_str());
+  char* message = nullptr;
+  rocksdb_ingest_external_file_cf(db_, families_[family], names.data(), names.size(), options,
+                                  &message);
+  rocksdb_ingestexternalfileoptions_destroy(options);
+  return TakeFailure(message);
+}
+
 void Store::Compact(size_t family, const std::string& first, const std::string& last,
                     bool rewrite) {
   const std::shared_lock<std::shared_mutex> lock(flushing_);

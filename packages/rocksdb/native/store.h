@@ -110,6 +110,8 @@ class Store {
   Failure Get(size_t family, const rocksdb_readoptions_t* options, Key key,
               rocksdb_pinnableslice_t** value);
   Failure Flush();
+  // Moves files with disjoint keys into the column family, atomically and durably.
+  Failure Ingest(size_t family, const std::vector<std::string>& paths);
   // Compacts the files that overlap [first, last] down to the last level. With `rewrite`, that
   // includes the files which are already there. RocksDB's C API reports no failure.
   void Compact(size_t family, const std::string& first, const std::string& last, bool rewrite);

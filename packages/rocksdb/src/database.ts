@@ -16,6 +16,7 @@ import { packedBytes, packInto, unpack } from "./packed.ts";
 import { PagePool } from "./pages.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { Snapshot } from "./snapshot.ts";
+import type { TableSummary } from "./tables.ts";
 import { packRead, readBytes, unpackPage, type VisiblePage, type VisibleRead } from "./visible.ts";
 
 /** The size of the buffer that carries a cached read's keys in and, if they fit, its values out. */
@@ -120,6 +121,7 @@ export class Database {
   readonly #scratch = Buffer.allocUnsafeSlow(scratchBytes);
   readonly #scratchUint32 = new Uint32Array(this.#scratch.buffer);
   readonly #reads = new PendingReads();
+  #frozen: SnapshotHandle | null = null;
   #kickScheduled = false;
   #walFlushScheduled = false;
   #closed: Promise<void> | null = null;
@@ -264,7 +266,7 @@ export class Database {
    * reads use the block cache but do not add data to it.
    */
   snapshot(options?: { readonly fillCache?: boolean }): Snapshot {
-    const handle = this.#native.snapshot(this.#handle, options?.fillCache ?? true);
+    const handle = this.#native.snapshot(this.#handle, options?.fillCache ?? true, this.#frozen);
     return new Snapshot(this, this.#native, handle);
   }
 
@@ -378,9 +380,52 @@ export class Database {
     return this.#native.writeSst(this.#handle, path, packed, count, compressions[type], level);
   }
 
-  /** @internal Use `openSst`. */
-  ingestSst(path: string): Promise<void> {
-    return this.#native.ingestSst(this.#handle, path);
+  /**
+   * Writes the rows within the bounds to a synced table file for `ingest`, on a read thread. It ends
+   * early at about `fileBytesMax`. Returns null, and creates no file, if there are no rows.
+   */
+  exportTable(
+    family: string,
+    source: Bounds & { readonly snapshot: Snapshot },
+    { path, fileBytesMax }: { readonly path: string; readonly fileBytesMax: number },
+  ): Promise<TableSummary | null> {
+    this.#checkBounds(source);
+    const { lower, upper } = source;
+    const index = this.#familyIndex(family);
+    const at = this.#snapshotHandle(source.snapshot);
+    return this.#native.exportTable(this.#handle, index, at, lower, upper, path, fileBytesMax);
+  }
+
+  /** Like `exportTable`, for all the rows of an `SstRows`. */
+  buildTable(
+    family: string,
+    { packed, count }: { readonly packed: Buffer; readonly count: number },
+    path: string,
+  ): Promise<TableSummary | null> {
+    return this.#native.buildTable(this.#handle, this.#familyIndex(family), packed, count, path);
+  }
+
+  /**
+   * Moves table files with disjoint keys into the column family, atomically and durably. Their rows
+   * replace those of completed writes. A path disappears only after its file is in the database.
+   */
+  ingest(family: string, paths: readonly string[]): Promise<void> {
+    const joined = Buffer.from(paths.join("\0"));
+    return this.#native.ingest(this.#handle, this.#familyIndex(family), joined);
+  }
+
+  /**
+   * Until the returned function is called, reads of the latest data and new snapshots see the current
+   * state. Several writes and ingestions then appear at once.
+   */
+  freezeReads(): () => void {
+    if (this.#frozen !== null) throw this.#createError("invalid", "reads are already frozen");
+    const frozen = this.snapshot();
+    this.#frozen = frozen.handle;
+    return () => {
+      this.#frozen = null;
+      frozen.release();
+    };
   }
 
   /**
@@ -463,7 +508,7 @@ export class Database {
   }
 
   #snapshotHandle(snapshot: Snapshot | null): SnapshotHandle | null {
-    if (snapshot === null) return null;
+    if (snapshot === null) return this.#frozen;
     const handle = snapshot.handle;
     if (handle === null) throw this.#createError("invalid", "the snapshot is released");
     if (snapshot.database !== this) {

@@ -2,6 +2,7 @@
 // function.
 
 import { type CreateError, RocksError } from "./error.ts";
+import type { TableSummary } from "./tables.ts";
 
 export type DatabaseHandle = { readonly brand: "database" };
 export type SnapshotHandle = { readonly brand: "snapshot" };
@@ -55,7 +56,13 @@ export interface Native {
       level: number,
     ]
   ): Promise<void>;
-  ingestSst(database: DatabaseHandle, path: string): Promise<void>;
+  ingest(database: DatabaseHandle, family: number, paths: Buffer): Promise<void>;
+  exportTable(
+    ...args: [...ReadTarget, lower: Uint8Array, upper: Uint8Array, path: string, bytesMax: number]
+  ): Promise<TableSummary | null>;
+  buildTable(
+    ...args: [database: DatabaseHandle, family: number, packed: Buffer, rows: number, path: string]
+  ): Promise<TableSummary | null>;
   property(database: DatabaseHandle, family: number, name: string): Promise<string | null>;
   familyIds(database: DatabaseHandle): number[];
   commits(database: DatabaseHandle): [number, number, number];
@@ -74,7 +81,11 @@ export interface Native {
     ...args: [...ReadTarget, scratch: Buffer, lowerBytes: number, upperBytes: number]
   ): number | null | undefined;
   first(...args: [...ReadTarget, lower: Uint8Array, upper: Uint8Array]): Promise<Buffer | null>;
-  snapshot(database: DatabaseHandle, fillCache: boolean): SnapshotHandle;
+  snapshot(
+    database: DatabaseHandle,
+    fillCache: boolean,
+    other: SnapshotHandle | null,
+  ): SnapshotHandle;
   releaseSnapshot(snapshot: SnapshotHandle): void;
 
   readVisibleCached(...args: [...VisibleCall, page: Buffer]): true | undefined;

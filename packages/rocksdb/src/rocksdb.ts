@@ -22,3 +22,4 @@ export {
   type SstReader,
   SstRows,
 } from "./sst.ts";
+export { copyForRetry, type TableSummary } from "./tables.ts";

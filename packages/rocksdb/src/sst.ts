@@ -88,7 +88,7 @@ export async function openSst(
   const all = { lower: noKey, upper: null, reverse: false, snapshot: null };
   try {
     await writeFile(path, content);
-    await database.ingestSst(path);
+    await database.ingest("default", [path]);
     const keys = database.iterate("default", { ...all, keysOnly: true });
     for (let isRow = true; isRow; ) {
       const next = keys.next();

@@ -39,7 +39,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
       /^advisory/,
     ],
   ],
-  ["Regions:", [/^region/, /Locks$/, /[mM]erge/, "storeDownTime", "labels"]],
+  ["Regions:", [/^region/, /Locks$/, /[mM]erge/, "storeDownTime", "snapshotRate", "labels"]],
   ["Storage:", [/^store/, /^blob/, "memoryLimit", "cacheSize", "reserveSpace", "apiVersion"]],
   ["Cache of blobs from S3:", [/^s3Cache/]],
   ["Blobs in S3:", [/^s3/]],

@@ -10,6 +10,7 @@ export const supportedFeatures = [
   "etcd",
   "schedule-settings",
   "flashback",
+  "table-files",
 ] as const;
 
 /**

@@ -10,6 +10,7 @@ import { orderCases } from "./conformance/order.ts";
 import { readCases } from "./conformance/reads.ts";
 import { seekCases } from "./conformance/seeks.ts";
 import { snapshotCases } from "./conformance/snapshots.ts";
+import { tableCases } from "./conformance/tables.ts";
 
 export type { EngineUnderTest } from "./conformance/engine-case.ts";
 
@@ -25,11 +26,13 @@ const cases: readonly EngineCase[] = [
 ];
 
 export function engineConformance(name: string, create: () => Promise<EngineUnderTest>): void {
-  for (const { sentence, run } of cases) {
-    test(`${name}: ${sentence}`, async () => {
+  for (const each of [...cases, ...tableCases]) {
+    test(`${name}: ${each.sentence}`, async (context) => {
       const under = await create();
       try {
-        await run(under);
+        const isUnsupported = tableCases.includes(each) && under.engine.tables === undefined;
+        if (isUnsupported) context.skip("the engine has no table files");
+        else await each.run(under);
       } finally {
         await under.engine.close();
         await under.dispose();

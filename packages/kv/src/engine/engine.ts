@@ -1,6 +1,8 @@
 // The interface of an ordered key-value storage engine on one disk. It is implemented by RocksDB
 // (rocksdb.ts) and in memory (memory.ts), and both must pass conformance.ts.
 
+import type { TableFiles } from "./tables/tables.ts";
+
 export type Family = "default" | "lock" | "write" | "raft";
 export const families = ["default", "lock", "write", "raft"] as const satisfies readonly Family[];
 
@@ -85,6 +87,9 @@ export interface Engine {
   oldestRead?(): object | null;
   /** Makes `oldestRead` include another thread's read of a shared snapshot, until the promise settles. */
   trackRead?(read: Promise<void>): void;
+
+  /** If this is absent, batches must not have tables. */
+  readonly tables?: TableFiles;
 
   /**
    * Applies the batch atomically. Batches are applied and acknowledged in call order. With `sync`,

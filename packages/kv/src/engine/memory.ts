@@ -16,7 +16,8 @@ import type {
 } from "./engine.ts";
 import { MemoryIterator } from "./memory-iterator.ts";
 import { emptyView, getFrom, type MapView, SortedMap } from "./sorted-map.ts";
-import { decodeWriteBatch, type WriteBatchEntry } from "./write-batch.ts";
+import { MemoryTables } from "./tables/memory-tables.ts";
+import type { WriteBatchEntry } from "./write-batch.ts";
 
 export interface MemoryEngineOptions {
   /** Each write, and each read that waits, takes a random time up to this. The default is 0. */
@@ -26,6 +27,7 @@ export interface MemoryEngineOptions {
 }
 
 export interface MemoryEngine extends Engine {
+  readonly tables: MemoryTables;
   /**
    * Simulates a power loss. No call to this engine ever completes again, and the returned engine
    * opens a random state among those that the contract allows. `env` belongs to the process that
@@ -83,6 +85,7 @@ interface PendingWrite {
 }
 
 class InMemoryEngine implements MemoryEngine {
+  readonly tables: MemoryTables = new MemoryTables(this);
   readonly #env: Env;
   #options: MemoryEngineOptions;
   readonly #checkpoints: Map<string, Image>;
@@ -155,7 +158,7 @@ class InMemoryEngine implements MemoryEngine {
       throw new IoError("busy", "memory engine: the write queue is full");
     }
     // Copy the bytes now, because the caller may reuse the batch at once.
-    const entries = [...decodeWriteBatch(Buffer.from(batch.encoded()))];
+    const entries = [...this.tables.expand(Buffer.from(batch.encoded()))];
     const answer = new Promise<void>((resolve, reject) => {
       this.#queue.push({ entries, sync: options.sync, resolve, reject });
     });

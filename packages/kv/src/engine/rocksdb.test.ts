@@ -74,7 +74,7 @@ test("rocksdb: an invalid call fails an assertion once the engine is open", () =
     const batch = createWriteBatch();
     batch.put("default", Buffer.from("a"), Buffer.from("1"));
     batch.encoded = () => Buffer.from("no batch");
-    await assert.rejects(engine.write(batch, { sync: true }), AssertionError);
+    await assert.rejects(async () => engine.write(batch, { sync: true }), AssertionError);
     await engine.close();
   }));
 

@@ -1,7 +1,8 @@
-// The on-disk engine: RocksDB, through the native addon. No other file here uses the addon.
+// The on-disk engine: RocksDB, through the native addon.
 
 import { rm } from "node:fs/promises";
-import { AssertionError, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { join } from "node:path";
+import { AssertionError, type Env, errorCode, IoError } from "@sampan/env";
 import {
   type BorrowedDatabase,
   borrowSnapshot,
@@ -31,6 +32,8 @@ import {
 } from "./engine.ts";
 import { type ReclaimOptions, SpaceReclaimer } from "./space-reclaimer.ts";
 import type { SstFiles } from "./sst-files.ts";
+import { DiskTables, tableThreads, throwFileError } from "./tables/disk-tables.ts";
+import { DiskWrites } from "./tables/disk-writes.ts";
 import { familyIds } from "./write-batch.ts";
 
 export { trimAllocator } from "@sampan/rocksdb";
@@ -62,6 +65,7 @@ const MiB = 1024 * 1024;
 
 const fileBytesMax = 64 * MiB;
 const memtableBytesDefault = 64 * MiB;
+const readThreads = 4;
 const lockBufferBytesMax = 8 * MiB;
 
 /** Scales files and memtables down so that a compaction and a flush fit in the spare space. */
@@ -114,15 +118,23 @@ export async function openRocksEngine(env: Env, options: RocksEngineOptions): Pr
     createIfMissing: true,
     createError,
     ...sizes,
+    readThreads: readThreads + tableThreads,
     bufferWal: isRarelySynced,
     familyOptions: familyOptionsFor(sizes.writeBufferBytes),
     ...(backgroundJobs === undefined ? {} : { backgroundJobs }),
     ...(cacheBytes === undefined ? {} : { blockCacheBytes: cacheBytes }),
   });
   await checkFamilyIds(database, directory);
+  const tables = new DiskTables(
+    database,
+    join(directory, "tables"),
+    Math.floor(sizes.fileBytes / 2),
+  );
+  const writes = new DiskWrites(database, tables);
+  await writes.recover().catch((error) => database.close().then(() => throwFileError(error)));
   isOpen = true;
   env.log.debug("engine opened", { directory, ms: env.clock.monotonic() - started });
-  return new RocksEngine(env, database, sizes.fileBytes);
+  return new RocksEngine(env, { database, tables, writes }, sizes.fileBytes);
 }
 
 async function checkFamilyIds(database: Database, directory: string): Promise<void> {
@@ -202,16 +214,26 @@ class RocksReader implements EngineReader {
   }
 }
 
+interface OpenDatabase {
+  readonly database: Database;
+  readonly tables: DiskTables;
+  readonly writes: DiskWrites;
+}
+
 // hot path
 class RocksEngine extends RocksReader implements DiskEngine {
+  readonly tables: DiskTables;
+  readonly #writes: DiskWrites;
   readonly #env: Env;
   readonly #database: Database;
   readonly #fileBytes: number;
   #refusesWrites = false;
   #reclaimer: SpaceReclaimer | null = null;
 
-  constructor(env: Env, database: Database, fileBytes: number) {
+  constructor(env: Env, { database, tables, writes }: OpenDatabase, fileBytes: number) {
     super(database);
+    this.tables = tables;
+    this.#writes = writes;
     this.#fileBytes = fileBytes;
     this.#env = env;
     this.#database = database;
@@ -241,7 +263,7 @@ class RocksEngine extends RocksReader implements DiskEngine {
 
   write(batch: WriteBatch, options: { readonly sync: boolean }): Promise<void> {
     const encoded = this.#reclaimer?.observe(batch.encoded()) ?? batch.encoded();
-    return this.#database.write(encoded, options).catch((error) => this.#onRefused(error));
+    return this.#writes.write(encoded, options).catch((error) => this.#onRefused(error));
   }
 
   async reclaimSpace(options: ReclaimOptions, signal: AbortSignal): Promise<void> {
@@ -268,11 +290,11 @@ class RocksEngine extends RocksReader implements DiskEngine {
   }
 
   checkpoint(directory: string): Promise<void> {
-    return this.#database.checkpoint(directory);
+    return this.#writes.checkpoint(directory);
   }
 
   close(): Promise<void> {
-    return this.#database.close();
+    return this.#writes.close();
   }
 
   #onRefused(error: unknown): never {
@@ -292,22 +314,14 @@ export async function openSstFiles(directory: string): Promise<SstFiles> {
     directory,
     createError: (code: string, message: string) => new IoError(code, message),
   };
-  const rethrow = (error: unknown): never => {
-    if (typeof error !== "object" || error === null || !("syscall" in error)) throw error;
-    throw new IoError(
-      errorCode(error) === "ENOSPC" ? "disk-full" : "io",
-      errorMessage(error),
-      error,
-    );
-  };
   return {
     create() {
       const rows = new SstRows();
       return {
         add: (key, value) => rows.add(key, value),
-        finish: (compression) => encodeSst(rows, compression, options).catch(rethrow),
+        finish: (compression) => encodeSst(rows, compression, options).catch(throwFileError),
       };
     },
-    open: (content) => openSst(content, options).catch(rethrow),
+    open: (content) => openSst(content, options).catch(throwFileError),
   };
 }

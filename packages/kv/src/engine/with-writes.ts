@@ -17,6 +17,7 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     ...(engine.approximateSize && { approximateSize: engine.approximateSize.bind(engine) }),
     ...(engine.oldestRead && { oldestRead: engine.oldestRead.bind(engine) }),
     ...(engine.trackRead && { trackRead: engine.trackRead.bind(engine) }),
+    ...(engine.tables && { tables: engine.tables }),
     checkpoint: (directory) => engine.checkpoint(directory),
     close: () => engine.close(),
     write,

@@ -146,6 +146,13 @@ export function firstChange(encoded: Uint8Array): WriteBatchEntry | null {
   return countOf(encoded) === 0 ? null : new BatchReader(encoded).entry();
 }
 
+/** Adds a change of another batch. */
+export function addChange(batch: WriteBatch, change: WriteBatchEntry): void {
+  if (change.type === "put") batch.put(change.family, change.key, change.value);
+  else if (change.type === "delete") batch.delete(change.family, change.key);
+  else batch.deleteRange(change.family, change.from, change.to);
+}
+
 /** A change without its value. */
 export type KeyChange =
   | { readonly type: "put" | "delete"; readonly family: Family; readonly key: Buffer }

@@ -69,6 +69,10 @@ export class GroupEngines {
     return this.#dataWrites.run(amend === undefined ? write : () => amend(batch).then(write));
   }
 
+  untilDataWritten(): Promise<void> {
+    return this.#dataWrites.run(async () => undefined);
+  }
+
   /** A synced data write that may delete key ranges. */
   replaceData(batch: WriteBatch): Promise<void> {
     const { data } = this.#deps;

@@ -19,8 +19,9 @@ import { Hibernation } from "./hibernation.ts";
 import { LogStorage } from "./log-storage.ts";
 import { type Applied, Proposals } from "./proposals.ts";
 import { Reads } from "./reads.ts";
-import type { SnapshotBudget } from "./snapshot-budget.ts";
-import { Snapshots } from "./snapshots.ts";
+import type { SnapshotBudget } from "./snapshots/snapshot-budget.ts";
+import { Snapshots } from "./snapshots/snapshots.ts";
+import type { TableSender } from "./snapshots/table-sender.ts";
 import type { StateMachine } from "./state-machine.ts";
 
 export interface GroupOptions {
@@ -36,6 +37,7 @@ export interface GroupSettings extends Partial<RaftSettings> {
   /** How long the leader's lease lasts after a quorum has confirmed the leadership. */
   readonly leaseMs: number;
   readonly room: SnapshotBudget;
+  readonly tables?: TableSender | undefined;
 }
 
 interface GroupDeps {
@@ -106,14 +108,14 @@ export class Group {
     env: Env,
     engines: { readonly logs: Engine; readonly data: Engine },
     options: GroupOptions,
-    { leaseMs, room, ...settings }: GroupSettings,
+    { leaseMs, room, tables, ...settings }: GroupSettings,
   ): Promise<Group> {
     const { id, isEmpty = false, machine, peer } = options;
     const state = await engines.data.get("raft", appliedKey(id), null);
     if (state === null && !isEmpty)
       throw new IoError("corrupt", `Raft group ${id} has lost its data`);
     const applied = state === null ? nothingApplied : decodeApplied(state);
-    const snapshots = new Snapshots(env, { data: engines.data, group: id, machine, room });
+    const snapshots = new Snapshots(env, { data: engines.data, group: id, machine, room, tables });
     const found = { applied, group: id };
     let group: Group | null = null;
     const take = () => {
@@ -232,6 +234,17 @@ export class Group {
       isSent ||= state === "snapshot";
     }
     if (hasSnapshot && !isSent) this.#snapshots.release();
+  }
+
+  /** Returns true while this peer leads, and waits for the receiver of this snapshot message. */
+  awaitsSnapshot({ snapshot, term, to }: Message): boolean {
+    const status = this.node.status;
+    return status.term === term && status.progress.get(to)?.pendingSnapshot === snapshot?.index;
+  }
+
+  /** See `Snapshots.sendTables`. */
+  sendTables(message: Message): Promise<boolean> | null {
+    return this.#snapshots.sendTables(message, () => this.awaitsSnapshot(message));
   }
 
   /** Every active peer has the entries up to this index, or is being sent a snapshot with them. */

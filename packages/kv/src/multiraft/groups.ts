@@ -15,7 +15,8 @@ import { compactLogs } from "./log-compaction.ts";
 import { type LogLimits, longLogs } from "./long-logs.ts";
 import { Rounds } from "./rounds.ts";
 import { isHungScore, isSlowScore } from "./slow-score.ts";
-import { SnapshotBudget } from "./snapshot-budget.ts";
+import { SnapshotBudget } from "./snapshots/snapshot-budget.ts";
+import type { TableSender } from "./snapshots/table-sender.ts";
 import { provesStaleLog, staleMark } from "./stale-log.ts";
 import { Starvation } from "./starvation.ts";
 import { StepDown } from "./step-down.ts";
@@ -31,6 +32,8 @@ export interface ReplicationDeps {
    * node never steps down by itself.
    */
   readonly healthOf?: (group: GroupId, peer: PeerId) => NodeHealth | null;
+  /** If absent, every snapshot is one message. */
+  readonly tables?: TableSender | undefined;
 }
 
 export interface ReplicationOptions extends LogLimits {
@@ -122,6 +125,7 @@ export class Groups {
     const settings = {
       leaseMs: this.#leaseMs,
       room,
+      tables: this.#deps.tables,
       electionTicks,
       electionBackoffMax,
       heartbeatTicks,
@@ -154,6 +158,11 @@ export class Groups {
   /** The number of snapshots applied to the data, or null while one is being applied. */
   get ingested(): number | null {
     return this.#rounds.storage.ingested;
+  }
+
+  /** Resolves when the snapshots that were accepted so far are written, or have failed. */
+  untilIngested(): Promise<void> {
+    return this.#engines.untilDataWritten();
   }
 
   has(id: GroupId): boolean {

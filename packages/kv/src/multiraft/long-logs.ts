@@ -4,7 +4,7 @@
 
 import type { Index } from "@sampan/raft";
 import type { Group } from "./group.ts";
-import { memoryBytesDefault } from "./snapshot-budget.ts";
+import { memoryBytesDefault } from "./snapshots/snapshot-budget.ts";
 
 export interface LongLog {
   readonly group: Group;

@@ -14,7 +14,7 @@ import { DelayedAppends } from "./delayed-appends.ts";
 import type { Group } from "./group.ts";
 import type { GroupEngines } from "./group-engines.ts";
 import type { GroupId } from "./group-records.ts";
-import type { SnapshotBudget } from "./snapshot-budget.ts";
+import type { SnapshotBudget } from "./snapshots/snapshot-budget.ts";
 import { StorageWork } from "./storage-work.ts";
 
 export interface RoundsDeps {
@@ -29,6 +29,8 @@ export interface RoundsDeps {
 /** After this long, plus the time to send all pending snapshots, the leader probes the receiver. */
 const snapshotMsMin = 3_000;
 const snapshotBytesPerMs = 2_000;
+/** The pause after a failed transfer of table files. */
+const snapshotRetryMs = 1_000;
 
 export class Rounds {
   readonly storage: StorageWork;
@@ -90,22 +92,27 @@ export class Rounds {
   }
 
   #dispatch(group: Group, message: Message): void {
-    const { snapshot, to, type } = message;
+    const { type } = message;
     if (type === "storage-append") this.storage.append(group, message);
     else if (type === "storage-apply") {
       this.storage.apply(group, message, !this.#isStopped && mayApplyLater(group, message));
-    } else if (!carriesOnlyCommit(group, message)) {
+    } else if (type === "snapshot") void this.#sendSnapshot(group, message);
+    else if (!carriesOnlyCommit(group, message)) {
       if (!this.#isStopped && isBeyondQuorum(group, message)) this.#appends.delay(group, message);
       else this.#appends.send(group, message);
-      if (snapshot !== null) this.#probeAfterSnapshot(group, to);
     }
   }
 
-  #probeAfterSnapshot(group: Group, peer: number): void {
+  async #sendSnapshot(group: Group, message: Message): Promise<void> {
     const { clock, snapshotBudget } = this.#deps;
-    // Snapshots are sent one at a time, so allow for those ahead of this one.
-    clock.timer(snapshotMsMin + snapshotBudget.bytes / snapshotBytesPerMs, () => {
-      group.node.reportSnapshot(peer, true);
+    const transfer = group.sendTables(message);
+    if (transfer === null) this.#appends.send(group, message);
+    const hasArrived = transfer === null || (await transfer);
+    if (this.#isStopped) return;
+    // A link sends one snapshot at a time, so allow for those ahead of this one.
+    const queuedMs = transfer === null ? snapshotBudget.bytes / snapshotBytesPerMs : 0;
+    clock.timer(hasArrived ? snapshotMsMin + queuedMs : snapshotRetryMs, () => {
+      if (group.awaitsSnapshot(message)) group.node.reportSnapshot(message.to, hasArrived);
       this.schedule(group);
     });
   }

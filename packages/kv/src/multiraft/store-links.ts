@@ -15,7 +15,9 @@ import {
 import type { RpcConnection } from "../rpc/client.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import { type Envelope, messageFromWire, messageToWire } from "./message-form.ts";
-import { isLarge, SnapshotSender, SnapshotTaker } from "./snapshot-pieces.ts";
+import { isLarge, SnapshotSender, SnapshotTaker } from "./snapshots/snapshot-pieces.ts";
+import type { SendTables } from "./snapshots/table-sender.ts";
+import { type ReceiveTables, sendTables, serveTables } from "./snapshots/table-stream.ts";
 
 /** The limit of messages queued for one store. More are dropped. */
 const waitingMax = 4_096;
@@ -143,6 +145,9 @@ export class StoreLinks {
     link.send(envelope);
   }
 
+  readonly sendTables: SendTables<StoreId, Envelope> = async (store, ...stream) =>
+    sendTables(await this.#deps.connect(store), ...stream);
+
   /** Calls `Watch` on a store. Rejects if the store does not respond. */
   async ask(store: StoreId, question: Draft<WaitQuestion>): Promise<WaitAnswer> {
     const opening = this.#asked.get(store) ?? this.#deps.connect(store);
@@ -181,13 +186,15 @@ export class StoreLinks {
   }
 }
 
-/** The server side: handles frames and `Watch` calls from other stores. */
+/** The server side: handles frames, snapshots and `Watch` calls from other stores. */
 export function replicationHandlers(
   receive: (envelope: Envelope) => void,
   watch: ((question: WaitQuestion) => Draft<WaitAnswer>) | null = null,
+  receiveTables: ReceiveTables | null = null,
 ): Handlers<(typeof Replication)["methods"]> {
   return {
     ...(watch === null ? {} : { Watch: watch }),
+    ...(receiveTables && { Snapshot: (pieces) => serveTables(receiveTables, pieces) }),
     Deliver: async function* (frames) {
       const snapshots = new SnapshotTaker();
       for await (const { messages, piece } of frames) {

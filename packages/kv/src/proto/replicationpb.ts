@@ -133,6 +133,9 @@ const snapshotPiece = {
   head: one(1, GroupMessage),
   data: bytes(2),
   isLast: bool(3),
+  /** Only in the `Snapshot` call; see multiraft/snapshots/table-sender.ts. */
+  table: bytes(4),
+  checksum: uint32(5),
 };
 export interface SnapshotPiece extends Values<typeof snapshotPiece> {}
 export const SnapshotPiece = message<SnapshotPiece>("sampan.SnapshotPiece", snapshotPiece);
@@ -168,6 +171,8 @@ export const WaitAnswer = message<WaitAnswer>("sampan.WaitAnswer", waitAnswer);
 export const Replication = service("sampan.Replication", {
   /** Frames go one way. Raft responses travel on the other store's own stream. */
   Deliver: stream(MessageFrame, Taken),
+  /** One snapshot with its table files. */
+  Snapshot: stream(SnapshotPiece, Taken),
   /** Deadlock detection. The first region's leader holds the cluster's wait-for graph. */
   Watch: unary(WaitQuestion, WaitAnswer),
 });

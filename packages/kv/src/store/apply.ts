@@ -3,8 +3,9 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import type { ApiVersion, Timestamp } from "../core/index.ts";
+import { type ApiVersion, latest, type Timestamp } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
+import { boundsOf, isTableKey, type Table, tablesIn } from "../engine/tables/tables.ts";
 import { withWrites } from "../engine/with-writes.ts";
 import { eachKey } from "../engine/write-batch.ts";
 import { Bypasses } from "./feed/bypasses.ts";
@@ -20,6 +21,7 @@ import { nameOf } from "./transactional/sorted-names.ts";
 
 /** How often the crowded ranges of the set of locks are checked. */
 const recoverIntervalMs = 1_000;
+const noTables: readonly Table[] = [];
 
 /** A change of the lock CF. It has names, because the batch may be reused before it is written. */
 type LockChange =
@@ -89,6 +91,7 @@ export class Applier {
     const lockChanges: LockChange[] = [];
     let last: Timestamp = 0n;
     let isPast = false;
+    let hasTables = false;
     eachKey(batch.encoded(), (change) => {
       if (change.type === "delete-range") {
         if (change.family === "write") hot.clear();
@@ -109,7 +112,13 @@ export class Applier {
         isPast ||= this.past.includes(timestamp);
       } else if (family === "write") hot.note(key, 0n);
       else if (family === "raft" && isBypassKey(key)) this.bypasses.note();
+      else if (family === "raft") hasTables ||= isTableKey(key);
     });
+    for (const table of hasTables ? tablesIn(batch.encoded()) : noTables) {
+      this.#noteTable(table);
+      last = latest(last, table.newestTs);
+      isPast = true;
+    }
     this.expiry.note(batch);
     const bound = this.#bound.raise(batch, last);
     const written = this.#disk.write(batch, options);
@@ -123,5 +132,16 @@ export class Applier {
       else if (change.type === "put") locks.add(change.name);
       else locks.delete(change.name);
     }
+  }
+
+  /** The rows of a table are not read, so any key between its first and its last may have changed. */
+  #noteTable(table: Table): void {
+    const range = boundsOf(table);
+    this.expiry.noteRange(table.family, range);
+    if (table.family === "lock") this.locks.addRange(nameOf(range.lower), nameOf(range.upper));
+    if (table.family !== "write") return;
+    this.newest.noteUnknown(table.newestTs);
+    this.versions.noteRange(range);
+    this.hot.noteUnknown(table.newestTs);
   }
 }

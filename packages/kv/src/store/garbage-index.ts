@@ -50,6 +50,12 @@ export class GarbageIndex {
     if (segment !== undefined && due < segment.due) segment.due = due;
   }
 
+  /** Like `note`, for unknown rows, which the next sweep reads. */
+  noteRange({ lower, upper }: DataRange): void {
+    const segments = this.#segments.slice(this.#indexOf(lower), this.#indexOf(upper) + 1);
+    for (const segment of segments) segment.due = 0n;
+  }
+
   /** Returns the first part of the range that may have a row which is still to become due, or null. */
   firstPending({ lower, upper }: DataRange): DataRange | null {
     const end = upper.toString("latin1");

@@ -11,6 +11,7 @@
 //   01 66 | timestamp (u64)        a safe point that GC has used; the highest one counts
 //   01 69 | file | chunk           rows that wait to be ingested (import/staged-files.ts)
 //   01 6e | timestamp (u64)        a change without a transaction (feed/bypasses.ts)
+//   01 74, 01 75                   reserved by the engine (engine/tables)
 //
 // The first two keys are those that TiKV's components/keys uses for the same purpose.
 

@@ -70,6 +70,7 @@ export { firstStoreLabel, supportedFeatures } from "../core/index.ts";
 export { type LogLimits, logLimitsDefault } from "../multiraft/long-logs.ts";
 export type { Envelope } from "../multiraft/message-form.ts";
 export { isSlowScore } from "../multiraft/slow-score.ts";
+export type { TableChunk, TableLimits } from "../multiraft/snapshots/table-sender.ts";
 export { replicationHandlers, StoreLinks } from "../multiraft/store-links.ts";
 export { type AgentDeps, runRecoveryAgent, waitForRebuild } from "../recovery/store-agent.ts";
 export type { BackupStorage, LogStorage, Zstd } from "./backup/storage.ts";
@@ -97,7 +98,7 @@ interface StandaloneDeps {
 interface ReplicatedStoreDeps {
   readonly engine: Engine;
   readonly placement: ClusterPlacement;
-  readonly replication: Pick<ReplicatedDeps, "ask" | "logLimits" | "logs" | "send">;
+  readonly replication: Pick<ReplicatedDeps, "ask" | "logLimits" | "logs" | "send" | "tables">;
 }
 
 export interface StoreOptions {
@@ -165,6 +166,8 @@ export interface Store {
   readonly recovery: RegionBackend["recovery"];
   /** Handles a message from another store. A standalone store ignores it. */
   receive(envelope: Envelope): void;
+  /** Receives a snapshot with table files. It is absent in a standalone store. */
+  readonly receiveTables?: RegionBackend["receiveTables"];
   /** Reports that a message could not be sent. */
   lost(envelope: Envelope): void;
   /**
@@ -308,6 +311,7 @@ export async function createStore(
       fullDisks.receive(envelope);
       if (!fullDisks.refuses(envelope)) backend.receive(envelope);
     },
+    receiveTables: backend.receiveTables,
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,
     feed,

@@ -191,6 +191,12 @@ export const kvSettings = {
       "Free disk space below which writes are rejected. Deletes are still accepted. At most a " +
       "tenth of the disk is reserved.",
   }),
+  snapshotRate: setting(size({ min: "1MiB", max: "1TiB" }), {
+    default: "100MiB",
+    description:
+      "Bytes per second at which a store sends the snapshots of large regions to all other stores, " +
+      "like TiKV's `snap-io-max-bytes-per-sec`.",
+  }),
   backupDirectories: optional(listOf(directory), {
     absent: "the temporary directory, and the working directory unless it is `/`",
     description:

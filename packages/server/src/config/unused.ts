@@ -143,6 +143,7 @@ export function unusedByPd(config: KvConfig): string[] {
       "cacheSize",
       "inMemoryPessimisticLocks",
       "reserveSpace",
+      "snapshotRate",
       "backupDirectories",
     ],
     "this process runs no store",

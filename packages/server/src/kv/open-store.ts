@@ -119,6 +119,7 @@ export async function openStore(
   const deliver = replicationHandlers(
     (envelope) => store.receive(envelope),
     (question) => ({ chain: (store.answerWait(waitFromWire(question)) ?? []).map(waitToWire) }),
+    store.receiveTables,
   );
   const answers = [
     ...routes(tikvpb.Tikv, store.tikv),
@@ -146,7 +147,7 @@ export async function openStore(
   return { store, links, address, statusAddress, statusUrl, drain };
 }
 
-function enginesOf(env: NodeEnv, { engine, memory, others, placement }: OpenStoreDeps) {
+function enginesOf(env: NodeEnv, { config, engine, memory, others, placement }: OpenStoreDeps) {
   let opened: Store | null = null;
   const receives = (store: Store): void => {
     opened = store;
@@ -164,7 +165,8 @@ function enginesOf(env: NodeEnv, { engine, memory, others, placement }: OpenStor
       : chain.map(({ holder, key, waiter }) => ({ holder, key, waiter }));
   };
   const logLimits = { ...logLimitsDefault, memoryBytes: memory.raftBytes };
-  const replication = { logs, logLimits, ask, send: links.send.bind(links) };
+  const tables = { send: links.sendTables, bytesPerSecond: config.snapshotRate };
+  const replication = { logs, logLimits, ask, tables, send: links.send.bind(links) };
   const engines: StoreEngines = { engine, placement: others.placement, replication };
   return { engines, links, receives };
 }

@@ -2,7 +2,7 @@
 
 import type { Env, Random } from "@sampan/env";
 import type { MergeOptions } from "@sampan/kv/pd";
-import type { LogLimits, StoreOptions } from "@sampan/kv/store";
+import type { LogLimits, StoreOptions, TableLimits } from "@sampan/kv/store";
 import { drawNodeSettings, type NodeSettings } from "../kv-node/settings.ts";
 import { prefixOf } from "../kv-node/target.ts";
 import { drawLives } from "../lives.ts";
@@ -21,6 +21,7 @@ export interface ClusterSettings extends NodeSettings {
   /** Null if no consumer follows the change feed. */
   readonly feed: Pick<StoreOptions, "feedLimits"> | null;
   readonly logLimits: LogLimits;
+  readonly tableLimits: TableLimits;
   readonly linkConditions: LinkConditions;
   /** True if a registry stores its metadata in the cluster while the other clients run. */
   readonly hasRegistry: boolean;
@@ -69,6 +70,8 @@ export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
     hasRules: sites !== null && layout.int(4) > 0,
     merge: drawMergeOptions(layout),
     feed: node.keys === "raw" ? null : drawFeed(layout),
+    // The range runs from table files for all rows to almost none.
+    tableLimits: { inlineBytesMax: 4 ** layout.int(7), bytesPerSecond: 200_000 << layout.int(6) },
   };
 }
 

@@ -1,9 +1,11 @@
 // Carries Raft messages between the stores. Messages are lost, delayed, reordered and duplicated,
-// outages drop or delay them, and snapshot transfers are aborted.
+// outages drop or delay them, and snapshot transfers are aborted or damaged.
 
-import type { Clock, Env } from "@sampan/env";
+import { setMaxListeners } from "node:events";
+import { type Clock, type Env, IoError } from "@sampan/env";
+import { unlessAborted } from "@sampan/env/async";
 import type { StoreId } from "@sampan/kv/core";
-import type { Envelope, Store } from "@sampan/kv/store";
+import type { Envelope, Store, TableChunk } from "@sampan/kv/store";
 import { RaftSafety } from "../checkers/raft-safety.ts";
 import type { Faults } from "../faults/faults.ts";
 import type { Host } from "../faults/outages.ts";
@@ -43,12 +45,17 @@ const calm: LinkConditions = {
 };
 /** Roughly the time that applying a snapshot takes. */
 const ingestMsMax = 30;
+/** A transfer of table files that is to fail does so within this many chunks. */
+const faultChunksMax = 12;
+const tableFaults = ["cut", "flip", "gap", "sender-crash", "receiver-crash"] as const;
 
 export class StoreLinks {
   readonly #env: Env;
   readonly #parts: StoreLinksParts;
   readonly #safety = new RaftSafety();
   readonly #endpoints = new Map<StoreId, Endpoint>();
+  /** Aborted when the store's process ends, which breaks its connections. */
+  readonly #lives = new Map<StoreId, AbortController>();
   #conditions = calm;
 
   constructor(env: Env, parts: StoreLinksParts) {
@@ -67,6 +74,10 @@ export class StoreLinks {
 
   /** Registers the store's process, or removes it if `endpoint` is null. */
   serve(id: StoreId, endpoint: Endpoint | null): void {
+    this.#lives.get(id)?.abort(new IoError("io", "connection reset"));
+    const life = new AbortController();
+    setMaxListeners(0, life.signal);
+    this.#lives.set(id, life);
     if (endpoint === null) this.#endpoints.delete(id);
     else this.#endpoints.set(id, endpoint);
   }
@@ -93,6 +104,57 @@ export class StoreLinks {
     } else this.#carry(sender, receiver, envelope);
   }
 
+  /** Returns a store's transport for snapshots with table files. */
+  tableSender(from: StoreId) {
+    return async (
+      to: StoreId,
+      head: Envelope,
+      chunks: AsyncIterable<TableChunk>,
+      signal: AbortSignal,
+    ): Promise<void> => {
+      this.#parts.space.sent(from, to, head);
+      const [sender, receiver] = [this.#endpoints.get(from), this.#endpoints.get(to)];
+      const receive = receiver?.store.receiveTables;
+      if (!sender || !receiver || !receive || this.reach(sender.host, to) === null) {
+        throw new IoError("io", "connection refused");
+      }
+      const lives = [from, to].flatMap((id) => this.#lives.get(id)?.signal ?? []);
+      const unlessBroken = <T>(work: Promise<T>): Promise<T> =>
+        [signal, ...lives].reduce((each, end) => unlessAborted(each, end), work);
+      const carried = this.#carryTables(sender, receiver, chunks);
+      const next = () => unlessBroken(carried.next());
+      await unlessBroken(receive(head, { [Symbol.asyncIterator]: () => ({ next }) }));
+      this.#parts.faults.add("snapshot-tables");
+    };
+  }
+
+  async *#carryTables(
+    sender: Endpoint,
+    receiver: Endpoint,
+    chunks: AsyncIterable<TableChunk>,
+  ): AsyncGenerator<TableChunk> {
+    const { random } = this.#env;
+    const link = () => this.#parts.network.link(sender.host, receiver.host);
+    let untilFault = this.#isOneIn(this.#conditions.snapshotsPerAbort)
+      ? random.int(faultChunksMax)
+      : Infinity;
+    await receiver.clock.sleep(link().delayMs);
+    for await (const chunk of chunks) {
+      await receiver.clock.sleep(link().heldMs + random.fraction());
+      if (link().drops) return;
+      const isDue = untilFault-- === 0 && this.#conditions !== calm;
+      const fault = isDue ? tableFaults[random.int(tableFaults.length)] : undefined;
+      if (fault !== undefined) this.#parts.faults.add(`snapshot-${fault}`);
+      if (fault === "cut") return;
+      if (fault === "sender-crash") this.#crashSoon(sender);
+      if (fault === "receiver-crash") this.#crashSoon(receiver);
+      if (fault === "flip" && chunk.type === "data") {
+        const at = random.int(chunk.data.length);
+        yield { ...chunk, data: chunk.data.map((byte, index) => (index === at ? ~byte : byte)) };
+      } else if (fault !== "gap") yield chunk;
+    }
+  }
+
   #carry(sender: Endpoint, receiver: Endpoint, envelope: Envelope): void {
     const { messagesPerEcho, messagesPerLoss } = this.#conditions;
     const link = this.#parts.network.link(sender.host, receiver.host);
@@ -115,8 +177,12 @@ export class StoreLinks {
     if (way === 0) this.#refuse(sender, envelope);
     if (way !== 1) return;
     this.#carry(sender, receiver, envelope);
-    this.#later(receiver, random.fraction() * ingestMsMax, () => {
-      if (this.#conditions !== calm) receiver.crash();
+    this.#crashSoon(receiver);
+  }
+
+  #crashSoon(endpoint: Endpoint): void {
+    this.#later(endpoint, this.#env.random.fraction() * ingestMsMax, () => {
+      if (this.#conditions !== calm) endpoint.crash();
     });
   }
 

@@ -146,6 +146,12 @@ export class Stores {
     return copies;
   }
 
+  /** Returns a problem if a store has table files outside its data, otherwise null. */
+  findStagedFiles(): string | null {
+    const [id] = [...this.#machines].find(([, { disk }]) => disk.data.tables.count > 0) ?? [];
+    return id === undefined ? null : `store ${id} has table files left over`;
+  }
+
   /** Returns a problem if the store whose leaders were evicted still has any, otherwise null. */
   async findEvictedLeaders(): Promise<string | null> {
     const id = this.#evicted;
@@ -263,7 +269,8 @@ export class Stores {
     const ask = async (to: StoreId, question: WaitRequest) => {
       return links.reach(hostOf(id), to)?.answerWait(question) ?? null;
     };
-    const replication = { ask, logLimits, logs: parts.logs, send: parts.send };
+    const tables = { ...this.#settings.tableLimits, send: links.tableSender(id) };
+    const replication = { ask, tables, logLimits, logs: parts.logs, send: parts.send };
     const beat: typeof placement.beat = (storeId, _disk, ...health) => {
       return placement.beat(storeId, space.usageOf(storeId), ...health);
     };

@@ -45,6 +45,7 @@ export function changed(engine: Engine, changes: Partial<Engine>): Engine {
     write: (batch, options) => engine.write(batch, options),
     checkpoint: (directory) => engine.checkpoint(directory),
     close: () => engine.close(),
+    ...(engine.tables && { tables: engine.tables }),
     ...changes,
   };
 }

@@ -215,7 +215,7 @@ class ClusterRun {
       replicas: this.#settings.hasRules ? null : replicas,
     };
     for (;;) {
-      let wrong = await this.#stores.findEvictedLeaders();
+      let wrong = this.#stores.findStagedFiles() ?? (await this.#stores.findEvictedLeaders());
       for (const feature of this.#features) wrong ??= (await feature.findDivergence?.()) ?? null;
       wrong ??= await findDivergence({ engines: await this.#stores.copyData(), ...expected });
       if (wrong === null) return [];

@@ -25,7 +25,11 @@ export class ExpiredRows {
   /** By expiry in seconds, for each column family in which values can expire. */
   readonly #indexes = new Map<Family, GarbageIndex>();
   /** The keys that were put in a column family since the sweep of a segment began. */
-  #puts: { readonly family: Family; readonly keys: Set<string> } | null = null;
+  #puts: {
+    readonly family: Family;
+    readonly keys: Set<string>;
+    readonly ranges: DataRange[];
+  } | null = null;
 
   constructor(clock: Clock, version: ApiVersion) {
     this.#clock = clock;
@@ -68,13 +72,23 @@ export class ExpiredRows {
     }
   }
 
+  /** Like `note`, for a range whose rows are unknown. The next sweep reads them. */
+  noteRange(family: Family, range: DataRange): void {
+    this.#indexes.get(family)?.noteRange(range);
+    if (this.#puts?.family === family) this.#puts.ranges.push(range);
+  }
+
   async #sweep(
     engine: Engine,
     segment: { family: Family; range: DataRange; rowsMax: number; now: bigint },
   ): Promise<Swept & { readonly removed: number }> {
     const { family, range, rowsMax, now } = segment;
     const puts = new Set<string>();
-    this.#puts = { family, keys: puts };
+    const ranges: DataRange[] = [];
+    this.#puts = { family, keys: puts, ranges };
+    const wasPut = (key: Buffer): boolean =>
+      puts.has(key.toString("latin1")) ||
+      ranges.some(({ lower, upper }) => key.compare(lower) >= 0 && key.compare(upper) < 0);
     try {
       await awaitEarlierWrites(engine);
       const expired: Buffer[] = [];
@@ -95,7 +109,7 @@ export class ExpiredRows {
         return true;
       });
       const batch = createWriteBatch();
-      for (const key of expired) if (!puts.has(key.toString("latin1"))) batch.delete(family, key);
+      for (const key of expired) if (!wasPut(key)) batch.delete(family, key);
       const removed = batch.count;
       if (removed > 0) await engine.write(batch, { sync: false });
       return { due, rest, removed, isEmpty: rows === removed };

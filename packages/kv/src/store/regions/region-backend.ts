@@ -12,10 +12,13 @@ import {
   type StoreId,
 } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
+import type { TableFiles } from "../../engine/tables/tables.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { type LogLimits, logLimitsDefault } from "../../multiraft/long-logs.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { bestSlowScore } from "../../multiraft/slow-score.ts";
+import { TableReceiver } from "../../multiraft/snapshots/table-receiver.ts";
+import type { ReceiveTables } from "../../multiraft/snapshots/table-stream.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { Applier } from "../apply.ts";
@@ -30,7 +33,7 @@ import type { FullDisks } from "../replicas/full-disks.ts";
 import { Leadership } from "../replicas/leadership.ts";
 import { leaveRemoved } from "../replicas/leave-removed.ts";
 import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
-import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
+import { putFirstRegion, Replicas, type TableTransport } from "../replicas/replicas.ts";
 import { reportLeaders } from "../replicas/report-leaders.ts";
 import { StrandedRequests } from "../replicas/stranded-requests.ts";
 import { CheckLeader } from "../stale/check-leader.ts";
@@ -89,6 +92,8 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   run(signal: AbortSignal): Promise<void>;
   /** Handles a message from another store. */
   receive(envelope: Envelope): void;
+  /** See `Store.receiveTables`. */
+  readonly receiveTables?: ReceiveTables | undefined;
   /** Reports that a message could not be sent. */
   lost(envelope: Envelope): void;
 }
@@ -187,6 +192,8 @@ export interface ReplicatedDeps {
   readonly logLimits?: LogLimits;
   /** Sends a message, which may be delayed or lost. Must not throw. */
   readonly send: (store: StoreId, envelope: Envelope) => void;
+  /** If absent, every snapshot is one message. */
+  readonly tables?: TableTransport;
   readonly ask: SendWaitRequest;
   readonly placement: ClusterPlacement;
   readonly fullDisks: FullDisks;
@@ -208,6 +215,7 @@ export async function openReplicatedBackend(
     logs,
     placement,
     send,
+    tables,
   }: ReplicatedDeps,
   storeId: StoreId,
 ): Promise<RegionBackend> {
@@ -215,7 +223,13 @@ export async function openReplicatedBackend(
   const generation = await openGeneration(env, { logs, placement, storeId });
   await beginCluster(engine, placement, storeId);
   await beginGroups(engine);
-  const parts = { data: engine, logs: generation.logs, send };
+  const isEnabled = () => placement.isEnabled("table-files");
+  const parts = {
+    data: engine,
+    logs: generation.logs,
+    send,
+    tables: tables && { ...tables, isEnabled },
+  };
   const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
   const leadership = new Leadership(env.clock, replicas);
   let reads: ReadIndex | null = null;
@@ -285,8 +299,24 @@ export async function openReplicatedBackend(
       else if (envelope.read === undefined) replicas.receive(envelope);
       else reads?.receive(envelope, envelope.read);
     },
+    receiveTables: engine.tables && receiveTablesInto(env, engine.tables, { fullDisks, replicas }),
     lost: (envelope) => replicas.lost(envelope),
   };
+}
+
+function receiveTablesInto(
+  { clock }: Env,
+  files: TableFiles,
+  { fullDisks, replicas }: { readonly fullDisks: FullDisks; readonly replicas: Replicas },
+): ReceiveTables {
+  const receiver = new TableReceiver({
+    clock,
+    files,
+    refusal: (head) =>
+      fullDisks.refuses(head) ? "the store's disk is full" : replicas.snapshotRefusal(head),
+    deliver: (envelope) => replicas.receiveSnapshot(envelope),
+  });
+  return (head, chunks) => receiver.receive(head, chunks);
 }
 
 /** Sends store heartbeats to PD until the signal is aborted or the store's disk fails. */

@@ -28,6 +28,11 @@ import type { Group } from "../../multiraft/group.ts";
 import { appliedKey, logOf, putNewGroup } from "../../multiraft/group-records.ts";
 import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
+import {
+  type SendTables,
+  type TableLimits,
+  TableSender,
+} from "../../multiraft/snapshots/table-sender.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
 import { MergeSources } from "../merge/merge-sources.ts";
 import {
@@ -52,6 +57,12 @@ export interface ReplicasDeps {
   readonly data: Engine;
   /** See `ReplicationDeps.send`. */
   readonly send: (store: StoreId, envelope: Envelope) => void;
+  /** If absent, every snapshot is one message. */
+  readonly tables?: (TableTransport & { readonly isEnabled: () => boolean }) | undefined;
+}
+
+export interface TableTransport extends TableLimits {
+  readonly send: SendTables<StoreId, Envelope>;
 }
 
 export interface ReplicasOptions extends ReplicationOptions {
@@ -123,7 +134,26 @@ export class Replicas {
       const store = this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId;
       return store === undefined ? null : this.neighbours.healthOf(store);
     };
-    this.#groups = new Groups(env, { logs, data, send, healthOf }, options);
+    this.#groups = new Groups(
+      env,
+      { logs, data, send, healthOf, tables: this.#tableSender() },
+      options,
+    );
+  }
+
+  #tableSender(): TableSender | undefined {
+    const { data, tables } = this.#parts;
+    if (tables === undefined || data.tables === undefined) return undefined;
+    const send: SendTables<RegionId, Message> = async (id, message, ...stream) => {
+      const to = this.#routes.storeOf(id, message.to);
+      if (to === null) throw notHere(id);
+      await tables.send(
+        to,
+        { group: id, message, about: this.#routes.about(id, message) },
+        ...stream,
+      );
+    };
+    return new TableSender(this.#env, { ...tables, files: data.tables, send }, tables);
   }
 
   static async open(env: Env, parts: ReplicasDeps, options: ReplicasOptions): Promise<Replicas> {
@@ -382,6 +412,22 @@ export class Replicas {
       // The message is for this store's next peer, so the current one may have missed its removal.
       this.leaveIfRemoved(decodeRegion(Buffer.from(envelope.about)));
     }
+  }
+
+  /** Returns why `receive` would ignore this snapshot, or null. */
+  snapshotRefusal({ group: id, message: { snapshot, term, to } }: Envelope): string | null {
+    const status = this.group(id)?.node.status;
+    if (this.hasFailed) return "the store's disk has failed";
+    if (status?.id !== to) return `the store has no peer ${to}`;
+    if (status.term > term) return "the region has a newer leader";
+    const isBlocked = snapshot !== null && this.#isBlocked(regionOfSnapshot(snapshot.data));
+    return isBlocked ? "the store still has another region in that range" : null;
+  }
+
+  /** Like `receive`, and resolves once the snapshot is written or ignored. */
+  receiveSnapshot(envelope: Envelope): Promise<void> {
+    if (this.snapshotRefusal(envelope) === null) this.receive(envelope);
+    return this.#groups.untilIngested();
   }
 
   lost({ group, message }: Envelope): void {

@@ -142,6 +142,12 @@ export class HeldLocks {
     }
   }
 
+  /** Like `add`, for unknown locks among the names [from, to). */
+  addRange(from: string, to: string): void {
+    this.#forget({ from, to });
+    this.#crowd([{ from, to, hasDeletions: true }]);
+  }
+
   /** Must be called once the deletion is on disk, and before the key's latch is released. */
   delete(name: string): void {
     const crowded = this.#crowdedAt(name);
@@ -227,6 +233,10 @@ export class HeldLocks {
       this.#forget({ from, to });
       added.push({ from, to, hasDeletions: false });
     }
+    this.#crowd(added);
+  }
+
+  #crowd(added: readonly CrowdedRange[]): void {
     const all = [...this.#crowded, ...added].sort((left, right) =>
       left.from < right.from ? -1 : 1,
     );

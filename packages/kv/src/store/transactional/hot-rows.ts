@@ -91,6 +91,12 @@ export class HotRows {
     this.#limit();
   }
 
+  /** Notes that records of unknown keys are put, at timestamps up to this one. */
+  noteUnknown(timestamp: Timestamp): void {
+    this.#newestTs = latest(this.#newestTs, timestamp);
+    this.clear();
+  }
+
   clear(): void {
     this.#watched = new NameRanges(later);
     this.#filled = new NameRanges(later);

@@ -20,7 +20,7 @@ const positions = 65_536;
 
 export class NewestWrites {
   readonly #times = new BigUint64Array(positions);
-  /** No record written before the store started is newer than this. */
+  /** No record that `note` has not seen is newer than this. */
   #bound: Timestamp = timestampMax;
 
   /** `bound` comes from `CommitBound`. Until this is called, every key may have a newer record. */
@@ -40,6 +40,11 @@ export class NewestWrites {
     const position = positionOf(recordKey, end);
     if (timestamp > (this.#times[position] ?? 0n)) this.#times[position] = timestamp;
     return timestamp;
+  }
+
+  /** Records that unknown keys are being written, at timestamps up to this one. */
+  noteUnknown(timestamp: Timestamp): void {
+    if (timestamp > this.#bound) this.#bound = timestamp;
   }
 
   /** Returns true only if all the key's records are older than `timestamp`. False means unknown. */

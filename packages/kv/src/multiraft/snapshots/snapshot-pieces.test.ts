@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import type { Message } from "@sampan/raft";
-import { Replication } from "../proto/replicationpb.ts";
-import { connectRpc } from "../rpc/client.ts";
-import { routes, serveRpc } from "../rpc/server.ts";
-import type { Envelope } from "./message-form.ts";
+import { Replication } from "../../proto/replicationpb.ts";
+import { connectRpc } from "../../rpc/client.ts";
+import { routes, serveRpc } from "../../rpc/server.ts";
+import type { Envelope } from "../message-form.ts";
+import { replicationHandlers, StoreLink } from "../store-links.ts";
 import { pieceBytes } from "./snapshot-pieces.ts";
-import { replicationHandlers, StoreLink } from "./store-links.ts";
 
 const empty: Message = {
   type: "heartbeat",

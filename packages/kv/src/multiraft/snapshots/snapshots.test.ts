@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Env, errorCode } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
-import { type Peer, put, ThreePeers } from "./testing/three-peers.ts";
+import { type Peer, put, ThreePeers } from "../testing/three-peers.ts";
 
 const short = { tickMs: 50, logBytesMax: 20_000, entriesKept: 5 };
 

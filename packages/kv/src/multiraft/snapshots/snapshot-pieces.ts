@@ -1,9 +1,9 @@
 // Sends snapshots to another store in chunks, interleaved with other messages. Those messages then
 // need not wait for an entire region, and no frame has to hold one.
 
-import type { Draft } from "../proto/codec.ts";
-import type { GroupMessage, SnapshotPiece } from "../proto/replicationpb.ts";
-import { type Envelope, messageFromWire, messageToWire } from "./message-form.ts";
+import type { Draft } from "../../proto/codec.ts";
+import type { GroupMessage, SnapshotPiece } from "../../proto/replicationpb.ts";
+import { type Envelope, messageFromWire, messageToWire } from "../message-form.ts";
 
 export const pieceBytes = 1024 * 1024;
 const nothing = Buffer.alloc(0);

@@ -1,5 +1,5 @@
-// Memory budget for Raft snapshots, which are held in memory while they are created and sent. When
-// a store comes back, all of its regions may need one at once; the budget makes them wait.
+// Memory budget for the messages of Raft snapshots, which have all rows unless table files carry them.
+// When a store comes back, all of its regions may need one at once; the budget makes them wait.
 
 export const memoryBytesDefault = 256 * 1024 * 1024;
 /** The reservation for a snapshot that is being created. */
