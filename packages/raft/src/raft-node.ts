@@ -5,6 +5,7 @@ import { assert } from "@sampan/env";
 import { startElection, tickElection } from "./election.ts";
 import { type Entry, emptyProposal, type Index, type Term } from "./entry.ts";
 import { propose, read, reportSnapshot, reportUnreachable, tickLeader } from "./leader.ts";
+import { sendAppend } from "./replication.ts";
 import type { HardState } from "./log/storage.ts";
 import type { ConfChange } from "./members/conf-change.ts";
 import type { Configuration, ConfState } from "./members/configuration.ts";
@@ -181,6 +182,11 @@ export class RaftNode {
     progress.isHeld = isHeld;
     if (isHeld && progress.state === "replicate" && progress.next <= log.lastIndex)
       progress.probe();
+  }
+
+  /** Sends a peer the entries that the storage could not return before. */
+  sendEntries(peer: PeerId): void {
+    while (this.#raft.role === "leader" && sendAppend(this.#raft, peer, "entries"));
   }
 
   reportSnapshot(peer: PeerId, hasArrived: boolean): void {

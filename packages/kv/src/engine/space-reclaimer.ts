@@ -267,7 +267,7 @@ export class SpaceReclaimer {
   }
 }
 
-/** Raft logs are truncated all the time, and are read only when a group opens. */
+/** Raft logs are truncated all the time, and are read only for a group that opens or a peer that lags. */
 function isReadOften(family: Family): boolean {
   return family !== "raft";
 }

@@ -57,7 +57,7 @@ const nothingApplied: AppliedState = {
 
 /** A log below this size is never compacted, so its peers' activity need not be tracked. */
 const watchedBytesMin = 1_000;
-/** Log entries are retained only for peers that have responded within this time. */
+/** A peer is active if it has responded within this time. */
 const silentMsMax = 3_000;
 
 export class Group {
@@ -76,6 +76,8 @@ export class Group {
   /** The number of pending storage operations, and how many of them are log appends. */
   works = 0;
   appends = 0;
+  /** See `withNeededIndex`. */
+  #leaderNeedsFrom: Index = 1;
   #isOver = false;
   #whenIdle: () => void = () => undefined;
   /**
@@ -169,7 +171,9 @@ export class Group {
   }
 
   /** Records an append or heartbeat from a leader. */
-  hearLeader(): void {
+  hearLeader({ index, type }: Message): void {
+    // Releases before 0.6.0 always send 0.
+    if (type === "heartbeat") this.#leaderNeedsFrom = index === 0 ? Infinity : index;
     this.#hibernation.hearLeader();
   }
 
@@ -247,15 +251,30 @@ export class Group {
     return this.#snapshots.sendTables(message, () => this.awaitsSnapshot(message));
   }
 
-  /** Every active peer has the entries up to this index, or is being sent a snapshot with them. */
-  get compactableUpTo(): Index {
+  /**
+   * These peers have the entries up to the returned index, or are being sent a snapshot with them. A
+   * follower counts no other peer as active.
+   */
+  compactableUpTo(peers: "active" | "all"): Index {
+    const { progress, role } = this.node.status;
+    if (role !== "leader") return peers === "all" ? this.#leaderNeedsFrom - 1 : Infinity;
     const since = this.#clock.monotonic() - silentMsMax;
-    let needed = this.#snapshots.index ?? Number.POSITIVE_INFINITY;
-    for (const [peer, { match, pendingSnapshot, state }] of this.node.status.progress) {
-      if ((this.#activeMs.get(peer) ?? Number.NEGATIVE_INFINITY) < since) continue;
+    let needed = this.#snapshots.index ?? Infinity;
+    for (const [peer, { match, next, pendingSnapshot, state }] of progress) {
+      // The log is of no use to a peer that waits for a snapshot to be made.
+      if (next < this.storage.firstIndex) continue;
+      if (peers === "active" && (this.#activeMs.get(peer) ?? -Infinity) < since) continue;
       needed = Math.min(needed, state === "snapshot" ? pendingSnapshot : match);
     }
     return needed;
+  }
+
+  /**
+   * Puts the first entry that a peer still needs in a heartbeat's `index`, which Raft does not use. The
+   * followers retain the log from there, in case they become the leader.
+   */
+  withNeededIndex(heartbeat: Message): Message {
+    return { ...heartbeat, index: Math.min(this.compactableUpTo("all"), this.visibleIndex) + 1 };
   }
 
   /** Adds up the committed entries in the log that are not applied yet. */

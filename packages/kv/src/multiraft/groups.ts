@@ -12,7 +12,8 @@ import { Group, type GroupOptions } from "./group.ts";
 import { GroupEngines } from "./group-engines.ts";
 import { appliedKey, type GroupId, logOf, putNewGroup } from "./group-records.ts";
 import { compactLogs } from "./log-compaction.ts";
-import { type LogLimits, longLogs } from "./long-logs.ts";
+import { LogReader } from "./log-reader.ts";
+import { type LogLimits, longLogs, trimCaches } from "./long-logs.ts";
 import { Rounds } from "./rounds.ts";
 import { isHungScore, isSlowScore } from "./slow-score.ts";
 import { SnapshotBudget } from "./snapshots/snapshot-budget.ts";
@@ -57,6 +58,8 @@ const heartbeatTicks = 3;
  * clocks to drift by 5%.
  */
 const leaseShare = 0.8;
+/** What a peer may be sent before it acknowledges. On a slow link, it waits in memory. */
+const inflight = { messagesMax: 256, bytesMax: 16 * 1024 * 1024 };
 /** The memory limit for the entries that wait for a slow disk. */
 const backlogBytesMax = 64 * 1024 * 1024;
 /** At that limit these messages are dropped. Their senders repeat them. */
@@ -102,6 +105,10 @@ export class Groups {
       clock,
       engines: this.#engines,
       groups: this.#groups,
+      logReader: new LogReader(env, {
+        isOpen: (group) => this.#rejection === null && this.#groups.get(group.id) === group,
+        schedule: (group) => this.wake(group),
+      }),
       snapshotBudget: this.#snapshotBudget,
       send,
     });
@@ -129,6 +136,7 @@ export class Groups {
       electionTicks,
       electionBackoffMax,
       heartbeatTicks,
+      inflight,
     };
     const group = await Group.open(this.#env, this.#deps, options, settings);
     this.#groups.set(options.id, group);
@@ -220,7 +228,7 @@ export class Groups {
     if (isVoteRequest && this.#env.clock.monotonic() < this.#mayVoteMs) return;
     // Only a leader's messages count: peers that were removed together send each other votes
     // forever.
-    if (message.type === "append" || message.type === "heartbeat") group.hearLeader();
+    if (message.type === "append" || message.type === "heartbeat") group.hearLeader(message);
     // The response to the last heartbeat before hibernation must not wake the group.
     if (message.type === "heartbeat-response") group.responded.add(message.from);
     else group.wake();
@@ -398,8 +406,10 @@ export class Groups {
 
   /** Compacts in the background, so that a slow disk does not delay ticks and heartbeats. */
   #startCompaction(): void {
+    const groups = [...this.#groups.values()];
+    trimCaches(groups, this.#options);
     if (this.#compacting !== null) return;
-    const long = longLogs([...this.#groups.values()], this.#options);
+    const long = longLogs(groups, this.#options);
     if (long.length === 0) return;
     this.#compacting = this.#engines
       .guard(() => compactLogs(this.#engines, long))

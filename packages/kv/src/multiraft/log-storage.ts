@@ -1,5 +1,8 @@
-// Raft `Storage` for one group. All uncompacted entries are cached in memory, since logs are short.
-// The cache is updated only after the engine write has completed.
+// Raft `Storage` for one group. The newest entries are cached in memory, including all that are not
+// applied yet. Older ones are read from the disk if a peer needs them (log-reader.ts). The cache is
+// updated only after the engine write has completed.
+//
+//   compacted ... start | evicted ... | cached ...
 
 import { assert } from "@sampan/env";
 import {
@@ -15,6 +18,7 @@ import {
 } from "@sampan/raft";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { EvictedEntries } from "./evicted-entries.ts";
 import {
   type AppliedState,
   decodeEntry,
@@ -33,12 +37,22 @@ import {
 } from "./group-records.ts";
 
 export class LogStorage implements Storage {
+  /** Set when Raft asks for an evicted entry. The caller resets it. */
+  hasMissed = false;
+  readonly #logs: Engine;
   readonly #group: GroupId;
   readonly #applied: AppliedState;
   readonly #takeSnapshot: () => Snapshot | null;
   #hardState: HardState;
   /** The entry before the first one in the log. */
   #start: EntryId;
+  readonly #evicted: EvictedEntries;
+  /** Evicted entries that Raft can read for a moment. */
+  #page: readonly Entry[] = [];
+  /** A read of the entries before this index has failed, so they count as compacted. */
+  #readableFrom = 0;
+  /** The index of the first cached entry or, if there is none, of the next one. */
+  #cachedFrom: Index;
   #entries: Entry[];
   #bytes: number;
   /** The index of the last entry added to a write batch. */
@@ -48,7 +62,10 @@ export class LogStorage implements Storage {
    */
   #unwrittenHardState: HardState | null = null;
 
-  private constructor(group: GroupId, found: Found, takeSnapshot: () => Snapshot | null) {
+  private constructor(logs: Engine, group: GroupId, found: Found, takeSnapshot: () => Snapshot | null) {
+    this.#logs = logs;
+    this.#evicted = found.evicted;
+    this.#cachedFrom = Math.max(found.start.index, found.applied.index) + 1;
     this.#group = group;
     this.#applied = found.applied;
     this.#hardState = found.hardState;
@@ -69,7 +86,7 @@ export class LogStorage implements Storage {
     takeSnapshot: () => Snapshot | null,
   ): Promise<LogStorage> {
     const found = await read(logs, group, applied);
-    const storage = new LogStorage(group, found, takeSnapshot);
+    const storage = new LogStorage(logs, group, found, takeSnapshot);
     if (found.wasReset) {
       // Persist the reset before any new entry is appended.
       const batch = createWriteBatch();
@@ -89,14 +106,14 @@ export class LogStorage implements Storage {
   }
 
   get lastIndex(): Index {
-    return this.#start.index + this.#entries.length;
+    return this.#cachedFrom + this.#entries.length - 1;
   }
 
-  /** Returns the index up to which the log must be compacted to fit in `bytesMax`. */
+  /** Returns the index up to which the cache must be emptied to fit in `bytesMax`. */
   retainFrom(bytesMax: number): Index {
     let index = this.lastIndex;
-    for (let bytes = 0; index > this.#start.index; index--) {
-      const entry = this.#entries[index - this.firstIndex];
+    for (let bytes = 0; index >= this.#cachedFrom; index--) {
+      const entry = this.#entries[index - this.#cachedFrom];
       bytes += entry === undefined ? 0 : entriesBytes([entry]);
       if (bytes > bytesMax) break;
     }
@@ -104,29 +121,73 @@ export class LogStorage implements Storage {
   }
 
   get bytes(): number {
+    return this.#evicted.bytes + this.#bytes;
+  }
+
+  get cachedBytes(): number {
     return this.#bytes;
+  }
+
+  isEvicted(index: Index): boolean {
+    return index >= this.firstIndex && index < this.#cachedFrom;
+  }
+
+  /** Removes the entries up to `index` from the cache. They must be applied. */
+  evict(index: Index): void {
+    for (const entry of this.#uncache(index)) this.#evicted.add(entry, entriesBytes([entry]));
+  }
+
+  /**
+   * Reads evicted entries, which `entries` then returns while `use` runs. Returns the last one's index,
+   * or 0 if they were compacted meanwhile.
+   */
+  async withPage(from: Index, bytesMax: number, use: () => void): Promise<Index> {
+    const end = this.#cachedFrom;
+    const page: Entry[] = [];
+    let bytes = 0;
+    try {
+      await eachEntry(this.#logs, this.#group, from, (entry) => {
+        page.push(entry);
+        bytes += entriesBytes([entry]);
+        return bytes < bytesMax && entry.index + 1 < end;
+      });
+    } catch (error) {
+      this.#readableFrom = end;
+      throw error;
+    }
+    if (page.length === 0) this.#readableFrom = Math.max(this.#readableFrom, from + 1);
+    this.#page = page;
+    use();
+    this.#page = [];
+    return page.at(-1)?.index ?? 0;
   }
 
   /** Returns the size of the entries up to and including `index`. */
   bytesUpTo(index: Index): number {
-    return entriesBytes(this.#entries.slice(0, Math.max(0, index - this.#start.index)));
+    const cached = this.#entries.slice(0, Math.max(0, index + 1 - this.#cachedFrom));
+    return this.#evicted.bytesUpTo(index) + entriesBytes(cached);
   }
 
   term(index: Index): Term | null {
     if (index === this.#start.index) return this.#start.term;
-    return this.#entries[index - this.firstIndex]?.term ?? null;
+    if (index < this.#cachedFrom) return this.#evicted.term(index);
+    return this.#entries[index - this.#cachedFrom]?.term ?? null;
   }
 
   entries(from: Index, to: Index, bytesMax: number): readonly Entry[] | null {
-    if (from < this.firstIndex) return null;
-    const entries = this.#entries.slice(from - this.firstIndex, to - this.firstIndex);
+    if (from < this.firstIndex || from < this.#readableFrom) return null;
+    const isCached = from >= this.#cachedFrom;
+    const entries = isCached
+      ? this.#entries.slice(from - this.#cachedFrom, to - this.#cachedFrom)
+      : sliceOf(this.#page, from, to);
+    this.hasMissed ||= !isCached && entries.length === 0;
     return limitEntries(entries, bytesMax);
   }
 
   /** Returns true if any entry in [from, last] is a membership change or is not yet persisted. */
   mayChangeMembers(from: Index, last: Index): boolean {
     for (let index = from; index <= last; index++) {
-      const entry = this.#entries[index - this.firstIndex];
+      const entry = this.#entries[index - this.#cachedFrom];
       if (entry === undefined || entry.change !== null) return true;
     }
     return false;
@@ -174,7 +235,7 @@ export class LogStorage implements Storage {
     const [first] = entries;
     if (first === undefined) return;
     assert(first.index <= this.lastIndex + 1, `the Raft log has a gap before entry ${first.index}`);
-    const replaced = this.#entries.splice(first.index - this.firstIndex);
+    const replaced = this.#entries.splice(first.index - this.#cachedFrom);
     for (const entry of entries) this.#entries.push(withOwnMemory(entry));
     this.#bytes += entriesBytes(entries) - entriesBytes(replaced);
   }
@@ -194,19 +255,33 @@ export class LogStorage implements Storage {
   startWritten(start: EntryId): void {
     if (!this.#has(start)) {
       this.#start = start;
+      this.#evicted.removeUpTo(Infinity);
+      this.#cachedFrom = start.index + 1;
       this.#entries = [];
       this.#bytes = 0;
       this.#putLast = start.index;
       return;
     }
-    const gone = this.#entries.splice(0, Math.max(0, start.index - this.#start.index));
     this.#start = start;
+    this.#evicted.removeUpTo(start.index);
+    this.#uncache(start.index);
+  }
+
+  #uncache(last: Index): readonly Entry[] {
+    const gone = this.#entries.splice(0, Math.max(0, last + 1 - this.#cachedFrom));
+    this.#cachedFrom += gone.length;
     this.#bytes -= entriesBytes(gone);
+    return gone;
   }
 
   #has({ index, term }: EntryId): boolean {
     return this.term(index) === term;
   }
+}
+
+function sliceOf(page: readonly Entry[], from: Index, to: Index): readonly Entry[] {
+  const first = page[0]?.index ?? Infinity;
+  return from < first ? [] : page.slice(from - first, to - first);
 }
 
 /** A cached entry may keep a buffer of at most this many times its size alive. */
@@ -228,6 +303,8 @@ interface Found {
   readonly applied: AppliedState;
   readonly hardState: HardState;
   readonly start: EntryId;
+  /** The entries that are applied, and those that are not. */
+  readonly evicted: EvictedEntries;
   readonly entries: Entry[];
   /**
    * True if the log was discarded because it ends before the applied entry or conflicts with it.
@@ -246,26 +323,36 @@ async function read(logs: Engine, group: GroupId, applied: AppliedState): Promis
   const begin = await logs.get("raft", startKey(group), null);
   const start = begin === null ? startOf(applied) : decodeEntryId(begin);
   const entries: Entry[] = [];
-  const rows = logs.iterate("raft", {
-    ...entriesFrom(group, start.index + 1),
-    reverse: false,
-    snapshot: null,
+  const evicted = new EvictedEntries();
+  await eachEntry(logs, group, start.index + 1, (entry) => {
+    if (entry.index > applied.index) entries.push(entry);
+    else evicted.add(entry, entriesBytes([entry]));
+    return true;
   });
+  const { index, term } = applied;
+  const known = index === start.index ? start.term : evicted.term(index);
+  if (index < start.index || known === term) {
+    return { applied, hardState, start, evicted, entries, wasReset: false };
+  }
+  // The process crashed between writing a snapshot's data and resetting the log.
+  evicted.removeUpTo(index);
+  return { applied, hardState, start: { index, term }, evicted, entries: [], wasReset: true };
+}
+
+/** Visits the stored entries from an index on, until `visit` returns false. */
+async function eachEntry(
+  logs: Engine,
+  group: GroupId,
+  from: Index,
+  visit: (entry: Entry) => boolean,
+): Promise<void> {
+  const rows = logs.iterate("raft", { ...entriesFrom(group, from), reverse: false, snapshot: null });
   try {
-    while (await rows.next()) {
-      const index = indexOfKey(rows.key);
-      // Entries after a gap are left over from before a snapshot.
-      if (index !== start.index + entries.length + 1) break;
-      entries.push(decodeEntry(index, rows.value));
+    // Entries after a gap are left over from before a snapshot.
+    for (let index = from; (await rows.next()) && indexOfKey(rows.key) === index; index++) {
+      if (!visit(decodeEntry(index, rows.value))) break;
     }
   } finally {
     rows.close();
   }
-  const { index, term } = applied;
-  const known = index === start.index ? start.term : entries[index - start.index - 1]?.term;
-  if (index < start.index || known === term) {
-    return { applied, hardState, start, entries, wasReset: false };
-  }
-  // The process crashed between writing a snapshot's data and resetting the log.
-  return { applied, hardState, start: { index, term }, entries: [], wasReset: true };
 }

@@ -14,6 +14,7 @@ import { DelayedAppends } from "./delayed-appends.ts";
 import type { Group } from "./group.ts";
 import type { GroupEngines } from "./group-engines.ts";
 import type { GroupId } from "./group-records.ts";
+import type { LogReader } from "./log-reader.ts";
 import type { SnapshotBudget } from "./snapshots/snapshot-budget.ts";
 import { StorageWork } from "./storage-work.ts";
 
@@ -22,6 +23,7 @@ export interface RoundsDeps {
   readonly engines: GroupEngines;
   /** The open groups. */
   readonly groups: ReadonlyMap<GroupId, Group>;
+  readonly logReader: LogReader;
   readonly snapshotBudget: SnapshotBudget;
   readonly send: (group: GroupId, message: Message) => void;
 }
@@ -88,6 +90,8 @@ export class Rounds {
         if (group.responded.size > 0) group.responded.clear();
       }
       group.reads.complete(group.visibleIndex);
+      if (group.storage.hasMissed) this.#deps.logReader.serve(group);
+      group.storage.hasMissed = false;
     }
   }
 
@@ -97,6 +101,7 @@ export class Rounds {
     else if (type === "storage-apply") {
       this.storage.apply(group, message, !this.#isStopped && mayApplyLater(group, message));
     } else if (type === "snapshot") void this.#sendSnapshot(group, message);
+    else if (type === "heartbeat") this.#appends.send(group, group.withNeededIndex(message));
     else if (!carriesOnlyCommit(group, message)) {
       if (!this.#isStopped && isBeyondQuorum(group, message)) this.#appends.delay(group, message);
       else this.#appends.send(group, message);

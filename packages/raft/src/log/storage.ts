@@ -30,7 +30,10 @@ export interface Storage {
   readonly lastIndex: Index;
   /** Also works for `firstIndex - 1`. Returns null if the entry is missing or was compacted. */
   term(index: Index): Term | null;
-  /** Returns [from, to) up to `bytesMax`, but at least one entry; null if `from` was compacted. */
+  /**
+   * Returns [from, to) up to `bytesMax`, but at least one entry; null if `from` was compacted. For applied
+   * entries that must first be read from a disk, it may return none, and call `sendEntries` later.
+   */
   entries(from: Index, to: Index, bytesMax: number): readonly Entry[] | null;
   /**
    * Returns a snapshot at or near the applied index, or null if none is ready. Raft then retries.

@@ -52,6 +52,8 @@ export interface ReplicationDeps {
   readonly placement: ClusterPlacement;
   /** The engine for Raft logs. */
   readonly logs: Engine;
+  /** The disk space for the entries that lagging peers need. */
+  readonly logBytes: number;
   readonly connect: (store: number) => Promise<RpcConnection>;
 }
 
@@ -164,7 +166,7 @@ function enginesOf(env: NodeEnv, { config, engine, memory, others, placement }: 
       ? null
       : chain.map(({ holder, key, waiter }) => ({ holder, key, waiter }));
   };
-  const logLimits = { ...logLimitsDefault, memoryBytes: memory.raftBytes };
+  const logLimits = { ...logLimitsDefault, memoryBytes: memory.raftBytes, diskBytes: others.logBytes };
   const tables = { send: links.sendTables, bytesPerSecond: config.snapshotRate };
   const replication = { logs, logLimits, ask, tables, send: links.send.bind(links) };
   const engines: StoreEngines = { engine, placement: others.placement, replication };

@@ -257,7 +257,8 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
       const report = usage && { ...usage, catchingUpMs, hasFailedTask: life.loopFailed };
       return cluster.beat(id, report, ...health);
     };
-    others = { placement: { ...cluster, beat }, logs, connect };
+    const logBytes = Math.min(spareBytes / 2, logBytesMax);
+    others = { placement: { ...cluster, beat }, logs, logBytes, connect };
   }
   const parts = {
     config,
@@ -338,6 +339,8 @@ function endpointsOf(pd: string): readonly Address[] {
 
 /** Log reads are served from memory, so this block cache can be small. */
 const logCacheBytes = 1024 * 1024;
+/** A store reads all its logs when it starts. */
+const logBytesMax = 16 * 1024 ** 3;
 const backgroundJobsMax = 9;
 const fencing = "data format update";
 const diskReportMs = 1_000;

@@ -9,7 +9,7 @@ import { type Peer, put, ThreePeers } from "../testing/three-peers.ts";
 const short = { tickMs: 50, logBytesMax: 20_000, entriesKept: 5 };
 
 async function withPeers(
-  options: typeof short,
+  options: typeof short & { diskBytes?: number },
   body: (peers: ThreePeers, clock: Env["clock"]) => Promise<void>,
 ): Promise<void> {
   const world = createSimulatedWorld(3);
@@ -59,6 +59,29 @@ test("a peer that returns to a busy group catches up", () =>
     isOver = true;
     await writing;
   }));
+
+for (const [name, diskBytes, snapshots] of [
+  ["catches up from the log on disk", 1_000_000, 0],
+  ["gets a snapshot if the logs have no disk space", 30_000, 1],
+] as const) {
+  test(`a peer that was down ${name}, also from another leader`, () =>
+    withPeers({ ...short, diskBytes }, async (peers, clock) => {
+      const old = peers.leader(0) ?? assert.fail();
+      const leader = await leaveBehind(peers, old, clock);
+      const third = peers.at(6 - old.peer - leader.peer);
+      assert.ok(third.group.storage.cachedBytes <= short.logBytesMax);
+      await peers.losePower(third.peer, 100);
+      await clock.sleep(3_000);
+      peers.leader(old.peer)?.group.handOver(third.peer);
+      await clock.sleep(1_000);
+      assert.equal(peers.leader(old.peer)?.peer, third.peer);
+      Object.assign(peers, { snapshots: 0, mute: 0, deaf: 0 });
+      await clock.sleep(3_000);
+      for (const at of [0, 19]) assert.equal((await peers.read(old.peer, `kept/${at}`))?.length, 4_000);
+      assert.equal(peers.snapshots, snapshots);
+      for (const peer of [1, 2, 3]) assert.ok(peers.at(peer).group.storage.bytes <= short.logBytesMax);
+    }));
+}
 
 test("after a snapshot every pending write completes, and a waiting read sees it", () =>
   withPeers(short, async (peers, clock) => {
