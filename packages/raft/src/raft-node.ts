@@ -5,7 +5,6 @@ import { assert } from "@sampan/env";
 import { startElection, tickElection } from "./election.ts";
 import { type Entry, emptyProposal, type Index, type Term } from "./entry.ts";
 import { propose, read, reportSnapshot, reportUnreachable, tickLeader } from "./leader.ts";
-import { sendAppend } from "./replication.ts";
 import type { HardState } from "./log/storage.ts";
 import type { ConfChange } from "./members/conf-change.ts";
 import type { Configuration, ConfState } from "./members/configuration.ts";
@@ -26,6 +25,7 @@ import {
   type Ready,
   type SoftState,
 } from "./ready.ts";
+import { sendAppend } from "./replication.ts";
 import { step } from "./step.ts";
 
 /** Why a proposal or message was rejected. A rejection changes no state. */

@@ -24,7 +24,8 @@ export function sendAppend(raft: Raft, to: PeerId, need: AppendNeed): boolean {
   if (entries.length === 0 && need === "entries") return false;
   raft.send("append", to, { index: previous, logTerm, entries, commit: log.committed });
   // A probe waits for its response even if its entries are still on the disk.
-  const isEmptyProbe = progress.state === "probe" && entries.length === 0 && previous < log.lastIndex;
+  const isEmptyProbe =
+    progress.state === "probe" && entries.length === 0 && previous < log.lastIndex;
   progress.sent(isEmptyProbe ? 1 : entries.length, entriesBytes(entries));
   progress.commitSent(log.committed);
   return true;

@@ -50,7 +50,9 @@ export class LogReader {
   #wanted(group: Group, peer: PeerId): Index | null {
     const progress = group.node.status.progress.get(peer);
     if (progress?.state !== "replicate" || progress.next !== progress.match + 1) return null;
-    return this.#deps.isOpen(group) && group.storage.isEvicted(progress.next) ? progress.next : null;
+    return this.#deps.isOpen(group) && group.storage.isEvicted(progress.next)
+      ? progress.next
+      : null;
   }
 
   /** Returns the index of the page's last entry, or 0 if nothing was read. */

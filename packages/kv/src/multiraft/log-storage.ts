@@ -62,7 +62,12 @@ export class LogStorage implements Storage {
    */
   #unwrittenHardState: HardState | null = null;
 
-  private constructor(logs: Engine, group: GroupId, found: Found, takeSnapshot: () => Snapshot | null) {
+  private constructor(
+    logs: Engine,
+    group: GroupId,
+    found: Found,
+    takeSnapshot: () => Snapshot | null,
+  ) {
     this.#logs = logs;
     this.#evicted = found.evicted;
     this.#cachedFrom = Math.max(found.start.index, found.applied.index) + 1;
@@ -346,7 +351,11 @@ async function eachEntry(
   from: Index,
   visit: (entry: Entry) => boolean,
 ): Promise<void> {
-  const rows = logs.iterate("raft", { ...entriesFrom(group, from), reverse: false, snapshot: null });
+  const rows = logs.iterate("raft", {
+    ...entriesFrom(group, from),
+    reverse: false,
+    snapshot: null,
+  });
   try {
     // Entries after a gap are left over from before a snapshot.
     for (let index = from; (await rows.next()) && indexOfKey(rows.key) === index; index++) {

@@ -2,10 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { dataKey, versionKey } from "../core/index.ts";
-import type { VisibleIterator, WriteBatch } from "../engine/engine.ts";
+import type { EngineRow, Family, VisibleIterator, WriteBatch } from "../engine/engine.ts";
 import { createMemoryEngine, type MemoryEngine } from "../engine/memory.ts";
+import { putTable } from "../engine/tables/tables.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import { Applier } from "./apply.ts";
+import { never } from "./garbage-index.ts";
+import { encodeRawValue } from "./raw/raw-value.ts";
 import { beginCommits } from "./transactional/testing/command-world.ts";
 
 const key = Buffer.from("k");
@@ -111,4 +114,46 @@ test("the store's engine has the native scan if, and only if, the disk has it", 
     rowsWanted: 1,
   };
   assert.equal(engine.iterateVisible?.(options), iterator);
+});
+
+async function batchWithTable(engine: MemoryEngine, family: Family, row: EngineRow) {
+  const batch = createWriteBatch();
+  putTable(batch, (await engine.tables.build(family, [row])) ?? assert.fail());
+  return batch;
+}
+
+test("the locks of a table are tracked", () =>
+  withEngine(async (engine) => {
+    const { applier } = await openApplier(engine);
+    await applier.write(await batchWithTable(engine, "lock", { key: name, value }), { sync: true });
+    assert.equal(applier.locks.mayHave(name), true);
+    assert.equal(applier.locks.mayHave(dataKey(Buffer.from("other"))), false);
+  }));
+
+test("the versions of a table conflict with older transactions, and are examined by GC", () =>
+  withEngine(async (engine) => {
+    const { applier } = await openApplier(engine);
+    const round = { engine, now: 0n, signal: new AbortController().signal };
+    await applier.versions.sweep(round, async () => ({ due: never, rest: null, isEmpty: true }));
+    const row = { key: versionKey(key, 50n), value };
+    const range = { lower: name, upper: Buffer.from("{") };
+    assert.equal(applier.versions.firstPending(range), null);
+    await applier.write(await batchWithTable(engine, "write", row), { sync: true });
+    assert.deepEqual(applier.versions.firstPending(range), range);
+    assert.equal(applier.newest.areBefore(key, 40n), false);
+    assert.equal(applier.newest.areBefore(key, 60n), true);
+    assert.equal((await openApplier(engine)).applier.newest.areBefore(key, 40n), false);
+  }));
+
+test("the raw values of a table expire", async () => {
+  const world = createSimulatedWorld(1);
+  const engine = createMemoryEngine(world.env, {});
+  const applier = new Applier(world.env.clock, engine, "v1ttl");
+  const { signal } = new AbortController();
+  const expire = () => world.drive(applier.expiry.remove(applier.engine, 10_000, signal));
+  await applier.open();
+  assert.equal(await expire(), 0);
+  const row = { key: name, value: Buffer.from(encodeRawValue("v1ttl", value, 5)) };
+  await applier.write(await batchWithTable(engine, "default", row), { sync: true });
+  assert.equal(await expire(), 1);
 });

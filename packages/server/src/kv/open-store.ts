@@ -166,7 +166,11 @@ function enginesOf(env: NodeEnv, { config, engine, memory, others, placement }: 
       ? null
       : chain.map(({ holder, key, waiter }) => ({ holder, key, waiter }));
   };
-  const logLimits = { ...logLimitsDefault, memoryBytes: memory.raftBytes, diskBytes: others.logBytes };
+  const logLimits = {
+    ...logLimitsDefault,
+    memoryBytes: memory.raftBytes,
+    diskBytes: others.logBytes,
+  };
   const tables = { send: links.sendTables, bytesPerSecond: config.snapshotRate };
   const replication = { logs, logLimits, ask, tables, send: links.send.bind(links) };
   const engines: StoreEngines = { engine, placement: others.placement, replication };

@@ -59,7 +59,12 @@ export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
     pdMembers: random.int(3) === 0 ? 1 : 3,
     storeDownMs: 2_000 + random.int(30_000),
     // The range runs from constant log compaction to none.
-    logLimits: { logBytesMax: 1_024 << random.int(10), entriesKept: random.int(20), memoryBytes: 4_096 << random.int(12), diskBytes: 16_384 << random.int(10) },
+    logLimits: {
+      logBytesMax: 1_024 << random.int(10),
+      entriesKept: random.int(20),
+      memoryBytes: 4_096 << random.int(12),
+      diskBytes: 16_384 << random.int(10),
+    },
     linkConditions: {
       delayMsMax: random.int(30),
       messagesPerLoss: sometimes(5, 100),

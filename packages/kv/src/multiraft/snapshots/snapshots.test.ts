@@ -77,9 +77,11 @@ for (const [name, diskBytes, snapshots] of [
       assert.equal(peers.leader(old.peer)?.peer, third.peer);
       Object.assign(peers, { snapshots: 0, mute: 0, deaf: 0 });
       await clock.sleep(3_000);
-      for (const at of [0, 19]) assert.equal((await peers.read(old.peer, `kept/${at}`))?.length, 4_000);
+      for (const at of [0, 19])
+        assert.equal((await peers.read(old.peer, `kept/${at}`))?.length, 4_000);
       assert.equal(peers.snapshots, snapshots);
-      for (const peer of [1, 2, 3]) assert.ok(peers.at(peer).group.storage.bytes <= short.logBytesMax);
+      for (const peer of [1, 2, 3])
+        assert.ok(peers.at(peer).group.storage.bytes <= short.logBytesMax);
     }));
 }
 
