@@ -43,7 +43,7 @@ async function prepare(context: TestContext) {
 
 for (const failing of [1, 2, 3]) {
   for (const moment of ["before", "during", "after"]) {
-    test(`a batch that fails ${moment} ingestion ${failing} is hidden, and whole after a restart`, async (context) => {
+    test(`a batch stays atomic if it fails ${moment} ingestion ${failing}`, async (context) => {
       const { batch, database, directory, writes } = await prepare(context);
       const ingest = database.ingest.bind(database);
       let count = 0;

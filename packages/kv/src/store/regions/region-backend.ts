@@ -12,12 +12,10 @@ import {
   type StoreId,
 } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
-import type { TableFiles } from "../../engine/tables/tables.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { type LogLimits, logLimitsDefault } from "../../multiraft/long-logs.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { bestSlowScore } from "../../multiraft/slow-score.ts";
-import { TableReceiver } from "../../multiraft/snapshots/table-receiver.ts";
 import type { ReceiveTables } from "../../multiraft/snapshots/table-stream.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
@@ -33,8 +31,9 @@ import type { FullDisks } from "../replicas/full-disks.ts";
 import { Leadership } from "../replicas/leadership.ts";
 import { leaveRemoved } from "../replicas/leave-removed.ts";
 import { type LeaderTimes, ReadIndex } from "../replicas/read-index.ts";
-import { putFirstRegion, Replicas, type TableTransport } from "../replicas/replicas.ts";
+import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
 import { reportLeaders } from "../replicas/report-leaders.ts";
+import { createTableReceiver, type TableTransport } from "../replicas/snapshot-tables.ts";
 import { StrandedRequests } from "../replicas/stranded-requests.ts";
 import { CheckLeader } from "../stale/check-leader.ts";
 import { createStandalonePeers, type SafeTsPeers } from "../stale/safe-ts-peers.ts";
@@ -223,12 +222,13 @@ export async function openReplicatedBackend(
   const generation = await openGeneration(env, { logs, placement, storeId });
   await beginCluster(engine, placement, storeId);
   await beginGroups(engine);
+  const files = engine.tables;
   const isEnabled = () => placement.isEnabled("table-files");
   const parts = {
     data: engine,
     logs: generation.logs,
     send,
-    tables: tables && { ...tables, isEnabled },
+    tables: tables && files && { ...tables, files, isEnabled },
   };
   const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
   const leadership = new Leadership(env.clock, replicas);
@@ -299,24 +299,9 @@ export async function openReplicatedBackend(
       else if (envelope.read === undefined) replicas.receive(envelope);
       else reads?.receive(envelope, envelope.read);
     },
-    receiveTables: engine.tables && receiveTablesInto(env, engine.tables, { fullDisks, replicas }),
+    receiveTables: files && createTableReceiver(env.clock, files, { fullDisks, replicas }),
     lost: (envelope) => replicas.lost(envelope),
   };
-}
-
-function receiveTablesInto(
-  { clock }: Env,
-  files: TableFiles,
-  { fullDisks, replicas }: { readonly fullDisks: FullDisks; readonly replicas: Replicas },
-): ReceiveTables {
-  const receiver = new TableReceiver({
-    clock,
-    files,
-    refusal: (head) =>
-      fullDisks.refuses(head) ? "the store's disk is full" : replicas.snapshotRefusal(head),
-    deliver: (envelope) => replicas.receiveSnapshot(envelope),
-  });
-  return (head, chunks) => receiver.receive(head, chunks);
 }
 
 /** Sends store heartbeats to PD until the signal is aborted or the store's disk fails. */

@@ -28,11 +28,6 @@ import type { Group } from "../../multiraft/group.ts";
 import { appliedKey, logOf, putNewGroup } from "../../multiraft/group-records.ts";
 import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
-import {
-  type SendTables,
-  type TableLimits,
-  TableSender,
-} from "../../multiraft/snapshots/table-sender.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
 import { MergeSources } from "../merge/merge-sources.ts";
 import {
@@ -50,6 +45,7 @@ import { PlannedChanges } from "./planned-changes.ts";
 import { confChangeOf, membersOf } from "./raft-members.ts";
 import { encodeChanges, encodeMergeStep, encodeSplit, type MergeStep } from "./region-entry.ts";
 import { RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
+import { createTableSender, type RegionTables } from "./snapshot-tables.ts";
 
 export interface ReplicasDeps {
   /** The caller remains responsible for closing both engines. */
@@ -58,11 +54,7 @@ export interface ReplicasDeps {
   /** See `ReplicationDeps.send`. */
   readonly send: (store: StoreId, envelope: Envelope) => void;
   /** If absent, every snapshot is one message. */
-  readonly tables?: (TableTransport & { readonly isEnabled: () => boolean }) | undefined;
-}
-
-export interface TableTransport extends TableLimits {
-  readonly send: SendTables<StoreId, Envelope>;
+  readonly tables?: RegionTables | undefined;
 }
 
 export interface ReplicasOptions extends ReplicationOptions {
@@ -134,26 +126,8 @@ export class Replicas {
       const store = this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId;
       return store === undefined ? null : this.neighbours.healthOf(store);
     };
-    this.#groups = new Groups(
-      env,
-      { logs, data, send, healthOf, tables: this.#tableSender() },
-      options,
-    );
-  }
-
-  #tableSender(): TableSender | undefined {
-    const { data, tables } = this.#parts;
-    if (tables === undefined || data.tables === undefined) return undefined;
-    const send: SendTables<RegionId, Message> = async (id, message, ...stream) => {
-      const to = this.#routes.storeOf(id, message.to);
-      if (to === null) throw notHere(id);
-      await tables.send(
-        to,
-        { group: id, message, about: this.#routes.about(id, message) },
-        ...stream,
-      );
-    };
-    return new TableSender(this.#env, { ...tables, files: data.tables, send }, tables);
+    const tables = parts.tables && createTableSender(env, parts.tables, this.#routes);
+    this.#groups = new Groups(env, { logs, data, send, healthOf, tables }, options);
   }
 
   static async open(env: Env, parts: ReplicasDeps, options: ReplicasOptions): Promise<Replicas> {
@@ -196,6 +170,11 @@ export class Replicas {
   /** See `Groups.ingested`. */
   get ingested(): number | null {
     return this.#groups.ingested;
+  }
+
+  /** See `Groups.untilIngested`. */
+  untilIngested(): Promise<void> {
+    return this.#groups.untilIngested();
   }
 
   /** Drives the Raft groups and the keepalives until the signal is aborted. */
@@ -401,7 +380,7 @@ export class Replicas {
     }
     if (message.snapshot !== null) {
       const region = regionOfSnapshot(message.snapshot.data);
-      if (this.#isBlocked(region)) return;
+      if (this.isBlocked(region)) return;
     }
     const known = this.group(id);
     if (known === null) this.#meet(envelope);
@@ -412,22 +391,6 @@ export class Replicas {
       // The message is for this store's next peer, so the current one may have missed its removal.
       this.leaveIfRemoved(decodeRegion(Buffer.from(envelope.about)));
     }
-  }
-
-  /** Returns why `receive` would ignore this snapshot, or null. */
-  snapshotRefusal({ group: id, message: { snapshot, term, to } }: Envelope): string | null {
-    const status = this.group(id)?.node.status;
-    if (this.hasFailed) return "the store's disk has failed";
-    if (status?.id !== to) return `the store has no peer ${to}`;
-    if (status.term > term) return "the region has a newer leader";
-    const isBlocked = snapshot !== null && this.#isBlocked(regionOfSnapshot(snapshot.data));
-    return isBlocked ? "the store still has another region in that range" : null;
-  }
-
-  /** Like `receive`, and resolves once the snapshot is written or ignored. */
-  receiveSnapshot(envelope: Envelope): Promise<void> {
-    if (this.snapshotRefusal(envelope) === null) this.receive(envelope);
-    return this.#groups.untilIngested();
   }
 
   lost({ group, message }: Envelope): void {
@@ -484,7 +447,7 @@ export class Replicas {
     if (message.type !== "heartbeat" && this.#early.size < earlyMax) this.#early.set(id, envelope);
     // A new region's election may be waiting for a split that this follower has put off.
     this.#groups.startApplying();
-    if (this.#isBlocked(region)) return;
+    if (this.isBlocked(region)) return;
     this.#later(async () => {
       if (this.#groups.has(id) || this.held.byId(id) !== null) return;
       if (this.#left.get(id) === mergedEpoch.confVersion) return;
@@ -500,7 +463,7 @@ export class Replicas {
   }
 
   /** Returns whether a local region prevents a snapshot of this one from being applied now. */
-  #isBlocked(region: Region): boolean {
+  isBlocked(region: Region): boolean {
     // A peer that is being opened or removed cannot be destroyed until that has ended.
     return this.sources.displacedBy(region)?.some(({ id }) => !this.#replicas.has(id)) ?? true;
   }
