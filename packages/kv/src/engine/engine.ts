@@ -1,8 +1,6 @@
 // The interface of an ordered key-value storage engine on one disk. It is implemented by RocksDB
 // (rocksdb.ts) and in memory (memory.ts), and both must pass conformance.ts.
 
-import type { TableFiles } from "./tables/tables.ts";
-
 export type Family = "default" | "lock" | "write" | "raft";
 export const families = ["default", "lock", "write", "raft"] as const satisfies readonly Family[];
 
@@ -313,4 +311,43 @@ export interface WriteBatch {
   readonly bytes: number;
   /** Returns the batch in RocksDB's format, as a view that the next change overwrites. */
   encoded(): Buffer;
+}
+
+/** Sorted rows in a file. `putTable` (tables/tables.ts) adds them to a batch. */
+export interface Table {
+  readonly family: Family;
+  /** The first and the last key. */
+  readonly first: Buffer;
+  readonly last: Buffer;
+  readonly rows: number;
+  /** The size of the keys and values. */
+  readonly rowBytes: number;
+  readonly fileBytes: number;
+  /** The latest commit timestamp in the write CF, and 0 in the others. */
+  readonly newestTs: bigint;
+  /** A staged file of the local engine or, in a batch that is replicated, the file's content. */
+  readonly file: StagedFile | Buffer;
+}
+
+/** A file that the engine keeps until a batch takes it, it is removed, or the engine is reopened. */
+export type StagedFile = number;
+
+export interface StagedTable extends Table {
+  readonly file: StagedFile;
+}
+
+/** A failure here, such as `disk-full`, leaves no file and does not stop the engine. */
+export interface TableFiles {
+  /**
+   * Writes the first rows within the bounds, as many as suit one file, on another thread. Returns null
+   * if there are none.
+   */
+  export(family: Family, bounds: EngineBounds, at: EngineSnapshot): Promise<StagedTable | null>;
+  /** Like `export`, for all these rows, whose keys must ascend. Each is copied as it is yielded. */
+  build(family: Family, rows: Iterable<EngineRow>): Promise<StagedTable | null>;
+  /** Stores a file that another engine has written. */
+  store(content: AsyncIterable<Uint8Array>): Promise<StagedFile>;
+  read(file: StagedFile): AsyncIterable<Buffer>;
+  /** Does nothing if a batch has taken the file. It never fails. */
+  remove(file: StagedFile): Promise<void>;
 }

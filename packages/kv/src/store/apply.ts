@@ -4,8 +4,8 @@
 import { type Clock, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { type ApiVersion, latest, type Timestamp } from "../core/index.ts";
-import type { Engine, WriteBatch } from "../engine/engine.ts";
-import { boundsOf, isTableKey, type Table, tablesIn } from "../engine/tables/tables.ts";
+import type { Engine, Table, WriteBatch } from "../engine/engine.ts";
+import { boundsOf, isTableKey, tablesIn } from "../engine/tables/tables.ts";
 import { withWrites } from "../engine/with-writes.ts";
 import { eachKey } from "../engine/write-batch.ts";
 import { Bypasses } from "./feed/bypasses.ts";

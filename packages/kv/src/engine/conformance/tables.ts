@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
-import type { Engine, Family } from "../engine.ts";
-import { boundsOf, putTable, type StagedTable, type TableFiles } from "../tables/tables.ts";
+import type { Engine, Family, StagedTable, TableFiles } from "../engine.ts";
+import { boundsOf, putTable } from "../tables/tables.ts";
 import { createWriteBatch } from "../write-batch.ts";
 import { bytes, type EngineCase, put, read, rows } from "./engine-case.ts";
 

@@ -15,8 +15,16 @@ import {
   SstRows,
   type TableSummary,
 } from "@sampan/rocksdb";
-import type { EngineBounds, EngineRow, EngineSnapshot, Family } from "../engine.ts";
-import type { StagedFile, StagedTable, Table, TableFiles } from "./tables.ts";
+import type {
+  EngineBounds,
+  EngineRow,
+  EngineSnapshot,
+  Family,
+  StagedFile,
+  StagedTable,
+  Table,
+  TableFiles,
+} from "../engine.ts";
 
 /** This many of the database's read threads may be writing tables. */
 export const tableThreads = 2;

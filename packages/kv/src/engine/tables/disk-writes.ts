@@ -12,10 +12,10 @@
 import { IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Database } from "@sampan/rocksdb";
-import { families } from "../engine.ts";
+import { families, type Table } from "../engine.ts";
 import { addChange, createWriteBatch, decodeWriteBatch } from "../write-batch.ts";
 import { type DiskTables, throwFileError } from "./disk-tables.ts";
-import { putTable, type Table, tableOf, tablesIn } from "./tables.ts";
+import { putTable, tableOf, tablesIn } from "./tables.ts";
 
 type WriteOptions = { readonly sync: boolean };
 

@@ -2,9 +2,18 @@
 // tiny, so that tests with little data have many of both.
 
 import { assert } from "@sampan/env";
-import type { Engine, EngineBounds, EngineRow, EngineSnapshot, Family } from "../engine.ts";
+import type {
+  Engine,
+  EngineBounds,
+  EngineRow,
+  EngineSnapshot,
+  Family,
+  StagedFile,
+  StagedTable,
+  TableFiles,
+} from "../engine.ts";
 import { createWriteBatch, decodeWriteBatch, type WriteBatchEntry } from "../write-batch.ts";
-import { type StagedFile, type StagedTable, type TableFiles, tableOf } from "./tables.ts";
+import { tableOf } from "./tables.ts";
 
 const fileBytesMax = 4096;
 const chunkBytes = 1024;

@@ -5,53 +5,8 @@
 //   raft CF, key 01 74    length of the description (u32) | description, as JSON | content
 
 import { IoError } from "@sampan/env";
-import {
-  type EngineBounds,
-  type EngineRow,
-  type EngineSnapshot,
-  type Family,
-  families,
-  type WriteBatch,
-} from "../engine.ts";
+import { families, type Table, type WriteBatch } from "../engine.ts";
 import { eachPut, type WriteBatchEntry } from "../write-batch.ts";
-
-export interface Table {
-  readonly family: Family;
-  /** The first and the last key. */
-  readonly first: Buffer;
-  readonly last: Buffer;
-  readonly rows: number;
-  /** The size of the keys and values. */
-  readonly rowBytes: number;
-  readonly fileBytes: number;
-  /** The latest commit timestamp in the write CF, and 0 in the others. */
-  readonly newestTs: bigint;
-  /** A staged file of the local engine or, in a batch that is replicated, the file's content. */
-  readonly file: StagedFile | Buffer;
-}
-
-/** A file that the engine keeps until a batch takes it, it is removed, or the engine is reopened. */
-export type StagedFile = number;
-
-export interface StagedTable extends Table {
-  readonly file: StagedFile;
-}
-
-/** A failure here, such as `disk-full`, leaves no file and does not stop the engine. */
-export interface TableFiles {
-  /**
-   * Writes the first rows within the bounds, as many as suit one file, on another thread. Returns null
-   * if there are none.
-   */
-  export(family: Family, bounds: EngineBounds, at: EngineSnapshot): Promise<StagedTable | null>;
-  /** Like `export`, for all these rows, whose keys must ascend. Each is copied as it is yielded. */
-  build(family: Family, rows: Iterable<EngineRow>): Promise<StagedTable | null>;
-  /** Stores a file that another engine has written. */
-  store(content: AsyncIterable<Uint8Array>): Promise<StagedFile>;
-  read(file: StagedFile): AsyncIterable<Buffer>;
-  /** Does nothing if a batch has taken the file. It never fails. */
-  remove(file: StagedFile): Promise<void>;
-}
 
 const tableKey = Buffer.of(0x01, 0x74);
 const lengthBytes = 4;

@@ -4,12 +4,8 @@
 import { crc32 } from "node:zlib";
 import { type Clock, IoError } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
-import {
-  decodeTable,
-  putTable,
-  type StagedFile,
-  type TableFiles,
-} from "../../engine/tables/tables.ts";
+import type { StagedFile, TableFiles } from "../../engine/engine.ts";
+import { decodeTable, putTable } from "../../engine/tables/tables.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { GroupId } from "../group-records.ts";
 import type { Envelope } from "../message-form.ts";

@@ -6,13 +6,8 @@ import { crc32 } from "node:zlib";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { RateLimiter, sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import type { Message } from "@sampan/raft";
-import type { EngineSnapshot, Family } from "../../engine/engine.ts";
-import {
-  boundsOf,
-  encodeTable,
-  type StagedTable,
-  type TableFiles,
-} from "../../engine/tables/tables.ts";
+import type { EngineSnapshot, Family, StagedTable, TableFiles } from "../../engine/engine.ts";
+import { boundsOf, encodeTable } from "../../engine/tables/tables.ts";
 import type { GroupId } from "../group-records.ts";
 import type { GroupRange } from "../state-machine.ts";
 

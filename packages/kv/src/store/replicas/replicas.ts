@@ -45,7 +45,7 @@ import { PlannedChanges } from "./planned-changes.ts";
 import { confChangeOf, membersOf } from "./raft-members.ts";
 import { encodeChanges, encodeMergeStep, encodeSplit, type MergeStep } from "./region-entry.ts";
 import { RegionReplica, regionOfSnapshot, staleRegion } from "./region-replica.ts";
-import { createTableSender, type RegionTables } from "./snapshot-tables.ts";
+import { createTableSender, type RegionTables } from "./send-tables.ts";
 
 export interface ReplicasDeps {
   /** The caller remains responsible for closing both engines. */
