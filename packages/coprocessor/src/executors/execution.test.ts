@@ -11,6 +11,7 @@ import {
   columnExpr,
   fieldType,
   intExpr,
+  stringExpr,
   testContext,
   types,
 } from "../testing/expressions.ts";
@@ -319,6 +320,18 @@ test("an aggregate of a TIMESTAMP is sent in UTC, even if it is declared as a DA
     const { chunks } = execute(request, pairsOf([stamp], [[noon]]));
     assert.deepEqual(rowsOf(chunks, [stamp]), [[noon]], name);
   }
+});
+
+test("IF and IFNULL of JSON keep groups apart that only the connection's collation would join", () => {
+  const text = callExpr("CastJsonAsString", caseless, columnExpr(0, types.json));
+  const rows = single(['"a"', '"A"', '"a"'].map(parseJson));
+  const counts = (key: Expr) => run([types.json], rows, [grouped([countAll], [key])], [int]).flat();
+  assert.deepEqual(counts(callExpr("IfNullString", caseless, text, stringExpr("0"))), [2, 1]);
+  assert.deepEqual(
+    counts(callExpr("IfString", caseless, intExpr(0), stringExpr("0"), text)),
+    [2, 1],
+  );
+  assert.deepEqual(counts(text), [3]);
 });
 
 test("stream aggregation emits a group when the next one starts", () => {

@@ -22,7 +22,17 @@ function scaledKey(value: Decimal): string {
   return `${value.units} ${value.scale} ${printedScaleOf(value)}`;
 }
 
-function keyFunctionOf(type: FieldType): (value: Value) => GroupKey {
+/**
+ * TiDB compares `IFNULL(doc->'$.a', 0)` under utf8mb4_bin, but sends it with the connection's collation.
+ * A COLLATE clause gives the same request, so the store cannot know which values are equal.
+ */
+function hasUncertainCollation({ origin }: Expression): boolean {
+  if (origin?.signature !== "IfNullString" && origin?.signature !== "IfString") return false;
+  return origin.args.some((arg) => arg.origin?.signature === "CastJsonAsString");
+}
+
+function keyFunctionOf(expression: Expression): (value: Value) => GroupKey {
+  const { type } = expression;
   switch (storedTypeOf(type)) {
     case "int":
     case "real":
@@ -30,6 +40,7 @@ function keyFunctionOf(type: FieldType): (value: Value) => GroupKey {
     case "decimal":
       return (value) => scaledKey(value as Decimal);
     case "string": {
+      if (hasUncertainCollation(expression)) return (value) => value as Bytes;
       const collation = collationOf(type.collate);
       return (value) => collation.sortKey(value as Bytes);
     }
@@ -55,7 +66,7 @@ export class Grouping {
     this.values = expressions.map(() => null);
     this.parts = expressions.map((expression) => ({
       evaluate: storedValueOf(expression),
-      toKey: keyFunctionOf(expression.type),
+      toKey: keyFunctionOf(expression),
     }));
   }
 

@@ -65,6 +65,16 @@ test("infinity: DATE_ADD warns of such a date or interval", () => {
   }
 });
 
+test("infinity: a JSON document with such a number has no text", () => {
+  const number = callExpr("CastRealAsJson", types.json, columnExpr(0, real));
+  const expr = callExpr("CastJsonAsString", string, callExpr("JsonArraySig", types.json, number));
+  const text = compileExpression(expr, [real], testContext()).as("string");
+  assert.deepEqual(
+    [infinity, nan, 1.5].map((value) => text([value])),
+    ["", "", "[1.5]"],
+  );
+});
+
 test("infinity: a FLOAT that is too large for single precision is shown as infinite", () => {
   const text = (value: number): Value =>
     evaluateCall("CastRealAsString", string, [[fieldType("float"), value]]).value;

@@ -10,6 +10,7 @@ import {
   signOfDecimal,
   unitsAt,
 } from "../types/decimal.ts";
+import { hasFlag, mysqlTypes } from "../types/field-type.ts";
 import {
   absInt,
   addInts,
@@ -25,6 +26,7 @@ import { describeReal, formatReal, roundToEven } from "../types/real.ts";
 import type { Bytes, Decimal, Int } from "../types/value.ts";
 import { binary, isUnsigned, unary } from "./build.ts";
 import { type FunctionTable, returning, type SqlFunction } from "./call.ts";
+import type { Expression } from "./expression.ts";
 import { exp, log, log2, log10, power } from "./real-math.ts";
 import { angleOf, arcsine, arctangent, cosine, sine, tangent } from "./real-trigonometry.ts";
 
@@ -116,6 +118,18 @@ function convertBase(text: Bytes, fromBase: number, toBase: number): Bytes | nul
     .toUpperCase();
 }
 
+/**
+ * Returns the hexadecimal digits of a literal such as x'ff' or b'11', or null for any other expression.
+ * TiDB sends it as a string, but unlike a real one, its type has a scale and three times its length.
+ */
+function binaryLiteralDigits({ literal, type }: Expression): Bytes | null {
+  if (type.tp !== mysqlTypes.varString || !hasFlag(type, "binary")) return null;
+  const bytes = literal?.value;
+  if (typeof bytes !== "string" || type.decimal !== 0 || type.flen !== 3 * bytes.length)
+    return null;
+  return Buffer.from(bytes, "latin1").toString("hex");
+}
+
 export const mathFunctions: FunctionTable = {
   AbsInt: unary("int", "int", () => (value) => {
     if (value === signedMin) throw outOfRange("BIGINT", `abs(${value})`);
@@ -171,16 +185,16 @@ export const mathFunctions: FunctionTable = {
   }),
   Conv: returning("string", (call) => {
     const number = call.arg(0).as("string");
+    const digits = binaryLiteralDigits(call.arg(0));
     const fromBase = call.arg(1).as("int");
     const toBase = call.arg(2).as("int");
     return (row) => {
       const from = fromBase(row);
       const to = toBase(row);
       if (from === null || to === null) return null;
-      const text = number(row);
-      return text === null
-        ? null
-        : convertBase(text, Number(wrapInt(from, false)), Number(wrapInt(to, false)));
+      const base = Number(wrapInt(from, false));
+      const text = digits === null ? number(row) : convertBase(digits, 16, base);
+      return text === null ? null : convertBase(text, base, Number(wrapInt(to, false)));
     };
   }),
 };

@@ -162,16 +162,19 @@ function quote(text: Bytes): Bytes {
   return `"${result}"`;
 }
 
+/** JSON has no text for an infinite number or NaN. As in TiDB, a document with one is empty. */
 export function formatJson(json: Json): Bytes {
-  return formatAt(json, 0);
+  const found = { nonFinite: false };
+  const text = formatAt(json, 0, found);
+  return found.nonFinite ? "" : text;
 }
 
-function formatAt(json: Json, depth: number): Bytes {
+function formatAt(json: Json, depth: number, found: { nonFinite: boolean }): Bytes {
   const time = timeOfJson(json);
   if (time !== undefined) return `"${formatTime(time)}"`;
   const duration = durationOfJson(json);
   if (duration !== undefined) return `"${formatDuration(duration)}"`;
-  const formatChild = (child: Json): Bytes => formatAt(child, deeper(depth));
+  const formatChild = (child: Json): Bytes => formatAt(child, deeper(depth), found);
   switch (json.typeCode) {
     case jsonTypes.array:
       return `[${childrenOf(json).map(formatChild).join(", ")}]`;
@@ -187,6 +190,7 @@ function formatAt(json: Json, depth: number): Bytes {
       return `"base64:type${json.bytes[0]}:${Buffer.from(contentOf(json), "latin1").toString("base64")}"`;
     default: {
       const value = numberOf(json);
+      found.nonFinite ||= !Number.isFinite(Number(value));
       return Object.is(value, -0) ? "-0" : String(value);
     }
   }
