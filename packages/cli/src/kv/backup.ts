@@ -58,7 +58,8 @@ export function addKvBackup(kv: Command, terminal: Terminal): void {
     )
     .option(
       "--to <TIME>",
-      "restore a continuous backup to a time (UTC unless it has a zone), an age such as `10m ago`, a TSO or `latest`",
+      "restore a continuous backup to a time (UTC unless it has a zone), " +
+        "an age such as `10m ago`, a TSO or `latest`",
       (text) => parseWantedTime(text, terminal),
     )
     .option("--backup <ID>", "the full backup to restore [default: the newest]")
