@@ -322,7 +322,7 @@ test("an aggregate of a TIMESTAMP is sent in UTC, even if it is declared as a DA
   }
 });
 
-test("IF and IFNULL of JSON keep groups apart that only the connection's collation would join", () => {
+test("choices of JSON keep groups apart that only the connection's collation would join", () => {
   const text = callExpr("CastJsonAsString", caseless, columnExpr(0, types.json));
   const rows = single(['"a"', '"A"', '"a"'].map(parseJson));
   const counts = (key: Expr) => run([types.json], rows, [grouped([countAll], [key])], [int]).flat();
@@ -331,6 +331,7 @@ test("IF and IFNULL of JSON keep groups apart that only the connection's collati
     counts(callExpr("IfString", caseless, intExpr(0), stringExpr("0"), text)),
     [2, 1],
   );
+  assert.deepEqual(counts(callExpr("CoalesceString", caseless, text, stringExpr("0"))), [2, 1]);
   assert.deepEqual(counts(text), [3]);
 });
 

@@ -27,7 +27,7 @@ function scaledKey(value: Decimal): string {
  * A COLLATE clause gives the same request, so the store cannot know which values are equal.
  */
 function hasUncertainCollation({ origin }: Expression): boolean {
-  if (origin?.signature !== "IfNullString" && origin?.signature !== "IfString") return false;
+  if (!origin || !/^(?:If|IfNull|Coalesce)String$/.test(origin.signature)) return false;
   return origin.args.some((arg) => arg.origin?.signature === "CastJsonAsString");
 }
 
