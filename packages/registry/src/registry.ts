@@ -359,13 +359,14 @@ function replaceableData(
 }
 
 export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOptions): Registry {
-  const { watch, ...stores } = watchStores(env, deps);
+  const { watch, watchChecks, ...stores } = watchStores(env, deps);
   const references = deps.referenceClocks ?? [];
   const clocks = watchClocks(env, { store: stores.store, references }, options);
   const unfenced = { ...stores.store, transact: clocks.transact, masterKeys: deps.masterKeys };
   const healthChecks = [
     ...(deps.healthChecks ?? []),
     ...clocks.healthChecks,
+    ...watchChecks,
     ...bindChecks({ env, store: stores.store, database: deps.store }, [storeNotReady]),
   ];
   // The counts outlive each instance, because its replacement may be what fails the requests.

@@ -36,7 +36,7 @@ export interface PostgresStore extends Store, LongSnapshots {
    * a dump and restore, `pg_upgrade` or `CREATE DATABASE … TEMPLATE`.
    */
   readonly fingerprint: string;
-  /** The server's timeline when the store was opened, which every promotion raises. Null if unknown. */
+  /** The server's timeline when the store was opened, which every promotion raises. Null if hidden. */
   readonly timeline: number | null;
   /** `postgres://HOST:PORT/DATABASE?schema=NAME`, without credentials, for messages. */
   readonly address: string;

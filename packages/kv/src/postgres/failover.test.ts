@@ -102,3 +102,29 @@ test("a pinned store refuses another server, and a promotion is a new timeline",
   pin?.(promoted.server);
   assert.equal(await contents(store), "a=1");
 });
+
+test("a failed query for the timeline is no answer, but a refusal is", { skip }, async (t) => {
+  const server = await startPostgres({ settings: { search_path: "public, pg_catalog" } });
+  t.after(() => server.close());
+  const url = await server.createDatabase();
+  const open = async () => (await openForTest(t, { url })).history ?? assert.fail();
+  const known = await (await open()).identify();
+  const hidden = known.timeline?.replace(/1$/, known.server);
+  for (const [state, during, after] of [
+    ["57014", null, known.timeline],
+    ["53200", null, known.timeline],
+    ["08006", null, known.timeline],
+    ["XX000", hidden, known.timeline],
+    ["42501", hidden, hidden],
+    ["0A000", hidden, hidden],
+  ]) {
+    const { identify } = await open();
+    const body = `BEGIN RAISE SQLSTATE '${state}'; END`;
+    const name = "FUNCTION public.pg_current_wal_lsn()";
+    await server.query(`CREATE ${name} RETURNS pg_lsn LANGUAGE plpgsql AS $$ ${body} $$`, url);
+    assert.equal((await identify()).timeline, during, `during ${state}`);
+    if (during === null) await assert.rejects(open(), { code: "unavailable" });
+    await server.query(`DROP ${name}`, url);
+    assert.equal((await identify()).timeline, after, `after ${state}`);
+  }
+});

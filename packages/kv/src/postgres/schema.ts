@@ -1,11 +1,11 @@
 // Checks the server, and creates the store's schema if it is missing.
 
 import { errorCode, IoError } from "@sampan/env";
-import pg from "pg";
 import type { StoreHistory } from "../txn/txn.ts";
 import type { PostgresStore } from "./contract.ts";
 import { type Database, serverSql } from "./database.ts";
 import { advisoryClass, schemaSql, schemaVersion } from "./schema-sql.ts";
+import { readTimeline } from "./timeline.ts";
 
 const serverVersionMin = 130_000;
 
@@ -41,38 +41,41 @@ export async function openSchema(database: Database, name: string): Promise<Iden
     );
   }
   const fingerprint = await readFingerprint(database);
-  return { id: store.id, fingerprint, timeline: await readTimeline(database) };
+  const timeline = await readTimeline(database);
+  if (timeline.type === "not-read") throw timeline.error;
+  return {
+    id: store.id,
+    fingerprint,
+    timeline: timeline.type === "known" ? timeline.number : null,
+  };
 }
 
 export function createHistory(database: Database): StoreHistory {
   let last: { readonly server: string; readonly timeline: string } | null = null;
   return {
     async identify() {
-      const sql = `SELECT ${serverSql} AS server WHERE NOT pg_is_in_recovery()`;
-      const [{ server } = {}] = await database.query<{ server?: string }>(sql, "any");
-      if (server === undefined) throw database.unavailable("the server is a read-only standby");
+      const server = await readServer(database);
       if (last?.server === server) return last;
+      const timeline = await readTimeline(database);
+      if (timeline.type === "not-read") return { server, timeline: null };
       // If the server hides its timeline, every restart may have been a failover.
-      const timeline = (await readTimeline(database)) ?? server;
-      last = { server, timeline: `${await readFingerprint(database)}/${timeline}` };
-      return last;
+      const name = timeline.type === "known" ? timeline.number : server;
+      const found = { server, timeline: `${await readFingerprint(database)}/${name}` };
+      if ((await readServer(database)) !== server) {
+        throw database.unavailable("the server was replaced while its timeline was read");
+      }
+      if (timeline.type === "known" || timeline.isCertain) last = found;
+      return found;
     },
     pin: (server) => database.pin(BigInt(server)),
   };
 }
 
-async function readTimeline(database: Database): Promise<number | null> {
-  try {
-    const [log] = await database.query<{ file: string }>(
-      "SELECT pg_walfile_name(pg_current_wal_lsn()) AS file",
-      "any",
-    );
-    return log === undefined ? null : Number.parseInt(log.file.slice(0, 8), 16);
-  } catch (error) {
-    // A hosted service may refuse these functions.
-    if (error instanceof IoError && error.cause instanceof pg.DatabaseError) return null;
-    throw error;
-  }
+async function readServer(database: Database): Promise<string> {
+  const sql = `SELECT ${serverSql} AS server WHERE NOT pg_is_in_recovery()`;
+  const [{ server } = {}] = await database.query<{ server?: string }>(sql, "any");
+  if (server === undefined) throw database.unavailable("the server is a read-only standby");
+  return server;
 }
 
 async function readFingerprint(database: Database): Promise<string> {

@@ -67,8 +67,9 @@ export interface StoreHistory {
   /**
    * `server` changes with every restart or replacement of the server. `timeline` changes if the data
    * may be an earlier state: after a promotion, a point-in-time or forced recovery, or a restored dump.
+   * If the server hides it, it changes with `server`. It is null if it could not be read this time.
    */
-  identify(): Promise<{ readonly server: string; readonly timeline: string }>;
+  identify(): Promise<{ readonly server: string; readonly timeline: string | null }>;
   /** From now on, a request that reaches any other server fails with `ServerChangedError`. */
   pin?(server: string): void;
 }

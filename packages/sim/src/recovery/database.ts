@@ -64,8 +64,14 @@ export class Database {
     return copying;
   }
 
-  /** Returns the store of one process, which reconnects until it is closed. */
+  /**
+   * Returns the store of one process, which reconnects until it is closed. Each process has its own
+   * view: the timeline may be hidden from it, and its first queries to each new server may fail.
+   */
   connect(): Store {
+    const { random } = this.process.env;
+    const isHidden = this.disclosure === "timeline" && random.int(3) === 0;
+    let failing = { server: "1", queries: 0 };
     const hasHistory = this.disclosure !== "nothing";
     let pinned: string | null = null;
     let isClosed = false;
@@ -84,6 +90,13 @@ export class Database {
     };
     const identify = async () => {
       const { id } = this.#current();
+      if (failing.server !== id) failing = { server: id, queries: random.int(3) };
+      if (failing.queries > 0) {
+        failing.queries -= 1;
+        if (random.int(2) === 0) throw broken();
+        return { server: id, timeline: null };
+      }
+      if (isHidden) return { server: id, timeline: `hidden on ${id}` };
       return { server: id, timeline: this.disclosure === "timeline" ? id : "1" };
     };
     const pin = (id: string): void => {

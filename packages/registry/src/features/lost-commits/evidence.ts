@@ -30,6 +30,8 @@ export interface Gathered {
   /** Those of the marks that are lost, although the change before them is not. */
   readonly harmlessMarks: readonly Mark[];
   readonly lostReceipts: readonly Receipt[];
+  /** False if the change before a lost mark could not be looked up, so it may or may not be lost. */
+  readonly isConclusive: boolean;
   /** False if the witnesses or a receipt could not be read in time. */
   readonly isComplete: boolean;
 }
@@ -93,6 +95,7 @@ export class Evidence {
       marks,
       harmlessMarks: lostMarks.filter((_, at) => changes[at] === "found"),
       lostReceipts: receipts.filter((_, at) => areLost[at]),
+      isConclusive: !changes.includes(null),
       isComplete: witnesses !== null && !areLost.includes(null),
     };
   }

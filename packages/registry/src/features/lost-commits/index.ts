@@ -8,14 +8,20 @@ import type { Stores } from "./evidence.ts";
 import { gateStore } from "./gated-store.ts";
 import { keepingBlobs } from "./kept-blobs.ts";
 import { lostCommitsRoutes } from "./lost-commits.api.ts";
-import { lostCommits } from "./lost-commits.health.ts";
+import { lostCommits, unstableStore } from "./lost-commits.health.ts";
 import { EpochWatch } from "./watch.ts";
 
 /** Returns the stores that the rest of the registry must use, and the loop that every process runs. */
 export function watchStores(env: Env, stores: Stores) {
   const watch = new EpochWatch(env, stores);
   const store = { ...gateStore(stores.store, watch), epochs: watch };
-  return { store, blobs: keepingBlobs(env, { store, blobs: stores.blobs }, watch), watch };
+  const watchChecks = bindChecks(watch, [unstableStore]);
+  return {
+    store,
+    blobs: keepingBlobs(env, { store, blobs: stores.blobs }, watch),
+    watch,
+    watchChecks,
+  };
 }
 
 export function createLostCommitsFeature(env: Env, { store, blobs }: Stores): Feature {

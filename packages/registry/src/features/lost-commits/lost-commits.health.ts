@@ -1,9 +1,10 @@
-// Reports lost commits until an administrator has decided about them.
+// Reports lost commits until an administrator has decided about them, and epochs that change too often.
 
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { epochLimit } from "./watch-state.core.ts";
 
 const remedy =
   "If you have not done so, stop all registries and run `sampan store rebuild` with their --data " +
@@ -20,5 +21,24 @@ export const lostCommits: HealthCheck<{ readonly store: Store }> = {
     if (loss === null) return [];
     const message = `The metadata store has lost commits: ${loss.evidence}. No blobs are deleted.`;
     return [{ object: "metadata store", message, remedy, sinceMs: loss.noticedMs }];
+  },
+};
+
+const unstableRemedy =
+  "Check the database's log for repeated restarts or failovers, and that its address leads to one " +
+  "primary. Restart any registry of an earlier release.";
+
+export const unstableStore: HealthCheck<{ isAtLimit(): boolean }> = {
+  name: "store-unstable",
+  severity: "error",
+  description: "The metadata store seems to go back in time again and again.",
+  remedy: unstableRemedy,
+  async run(watch) {
+    if (!watch.isAtLimit()) return [];
+    const { count, withinMs, pauseMs } = epochLimit;
+    const message =
+      `The metadata store may have lost commits ${count} times within ${withinMs / 60_000} minutes. ` +
+      `The registry now waits ${pauseMs / 1_000} s between resynchronizations, which can delay pushes.`;
+    return [{ object: "metadata store", message, remedy: unstableRemedy }];
   },
 };

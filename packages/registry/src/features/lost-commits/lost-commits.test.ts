@@ -18,6 +18,7 @@ import { watchStores } from "./index.ts";
 import { predatesLoss } from "./kept-blobs.ts";
 import { lostCommits } from "./lost-commits.health.ts";
 import { marksMax } from "./marks.ts";
+import { epochLimit } from "./watch-state.core.ts";
 
 const change = (store: Store) =>
   store.transact(async (it) => it.put(outboxKey(it.startTs, 0), Buffer.from("event")));
@@ -33,6 +34,7 @@ function createScene({ env, calm }: MetaWorld) {
   const server = { store: calm, id: "0", timeline: "1", isReadOnly: false };
 
   function start(blobs: BlobStore = disk) {
+    const view = { timeline: (): string | null => server.timeline, failsLookUps: false };
     let pinned: string | null = null;
     function reach(): Store {
       if ((pinned ?? server.id) !== server.id) throw new ServerChangedError("unavailable", "moved");
@@ -40,12 +42,15 @@ function createScene({ env, calm }: MetaWorld) {
     }
     const store = overriding<Store>(calm, {
       history: {
-        identify: async () => ({ server: server.id, timeline: server.timeline }),
+        identify: async () => ({ server: server.id, timeline: view.timeline() }),
         pin(id) {
           pinned = id;
         },
       },
-      snapshot: async (at) => reach().snapshot(at),
+      async snapshot(at) {
+        if (at !== undefined && view.failsLookUps) throw new IoError("unavailable", "cancelled");
+        return reach().snapshot(at);
+      },
       async transact(body) {
         if (server.isReadOnly) throw new IoError("unavailable", "read-only");
         return reach().transact(body);
@@ -60,7 +65,7 @@ function createScene({ env, calm }: MetaWorld) {
       env.clock.timer(ms, () => stop.abort());
       await process.watch.run(stop.signal);
     }
-    return { ...process, steps, runFor, read: () => withSnapshot(process.store, readEpoch) };
+    return { ...process, view, steps, runFor, read: () => withSnapshot(process.store, readEpoch) };
   }
 
   /** Copies the store, and returns the function that puts the copy in its place. */
@@ -205,18 +210,24 @@ check("an unreadable epoch counts as a loss", async ({ start, server, findings }
   );
 });
 
-check("the loss of a mark alone raises no finding", async ({ start, server, findings }) => {
-  const first = start();
-  await change(first.store);
-  await first.runFor(0);
-  await server.store.transact(async (it) => {
-    for (const { key } of await it.scan(under(featurePrefix("epoch", 2)), { limit: 9 }))
-      it.delete(key);
-  });
-  const { read, steps } = start();
-  await read();
-  assert.deepEqual([steps, await findings()], [["begin"], 0]);
-});
+check(
+  "the loss of a mark alone raises no finding, even if a query fails",
+  async ({ start, server, findings }) => {
+    const first = start();
+    await change(first.store);
+    await first.runFor(0);
+    await server.store.transact(async (it) => {
+      for (const { key } of await it.scan(under(featurePrefix("epoch", 2)), { limit: 9 }))
+        it.delete(key);
+    });
+    const { read, steps, view, runFor } = start();
+    view.failsLookUps = true;
+    await read();
+    view.failsLookUps = false;
+    await runFor(2_000);
+    assert.deepEqual([steps, await findings()], [["begin", "change"], 0]);
+  },
+);
 
 check("old marks are deleted without a false alarm, and hide no later loss", async (scene) => {
   async function work({ store, runFor }: ReturnType<typeof scene.start>): Promise<void> {
@@ -270,4 +281,80 @@ check("a blob store that hangs does not prevent a new ID", async ({ start, disk 
   const sideFiles = { ...disk.sideFiles, write: () => new Promise<void>(() => undefined) };
   const { store } = start(overriding(disk, { sideFiles }));
   assert.equal((await store.transact((it) => nextNumber(it, "user-id"))).type, "committed");
+});
+
+const countBegun = (steps: readonly string[]) => steps.filter((each) => each === "begin").length;
+
+check("processes that see different timelines settle, and notice a failover", async (scene) => {
+  const [a, b] = [scene.start(), scene.start()];
+  b.view.timeline = () => `hidden ${scene.server.id}`;
+  await a.runFor(2_000);
+  for (const begun of [1, 3]) {
+    await Promise.all([a.runFor(130_000), b.runFor(130_000)]);
+    assert.equal(countBegun([...a.steps, ...b.steps]), begun);
+    assert.equal(a.watch.current(), b.watch.current());
+    Object.assign(scene.server, { id: "promoted", timeline: "2" });
+  }
+});
+
+for (const [timeline, begun] of [
+  ["1", 0],
+  ["2", 1],
+] as const) {
+  check(`reads are served until timeline ${timeline} can be read`, async ({ start, server }) => {
+    const { store, blobs, view, steps, read, runFor } = start();
+    await runFor(2_000);
+    server.id = "restarted";
+    view.timeline = () => null;
+    assert.equal((await read()).id, "first");
+    await assert.rejects(change(store), /cannot read whether/);
+    assert.deepEqual([steps, await blobs.mayDelete?.()], [[], false]);
+    view.timeline = () => timeline;
+    await runFor(2_000);
+    assert.deepEqual([(await change(store)).type, countBegun(steps)], ["committed", begun]);
+  });
+}
+
+async function reachLimit({ env, start, server }: ReturnType<typeof createScene>) {
+  const process = start();
+  await process.runFor(2_000);
+  const isReported = async () => (await runChecks(env.clock, process.watchChecks)).length > 0;
+  for (let count = 0; count < epochLimit.count; count += 1) {
+    assert.equal(await isReported(), false);
+    Object.assign(server, { id: `${server.id}+`, timeline: `${server.timeline}+` });
+    await process.runFor(6_000);
+  }
+  assert.deepEqual(
+    [countBegun(process.steps.splice(0)), await isReported()],
+    [epochLimit.count, true],
+  );
+  return { ...process, isReported };
+}
+
+check("at the limit, a new epoch is postponed while the store is used", async (scene) => {
+  const { store, blobs, steps, runFor, isReported } = await reachLimit(scene);
+  for (const timeline of ["a", "b", scene.server.timeline]) {
+    Object.assign(scene.server, { id: timeline, timeline });
+    assert.equal((await change(store)).type, "committed");
+    await runFor(5_000);
+  }
+  assert.deepEqual([steps, await blobs.mayDelete?.()], [[], false]);
+  await runFor(epochLimit.withinMs);
+  assert.deepEqual(
+    [steps, await blobs.mayDelete?.(), await isReported()],
+    [["begin", "change"], true, false],
+  );
+});
+
+check("at the limit, a lost change is reported at once, and only writes wait", async (scene) => {
+  const { store, steps, read, runFor } = await reachLimit(scene);
+  const goBack = await scene.copy();
+  await change(store);
+  goBack(scene.server.timeline);
+  await runFor(10_000);
+  assert.notEqual((await read()).loss, null);
+  await assert.rejects(change(store), /too often/);
+  assert.deepEqual(steps, ["change"]);
+  await runFor(epochLimit.pauseMs);
+  assert.deepEqual([(await change(store)).type, countBegun(steps)], ["committed", 1]);
 });

@@ -11,7 +11,15 @@ import { isInstalled } from "../system/installation.store.ts";
 import { Evidence, type Gathered, type Stores } from "./evidence.ts";
 import type { Gate, Receipt } from "./gated-store.ts";
 import { findLostMarks, restoreMarks } from "./marks.ts";
-import { needsNewEpoch, type Observation, successorOf } from "./verdict.ts";
+import { needsNewEpoch, successorOf } from "./verdict.core.ts";
+import {
+  type Comparison,
+  initialState,
+  isAtLimit,
+  step,
+  type WatchAction,
+  type WatchEvent,
+} from "./watch-state.core.ts";
 
 const tickMs = 1_000;
 /** A process reads the epoch at every tick for `alertMs` after a reconnection, and else this often. */
@@ -32,13 +40,8 @@ export class EpochWatch implements Gate, Epochs {
   readonly #evidence: Evidence;
   readonly #beginSteps: Parameters<Epochs["onBegin"]>[0][] = [];
   readonly #changeSteps: Parameters<Epochs["onChange"]>[0][] = [];
-  /**
-   * While `incomplete`, some evidence is out of reach: the store is used, but no blob is deleted.
-   * While `read-only`, the store has refused the new epoch. Each tick repeats the check in both.
-   */
-  #state: "closed" | "read-only" | "incomplete" | "open" = "closed";
+  #state = initialState;
   #checking: Promise<void> | null = null;
-  #known: Observation["known"] = null;
   #server: string | null = null;
   #pollDueMs = 0;
   #identifyDueMs = 0;
@@ -50,34 +53,38 @@ export class EpochWatch implements Gate, Epochs {
     this.#evidence = new Evidence(env, stores);
   }
 
-  readonly current: Epochs["current"] = () => this.#known?.id ?? null;
-  readonly onBegin: Epochs["onBegin"] = (step) => void this.#beginSteps.push(step);
-  readonly onChange: Epochs["onChange"] = (step) => void this.#changeSteps.push(step);
+  readonly current: Epochs["current"] = () => this.#state.known?.id ?? null;
+  readonly onBegin: Epochs["onBegin"] = (added) => void this.#beginSteps.push(added);
+  readonly onChange: Epochs["onChange"] = (added) => void this.#changeSteps.push(added);
 
   isClosedFor(use: "read" | "write"): boolean {
+    const { known, phase } = this.#state;
     // An empty store has no epoch until it is installed.
-    if (this.#known === null) return false;
-    return this.#state === "read-only" ? use === "write" : this.#state === "closed";
+    if (known === null) return false;
+    return phase === "read-only" ? use === "write" : phase === "closed";
   }
 
   wait(use: "read" | "write"): Promise<void> | null {
-    if (this.#known !== null && !this.isClosedFor(use)) return null;
+    if (this.#state.known !== null && !this.isClosedFor(use)) return null;
     return this.#checkOnce().catch((error: unknown) => {
-      if (use === "write" || this.#state !== "read-only") throw error;
+      if (use === "write" || this.#state.phase !== "read-only") throw error;
     });
   }
 
   /** Returns true if all evidence has been compared with the store. */
   async isCertain(): Promise<boolean> {
-    if (this.#state !== "open") await this.#checkOnce();
-    return this.#state === "open";
+    if (this.#state.phase !== "open") await this.#checkOnce();
+    return this.#state.phase === "open";
+  }
+
+  isAtLimit(): boolean {
+    return isAtLimit(this.#state, this.#env.clock.monotonic());
   }
 
   onFailure(error: unknown): void {
-    const isOutage = error instanceof IoError && error.code === "unavailable";
-    if (error instanceof ServerChangedError || (isOutage && this.#state === "open")) {
-      this.#state = "closed";
-    }
+    if (error instanceof ServerChangedError) this.#send({ type: "server-changed" });
+    else if (error instanceof IoError && error.code === "unavailable")
+      this.#send({ type: "outage" });
   }
 
   onCommit(receipt: Receipt): void {
@@ -101,10 +108,17 @@ export class EpochWatch implements Gate, Epochs {
 
   async witness(): Promise<void> {
     const writing = this.#try(async () => {
-      if (this.#state === "open") await this.#evidence.raiseMark();
+      const { phase } = this.#state;
+      if (phase === "open" || phase === "postponed") await this.#evidence.raiseMark();
       await this.#evidence.updateWitness();
     });
     await waitAtMost(this.#env, witnessMsMax, writing);
+  }
+
+  #send(event: WatchEvent): WatchAction | undefined {
+    const { state, action } = step(this.#state, event, this.#env.clock.monotonic());
+    this.#state = state;
+    return action;
   }
 
   async #try(task: () => Promise<void>): Promise<void> {
@@ -119,10 +133,10 @@ export class EpochWatch implements Gate, Epochs {
 
   async #tick(): Promise<void> {
     try {
-      if (this.#state !== "open") await this.#checkOnce();
-      if (this.#known === null) return;
+      if (this.#state.phase !== "open") await this.#checkOnce();
+      if (this.#state.known === null) return;
       if ((await this.#poll()) && (await this.#evidence.raiseMarkIfDue())) return;
-      this.#state = "closed";
+      this.#send({ type: "mismatch" });
       await this.#checkOnce();
     } catch (error) {
       this.onFailure(error);
@@ -140,8 +154,9 @@ export class EpochWatch implements Gate, Epochs {
     const [epoch, lost] = await withSnapshot(store, (reader) =>
       Promise.all([readEpoch(reader), findLostMarks(reader, marks)]),
     );
-    if (epoch.id !== this.#known?.id || epoch.isOver === true || lost.length > 0) return false;
-    const { timeline } = this.#known;
+    if (epoch.id !== this.#state.known?.id || epoch.isOver === true || lost.length > 0)
+      return false;
+    const { timeline } = this.#state.known;
     if (nowMs >= this.#identifyDueMs) {
       this.#identifyDueMs = nowMs + identifyMs;
       if ((await store.history?.identify())?.timeline !== timeline) return false;
@@ -163,40 +178,46 @@ export class EpochWatch implements Gate, Epochs {
 
   async #check(): Promise<void> {
     const { store } = this.#stores;
-    if (this.#known === null) {
+    if (this.#state.known === null) {
       // The first epoch of an empty store can end only after the installation.
       const installed = await isInstalled(store);
       if (!installed.ok || !installed.value) return;
     } else this.#alertUntilMs = this.#env.clock.monotonic() + alertMs;
     const timeline = await this.#pinServer();
     const gathered = await this.#evidence.gather();
-    const found = await withSnapshot(store, (reader) => this.#observe(reader, gathered, timeline));
-    let epoch = found.stored;
-    if (found.lost !== null || needsNewEpoch(epoch, found)) {
-      const wasReadOnly = this.#state === "read-only";
-      if (!wasReadOnly) this.#state = "closed";
+    const compare = (reader: Reader) => compareWith(reader, gathered, timeline);
+    const found = await withSnapshot(store, compare);
+    let action = this.#send({ type: "compared", found });
+    let failure: unknown;
+    if (action?.type === "record") {
       try {
-        epoch = await this.#record(gathered, timeline);
+        const stored = await this.#record(gathered, compare, action.mayBegin);
+        this.#evidence.forget(gathered.lostReceipts);
+        const type = stored.isOver === true ? "not-recorded" : "recorded";
+        action = this.#send({ type, found: { ...found, stored } });
       } catch (error) {
-        if (!wasReadOnly && this.#known !== null) await this.#dropMemory(epoch);
-        this.#known ??= { id: epoch.id, timeline };
-        this.#state = "read-only";
-        throw error;
+        failure = error;
+        action = this.#send({ type: "not-recorded", found });
       }
-      this.#evidence.forget(gathered.lostReceipts);
     }
-    if (this.#known !== null && this.#known.id !== epoch.id) await this.#dropMemory(epoch);
-    this.#known = { id: epoch.id, timeline };
-    this.#state = gathered.isComplete ? "open" : "incomplete";
+    if (action?.type === "reload") {
+      await this.#dropMemory(action.epoch);
+      this.#send({ type: "reloaded", next: action.next });
+    }
+    if (this.#state.phase !== "read-only") return;
+    const reason = found.isConclusive
+      ? "the metadata store may have lost commits too often; retry in a minute"
+      : "cannot read whether the metadata store may have lost commits; retry the request";
+    throw failure ?? new IoError("unavailable", reason);
   }
 
-  /** Returns the server's timeline, if the store has one. */
-  async #pinServer(): Promise<string | undefined> {
+  /** Returns the server's timeline: undefined if the store has none, and null if it was not read. */
+  async #pinServer(): Promise<string | null | undefined> {
     const { history } = this.#stores.store;
     if (history === undefined) return undefined;
     const { server, timeline } = await history.identify();
     if (server !== this.#server) {
-      this.#state = "closed";
+      this.#send({ type: "server-changed" });
       // These have read from the old server, so they must not reach the new one.
       await Promise.all(this.commits);
       history.pin?.(server);
@@ -205,27 +226,15 @@ export class EpochWatch implements Gate, Epochs {
     return timeline;
   }
 
-  async #observe(
-    reader: Reader,
-    { marks, harmlessMarks, lostReceipts }: Gathered,
-    timeline: string | undefined,
-  ): Promise<Observation & { readonly stored: Epoch }> {
-    const [stored, lostMarks] = await Promise.all([
-      readEpoch(reader),
-      findLostMarks(reader, marks),
-    ]);
-    const seen = { stored, known: this.#known, timeline };
-    const hasLostMark = lostMarks.some((mark) => !harmlessMarks.includes(mark));
-    if (hasLostMark || lostReceipts.some(({ isChange }) => isChange)) {
-      return { ...seen, lost: "change" };
-    }
-    return { ...seen, lost: lostReceipts.length + lostMarks.length > 0 ? "housekeeping" : null };
-  }
-
-  async #record(gathered: Gathered, timeline: string | undefined): Promise<Epoch> {
+  /** If a new epoch is needed but may not begin, the stored one is only marked as over. */
+  async #record(
+    gathered: Gathered,
+    compare: (reader: Reader) => Promise<Comparison>,
+    mayBegin: boolean,
+  ): Promise<Epoch> {
     const { clock, random, log } = this.#env;
     const recorded = await runTransaction(this.#stores.store, async (transaction) => {
-      const found = await this.#observe(transaction, gathered, timeline);
+      const found = await compare(transaction);
       const nowMs = clock.now();
       let epoch = found.stored;
       await restoreMarks(transaction, gathered.marks);
@@ -233,10 +242,11 @@ export class EpochWatch implements Gate, Epochs {
         const evidence = "it lacks changes that it had confirmed to a registry";
         epoch = { ...epoch, loss: epoch.loss ?? { noticedMs: nowMs, evidence } };
       }
-      if (needsNewEpoch(epoch, found)) {
-        epoch = successorOf(epoch, found, { id: random.uuid(), nowMs });
-        for (const step of this.#beginSteps) await step(transaction, epoch);
-      }
+      const isNeeded = needsNewEpoch(epoch, this.#state, found);
+      if (isNeeded && mayBegin) {
+        epoch = successorOf(epoch, this.#state, found, { id: random.uuid(), nowMs });
+        for (const begin of this.#beginSteps) await begin(transaction, epoch);
+      } else if (isNeeded) epoch = { ...epoch, isOver: true };
       putEpoch(transaction, epoch);
       return ok(epoch);
     });
@@ -250,10 +260,28 @@ export class EpochWatch implements Gate, Epochs {
   }
 
   async #dropMemory(epoch: Epoch): Promise<void> {
-    this.#state = "closed";
     this.changedMs = this.#env.clock.monotonic();
     this.generation += 1;
     // A step may add steps, which are for the next change.
-    for (const step of [...this.#changeSteps]) await step(epoch, this.#stores.store);
+    for (const change of [...this.#changeSteps]) await change(epoch, this.#stores.store);
   }
+}
+
+async function compareWith(
+  reader: Reader,
+  { marks, harmlessMarks, lostReceipts, isConclusive, isComplete }: Gathered,
+  timeline: string | null | undefined,
+): Promise<Comparison> {
+  const [stored, lostMarks] = await Promise.all([readEpoch(reader), findLostMarks(reader, marks)]);
+  const seen = {
+    stored,
+    timeline: timeline ?? undefined,
+    isConclusive: isConclusive && timeline !== null,
+    isComplete,
+  };
+  const hasLostMark = lostMarks.some((mark) => !harmlessMarks.includes(mark));
+  if (hasLostMark || lostReceipts.some(({ isChange }) => isChange)) {
+    return { ...seen, lost: "change" };
+  }
+  return { ...seen, lost: lostReceipts.length + lostMarks.length > 0 ? "housekeeping" : null };
 }
