@@ -110,7 +110,9 @@ export async function runRegistry(
   const closers = new Closers(env.log);
   try {
     const data = { ...role.data, version: role.version };
-    const local = await openRecords(env, { data, config: role.config, signal });
+    let hasStarted = false;
+    const isStarting = () => !hasStarted;
+    const local = await openRecords(env, { data, config: role.config, signal, isStarting });
     if (!local.ok) return signal.aborted ? ok(null) : local;
     closers.add("store", () => local.value.close());
     const { directory, store } = local.value;
@@ -199,6 +201,7 @@ export async function runRegistry(
     );
     if (!prepared.ok) return prepared;
     if (prepared.value === "interrupted") return ok(null);
+    hasStarted = true;
 
     background.start("MVCC garbage collection", (until) => store.run(until));
     background.start("registry background jobs", (until) => registry.run(until));

@@ -30,7 +30,7 @@ import { watchFilesUntilClosed } from "../file-watch.ts";
 import { readAuthorities, readKeyPair } from "../http/key-pair.ts";
 import { nameOfCluster } from "./cluster-note.ts";
 import type { RecordStore, Records } from "./records.ts";
-import { openWhenUp, recordSharedStore } from "./shared-store.ts";
+import { recordSharedStore, retryUntilUp } from "./shared-store.ts";
 import { probeStore } from "./store-probe.ts";
 
 export interface ClusterRecordsOptions {
@@ -59,7 +59,7 @@ export async function openClusterRecords(
     const wait = { kind: "cluster", waitMs: config.storeWait, signal } as const;
     const tls = await followTls(env, config, closers);
     const transport = createGrpcTransport(tls === null ? {} : { tls });
-    const client = await openWhenUp(env, wait, () => connectAndProbe(env, transport, place));
+    const client = await retryUntilUp(env, wait, () => connectAndProbe(env, transport, place));
     closers.add("connections to the cluster", () => client.close());
     const store = client.store();
     closers.add("store", () => store.close());

@@ -6,12 +6,15 @@ import { planMemory } from "../config/memory.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { traceStore } from "../tracing/store.ts";
 import { openLocalStore } from "./local-store.ts";
+import { patientWhile } from "./patient-store.ts";
 import type { Records } from "./records.ts";
 
 interface OpenOptions {
   readonly data: DataDirectoryOptions;
   readonly config: Config;
   readonly signal?: AbortSignal;
+  /** While this returns true, each call waits for a shared store as the opening does. */
+  readonly isStarting?: () => boolean;
 }
 
 /** The error is one line for the operator. */
@@ -20,11 +23,19 @@ export async function openRecords(
   options: OpenOptions,
 ): Promise<Result<Records, string>> {
   const opened = await openUntraced(env, options);
-  if (!opened.ok || env.tracer === undefined) return opened;
-  const { store } = options.config;
-  const shared = store !== null && "url" in store ? "postgresql" : "tikv";
-  const traced = traceStore(env.tracer, opened.value.store, store === null ? "rocksdb" : shared);
-  return ok({ ...opened.value, store: traced });
+  if (!opened.ok) return opened;
+  const { config, signal, isStarting } = options;
+  const isDatabase = config.store !== null && "url" in config.store;
+  let { store } = opened.value;
+  if (config.store !== null && isStarting !== undefined) {
+    const kind = isDatabase ? "database" : "cluster";
+    store = patientWhile(env, store, isStarting, { kind, waitMs: config.storeWait, signal });
+  }
+  if (env.tracer !== undefined) {
+    const shared = isDatabase ? "postgresql" : "tikv";
+    store = traceStore(env.tracer, store, config.store === null ? "rocksdb" : shared);
+  }
+  return ok({ ...opened.value, store });
 }
 
 async function openUntraced(env: Env, options: OpenOptions): Promise<Result<Records, string>> {

@@ -11,7 +11,7 @@ import type { PostgresLocation } from "../config/postgres-location.ts";
 import { followSecrets } from "../config/secret-file.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import type { RecordStore, Records } from "./records.ts";
-import { openWhenUp, recordSharedStore } from "./shared-store.ts";
+import { recordSharedStore, retryUntilUp } from "./shared-store.ts";
 
 export interface PostgresRecordsOptions {
   readonly data: DataDirectoryOptions;
@@ -44,7 +44,7 @@ export async function openPostgresRecords(
   closers.add("data directory", () => directory.value.release());
   try {
     const wait = { kind: "database", waitMs: config.storeWait, signal } as const;
-    const store = await openWhenUp(env, wait, () => openPostgresStore(env, options));
+    const store = await retryUntilUp(env, wait, () => openPostgresStore(env, options));
     closers.add("store", () => store.close());
     const sharedBy = `postgres ${store.id}`;
     // Commands that take the location from the directory must verify the server too.

@@ -2,7 +2,7 @@
 // is the one that the data directory belongs to.
 
 import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
+import { ServerChangedError, type Store } from "@sampan/kv/txn";
 import { isInstalled } from "@sampan/registry/meta";
 import {
   type DataDirectory,
@@ -21,23 +21,27 @@ export type SharedStoreKind = "cluster" | "database";
 
 const attemptPauseMs = 250;
 
-/** Repeats `open` while it fails with `unavailable`, for up to `waitMs`. */
-export async function openWhenUp<Opened>(
+export interface StoreWait {
+  readonly kind: SharedStoreKind;
+  readonly waitMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Repeats `call` while it fails with `unavailable`, for up to `waitMs`. */
+export async function retryUntilUp<T>(
   env: Env,
-  wait: {
-    readonly kind: SharedStoreKind;
-    readonly waitMs: number;
-    readonly signal: AbortSignal | undefined;
-  },
-  open: () => Promise<Opened>,
-): Promise<Opened> {
+  wait: StoreWait,
+  call: () => Promise<T>,
+): Promise<T> {
   const deadlineMs = env.clock.monotonic() + wait.waitMs;
   for (let isLogged = false; ; isLogged = true) {
     try {
-      return await open();
+      return await call();
     } catch (error) {
       const isOver = wait.signal?.aborted === true || env.clock.monotonic() >= deadlineMs;
       if (isOver || errorCode(error) !== "unavailable") throw error;
+      // Only the check for lost commits can accept another server.
+      if (error instanceof ServerChangedError) throw error;
       const reason = errorMessage(error);
       if (!isLogged) env.log.warn(`waiting for the metadata ${wait.kind}`, { reason });
       await env.clock.sleep(attemptPauseMs);

@@ -48,7 +48,8 @@ export async function runWorker(
   try {
     const path = role.dataDirectory;
     const data = { path, version, create: "nothing", isHeldByParent: true } as const;
-    const records = await openRecords(env, { data, config, signal });
+    let hasStarted = false;
+    const records = await openRecords(env, { data, config, signal, isStarting: () => !hasStarted });
     if (!records.ok) return records;
     closers.add("store", () => records.value.close());
     const { directory, store } = records.value;
@@ -57,6 +58,7 @@ export async function runWorker(
     const opened = await openBlobStore(env, { records: records.value, config });
     if (!opened.ok) return opened;
     closers.add("blobs", async () => opened.value.close());
+    hasStarted = true;
     const { blobs, watch } = opened.value;
     const instance = `${records.value.instance}/${role.worker}`;
     const options = registryOptions({ config, version }, { directory, instance }, role.worker);
