@@ -5,8 +5,10 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
+import { createNodeEnv } from "@sampan/env/node";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { Encryption, type EncryptionHeaders } from "./encryption.ts";
+import { S3Objects } from "./objects.ts";
 import { chooseRegion } from "./region.ts";
 
 test("a key that may not list finds its bucket's region, and asks only once", async (t) => {
@@ -58,4 +60,30 @@ test("a temporary denial does not leave the encryption headers on parts that rej
   await encryption.continueUpload(sendPart);
   await encryption.continueUpload(sendPart);
   deepEqual(seen, [true, false, false]);
+});
+
+test("batches of deletions are tried again some time after a rejection", async (t) => {
+  const methods: unknown[] = [];
+  const server = createServer((request, response) => {
+    const isFirst = methods.push(request.resume().method) === 1;
+    response.writeHead(isFirst ? 403 : 200);
+    response.end(isFirst ? "<Error><Code>AccessDenied</Code></Error>" : "<DeleteResult/>");
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
+  let nowMs = 0;
+  t.mock.method(env.clock, "monotonic", () => nowMs);
+  const objects = new S3Objects(env, {
+    bucket: "blobs",
+    region: "us-east-1",
+    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    pathStyle: true,
+    credentials: { accessKeyId: "key", secretAccessKey: "secret" },
+  });
+  t.after(() => {
+    objects.close();
+    server.close();
+  });
+  for (nowMs of [0, 400_000, 800_000]) await objects.deleteAll(["key"]);
+  deepEqual(methods, ["POST", "DELETE", "DELETE", "POST"]);
 });

@@ -40,6 +40,8 @@ const largeWriteTimeoutFactor = 4;
 const namesPerPageMax = 1_000;
 /** The concurrency of `deleteAll` on a service that cannot delete in batches. */
 const deletionsAtOnce = 32;
+/** A rejected batch may have met an expired token or a timeout, so batches are tried again. */
+const batchRetryMs = 10 * 60_000;
 /** Beyond this, the oldest multipart upload is forgotten. */
 const startedMultipartsMax = 10_000;
 
@@ -85,7 +87,8 @@ export class S3Objects {
   readonly #log: Log;
   /** The keys of this client's unfinished multipart uploads by ID, if the service cannot list them. */
   readonly #started = new Map<string, string>();
-  #deletesBatches = true;
+  readonly #clock: Env["clock"];
+  #batchRejectedMs = Number.NEGATIVE_INFINITY;
   #listsMultiparts = true;
 
   constructor(env: Env, target: S3Target, options: S3RequestOptions = {}) {
@@ -94,6 +97,7 @@ export class S3Objects {
     const retries = { ...options, pauses };
     this.#target = target;
     this.#log = env.log;
+    this.#clock = env.clock;
     this.#client = createClient(env, target, { ...retries, idleTimeoutMs });
     this.#largeWriteClient = createClient(env, target, {
       ...retries,
@@ -175,7 +179,8 @@ export class S3Objects {
    */
   async deleteAll(keys: readonly string[]): Promise<void> {
     if (keys.length === 0) return;
-    const left = this.#deletesBatches ? await this.#deleteBatch(keys) : null;
+    const triesBatch = this.#clock.monotonic() - this.#batchRejectedMs >= batchRetryMs;
+    const left = triesBatch ? await this.#deleteBatch(keys) : null;
     const failures: unknown[] = [];
     await forEachConcurrently(left ?? keys, deletionsAtOnce, async (key) => {
       if (failures.some((failure) => errorCode(failure) === "unavailable")) return;
@@ -183,7 +188,7 @@ export class S3Objects {
     });
     if (failures.length > 0) throw failures[0];
     // The single requests have succeeded, so a rejection of the batch was not about permissions.
-    if (left === null) this.#deletesBatches = false;
+    if (triesBatch && left === null) this.#batchRejectedMs = this.#clock.monotonic();
   }
 
   /** Returns the keys that were not deleted, or null if the service rejects the request. */

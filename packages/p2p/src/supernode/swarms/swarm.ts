@@ -258,8 +258,9 @@ export class Swarm {
     const sparse = this.#deps.part?.sparse ?? null;
     if (sparse !== null) {
       this.#reserving ??= sparse.reserveAll();
-      const fits = await this.#reserving;
-      this.#reserving = null;
+      const fits = await this.#reserving.finally(() => {
+        this.#reserving = null;
+      });
       if (!fits || this.#ending.signal.aborted) return false;
       this.membership.wantAll();
     }
