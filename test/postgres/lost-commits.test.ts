@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
-import { startPostgres, startRelay, type TestPostgres } from "@sampan/kv/postgres/testing";
 import { waitFor } from "../harness/wait.ts";
+import { startDatabase } from "./database.ts";
 import { startRegistry } from "./registry-client.ts";
 import { adminPassword, newFolder } from "./registry-process.ts";
 
@@ -86,32 +86,6 @@ test("two registries keep working through failovers", { skip }, async (t) => {
   });
   await Promise.all([one.stop(), other.stop(), replica.stop()]);
 });
-
-async function startDatabase(t: TestContext) {
-  const first = await startPostgres();
-  t.after(() => first.close());
-  const relay = await startRelay(first.port);
-  t.after(() => relay.close());
-  let primary = first;
-  return {
-    url: (await first.createDatabase()).replace(`:${first.port}`, `:${relay.port}`),
-    async addStandby(): Promise<TestPostgres> {
-      const standby = await startPostgres({ standbyOf: primary });
-      t.after(() => standby.close());
-      const streaming = "SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'";
-      await waitFor("the standby", async () => (await primary.query(streaming)).length > 0);
-      return standby;
-    },
-    /** A primary that stops cleanly first sends all commits to a running standby. */
-    async failOver(standby: TestPostgres, end: "stop" | "kill"): Promise<void> {
-      await primary[end]();
-      await standby.restart();
-      relay.redirect(standby.port);
-      await standby.query("SELECT pg_promote()");
-      primary = standby;
-    },
-  };
-}
 
 async function startWebhook(t: TestContext) {
   let received = "";

@@ -4,6 +4,7 @@
 import { fileURLToPath } from "node:url";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { tryRun } from "../harness/command.ts";
+import { faults, incidents } from "./failing-relays.ts";
 import { ensurePgBouncer, ensurePostgres } from "./install.ts";
 
 const runner = fileURLToPath(new URL("../../../tools/dist/test.js", import.meta.url));
@@ -30,6 +31,7 @@ async function runSuite(registryTests: readonly string[]): Promise<void> {
   if (noPooler !== null) console.log(`skip PgBouncer: ${noPooler}`);
   const paths = ["kv/src/postgres", "test/postgres", "compatibility/postgres-data"];
   await runTests(paths, { SAMPAN_TEST_POSTGRES: "1" });
+  if (process.env["SAMPAN_SOAK"] === "1") await failEachCall();
   if (registryTests.length === 0) return;
   const server = await startPostgres({ settings: { max_connections: "500" } });
   try {
@@ -37,6 +39,16 @@ async function runSuite(registryTests: readonly string[]): Promise<void> {
     await runTests(registryTests, { SAMPAN_TEST_STORE: "postgres", SAMPAN_TEST_POSTGRES_URL: url });
   } finally {
     await server.close();
+  }
+}
+
+/** One run for all searches would exceed the time limit of a test file. */
+async function failEachCall(): Promise<void> {
+  for (const search of incidents.flatMap((each) => faults.map((fault) => `${each}-${fault}`))) {
+    await runTests(["test/postgres/failed-calls"], {
+      SAMPAN_TEST_POSTGRES: "1",
+      SAMPAN_TEST_FAIL_EACH: search,
+    });
   }
 }
 

@@ -38,6 +38,8 @@ export async function startRegistry(t: TestContext, variables: Variables, blobs 
     url,
     post,
     stop: running.stop,
+    ready: running.ready,
+    log: running.log,
     /** Returns the ID of the new object. */
     async create(path: string, json: object): Promise<number> {
       return Number(

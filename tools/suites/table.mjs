@@ -146,7 +146,8 @@ const suites = [
     command: "npm run --silent postgres --",
     ci: "registry/src/distribution/races registry/src/features/tag-history",
     soak: "packages/registry",
-    // Also runs each release since 0.3.0 beside this code, on one database and one bucket.
+    // Also runs each release since 0.3.0 beside this code, on one database and one bucket, and fails
+    // each call of a start, a reconnection and a failover in turn.
     soakEnvironment: { SAMPAN_TEST_UPGRADE: "1", SAMPAN_SOAK: "1" },
     // Each file runs several servers, but Linux gives every suite an equal share of the CPU.
     slots: 3,
