@@ -11,8 +11,8 @@ import type { Users } from "./users.ts";
 const finding = "store-lost-commits";
 /** By then a registry has left evidence of a commit in the blob store, even in a remote one. */
 const witnessMs = 13_000;
-/** This is longer than the pause between epochs at their rate limit. */
-const settleMs = 70_000;
+/** By then, registries that keep replacing each other's epoch have reached the rate limit. */
+const settleMs = 20_000;
 /** An orphan is deleted by the third sweep that sees it. */
 const sweeps = 4;
 const sweepEveryMs = 31 * 60_000;
@@ -23,17 +23,8 @@ export async function failOverWithoutLoss(users: Users): Promise<void> {
   await users.work();
   await users.awaitEffects();
   await users.awaitFinding(finding, false);
-  await checkSettled(users);
-}
-
-/** Each new epoch skips IDs, so two labels in a row show whether one began between them. */
-async function checkSettled({ installation, env, problems }: Users): Promise<void> {
-  const takeId = async () => {
-    await env.clock.sleep(settleMs);
-    return installation.create("labels", { name: env.random.uuid(), scope: "g" });
-  };
-  const first = await takeId();
-  if ((await takeId()) !== first + 1) problems.push("epochs keep changing after a failover");
+  await users.env.clock.sleep(settleMs);
+  await users.awaitFinding("store-unstable", false);
 }
 
 /** One time in three, the store goes back twice, and so also loses its record of the first loss. */

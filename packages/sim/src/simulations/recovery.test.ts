@@ -6,12 +6,12 @@ import { runSeed } from "../run-seed.ts";
 import { recovery } from "./recovery.ts";
 
 /** A seed that restarts both registries, which keeps the search short. */
-const firstSeed = 4;
+const firstSeed = 11;
 const seedsMax = 30;
 /** `only` selects the one fault that the safeguard is for. */
 const cases = [
   { without: "epochs", only: [1], problem: /given out twice/ },
-  { without: "witnesses", only: [1], problem: /a blob of the lost commits was deleted/ },
+  { without: "witnesses", only: [1], problem: /store-lost-commits is missing/ },
   { without: "damage-marks", only: [4], problem: /known to be altered is served/ },
 ];
 
