@@ -4,33 +4,14 @@
 //   SV epoch 1   JSON: Epoch
 
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Epoch } from "../core/epoch.ts";
 import { bytes, featurePrefix } from "./keys.ts";
 import { decodeJson, encodeJson, readable } from "./record-bytes.ts";
 
+export type { Epoch, Loss } from "../core/epoch.ts";
+
 const version = 1;
 export const epochKey = () => bytes(featurePrefix("epoch", 1));
-
-export interface Epoch {
-  /** Random, except in `firstEpoch`. */
-  readonly id: string;
-  /** Null unless commits were certainly lost, and no administrator has decided yet. */
-  readonly loss: Loss | null;
-  /** The epochs that this one follows, newest first. */
-  readonly earlier?: readonly string[];
-  /** See `StoreHistory`. */
-  readonly timeline?: string | undefined;
-  /** Unreferenced bytes from before this time are kept, because a lost commit may have named them. */
-  readonly keepsBeforeMs?: number | undefined;
-  /** When an administrator last gave up the unreferenced bytes. */
-  readonly settledMs?: number;
-  /** Makes the next registry begin a new epoch. */
-  readonly isOver?: boolean;
-}
-
-export interface Loss {
-  readonly noticedMs?: number;
-  readonly evidence: string;
-}
 
 export const firstEpoch: Epoch = { id: "first", loss: null };
 

@@ -1,7 +1,7 @@
 // What one process knows about the store's epoch. Only `step` changes it, and watch.ts performs the
 // actions. A check sends `compared`, and then the result of each action until none follows.
 
-import type { Epoch } from "../../meta/epoch.ts";
+import type { Epoch } from "../../core/epoch.ts";
 import { needsNewEpoch, type Observation, type Position } from "./verdict.core.ts";
 
 /** Each tick repeats the check unless the phase is `open`, and only then are blobs deleted. */
@@ -18,7 +18,7 @@ export type Phase =
 
 export interface WatchState extends Position {
   readonly phase: Phase;
-  /** When the process entered its last epochs, whoever began them. All times are monotonic. */
+  /** When the process entered its last epochs, including those that others began. All times are monotonic. */
   readonly enteredMs: readonly number[];
   /** When it dropped its memory to serve reads without a new epoch, or null. */
   readonly reloadedMs: number | null;
