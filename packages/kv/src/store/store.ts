@@ -30,6 +30,7 @@ import { createHealthFeedback } from "./health-feedback.ts";
 import { Importer } from "./import/importer.ts";
 import { logRestoreHandlers, setGcEnabled, withSchemaPuts } from "./import/point-restore.ts";
 import { Restorer } from "./import/restorer.ts";
+import { TableIngest } from "./import/table-ingest.ts";
 import { MixedRows } from "./key-mode/mixed-rows.ts";
 import { StoreMode } from "./key-mode/store-mode.ts";
 import { Latches } from "./latches.ts";
@@ -114,6 +115,8 @@ export interface StoreOptions {
   readonly queryThreads?: number;
   /** The memory for large coprocessor requests and their threads. By default there is no limit. */
   readonly queryBytes?: number;
+  /** The memory for the table files of imports and restores that are being replicated. */
+  readonly importBytes?: number;
   /** If false, every pessimistic lock is written. The default is true. */
   readonly inMemoryPessimisticLocks?: boolean;
   /** What BR's backups and restores need. If absent, they fail. */
@@ -259,7 +262,8 @@ export async function createStore(
   const backups = { ...files, apiVersion, raw, regions, scheduler, serveRegion };
   const backup = new BackupService(env, { ...backups, keyMode, placement });
   const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);
-  const restores = { ...backups, dispatcher, placement, isDiskFull };
+  const tableIngest = new TableIngest({ admission, backend, engine, regions }, options.importBytes);
+  const restores = { ...backups, dispatcher, placement, isDiskFull, tableIngest };
   const restorer = new Restorer(env, restores);
   const importer = new Importer(env, { ...restores, restorer, engine, backend });
   const service = { ...keys, dispatcher, engine, regions, scheduler, stale };

@@ -32,6 +32,8 @@ export interface Growth {
   /** Each version of a transactional key counts as a row. */
   readonly rows: number;
   readonly bytes: number;
+  /** The size in the Raft entry, if the rows are in table files. */
+  readonly entryBytes?: number;
   /** A write without new values is allowed on a full disk. */
   readonly hasValues: boolean;
   readonly isImported?: boolean;
@@ -41,11 +43,11 @@ export interface Growth {
 export function checkWriteLimits(
   { writeBytesMax, fullStore }: WriteLimits,
   regionId: bigint,
-  { bytes, hasValues, isImported = false }: Growth,
+  { bytes, entryBytes = bytes, hasValues, isImported = false }: Growth,
 ): Draft<RegionError> | null {
-  if (bytes > writeBytesMax + (isImported ? importSlackBytes : 0)) {
-    const message = `the request writes ${bytes} bytes; the limit is ${writeBytesMax}`;
-    return { message, raftEntryTooLarge: { regionId, entrySize: BigInt(bytes) } };
+  if (entryBytes > writeBytesMax + (isImported ? importSlackBytes : 0)) {
+    const message = `the request writes ${entryBytes} bytes; the limit is ${writeBytesMax}`;
+    return { message, raftEntryTooLarge: { regionId, entrySize: BigInt(entryBytes) } };
   }
   if (!hasValues) return null;
   const full = fullStore(Number(regionId));

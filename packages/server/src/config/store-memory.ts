@@ -16,7 +16,7 @@ export interface StoreMemoryPlan extends Pick<MemoryPlan, "heapGrowthPercent" | 
   readonly blockCacheBytes: number;
   /** For each of the store's engines. */
   readonly memtableBytes: number;
-  /** For the Raft logs in memory, and again for the snapshots that are being sent. */
+  /** For the Raft logs in memory, and again for the snapshots and imports that are being sent. */
   readonly raftBytes: number;
   /** For large coprocessor requests and their threads. */
   readonly queryBytes: number;

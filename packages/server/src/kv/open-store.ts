@@ -105,6 +105,7 @@ export async function openStore(
     isDiskFull: parts.isDiskFull,
     queryThreads,
     queryBytes,
+    importBytes: parts.memory.raftBytes,
   };
   const { engines, links, receives } = enginesOf(env, parts);
   const directories = { allowed: config.backupDirectories, data: parts.host.path };

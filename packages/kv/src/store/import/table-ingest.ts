@@ -1,0 +1,131 @@
+// Replicates table files to a region that this store leads. Their content travels in one ordinary Raft
+// entry, so every replica ingests them atomically and in order with the other writes (ADR 0065).
+
+import { Semaphore } from "@sampan/env/async";
+import { type KeyMode, regionRange } from "../../core/index.ts";
+import type { Engine, StagedTable, TableFiles, WriteBatch } from "../../engine/engine.ts";
+import { putTable } from "../../engine/tables/tables.ts";
+import { createWriteBatch } from "../../engine/write-batch.ts";
+import type { Draft } from "../../proto/codec.ts";
+import type { RegionError } from "../../proto/errorpb.ts";
+import type { Context } from "../../proto/kvrpcpb.ts";
+import type { Admission } from "../admission.ts";
+import { Refusal } from "../backup/own-requests.ts";
+import type { Rejected } from "../commands.ts";
+import { inProgressError } from "../flashback/flashback-errors.ts";
+import type { RegionBackend } from "../regions/region-backend.ts";
+import { regionErrorToWire } from "../regions/region-message.ts";
+import { putBypass } from "../store-records.ts";
+import type { StoreRegions } from "../store-regions.ts";
+
+export interface TableIngestDeps {
+  readonly admission: Admission;
+  readonly backend: Pick<RegionBackend, "isEnabled" | "proposer">;
+  readonly engine: Pick<Engine, "tables">;
+  readonly regions: StoreRegions;
+}
+
+export interface IngestRequest {
+  readonly context: Context | null;
+  readonly mode: KeyMode;
+  /** Their files together must be within the limit of one write (write-limits.ts). */
+  readonly tables: readonly StagedTable[];
+  /** The caller's own last check, which runs in the tick of the proposal. */
+  readonly check?: () => Draft<RegionError> | null;
+}
+
+/** The size of the keys and values that callers should put into one entry. */
+export const entryRowBytes = 4 * 1024 * 1024;
+/** An entry is copied for the Raft log, each follower and the engine, and other leaders send theirs. */
+const copiesPerEntry = 8;
+const memoryBytesDefault = 64 * 1024 * 1024;
+
+export class TableIngest {
+  readonly #deps: TableIngestDeps;
+  readonly #memory: Semaphore;
+
+  /** Ingests that would take more than `memoryBytes` together wait, with their files on disk. */
+  constructor(deps: TableIngestDeps, memoryBytes = memoryBytesDefault) {
+    this.#deps = deps;
+    this.#memory = new Semaphore(memoryBytes);
+  }
+
+  /** Where callers stage their tables. It is null while some node runs a release without table files. */
+  get files(): TableFiles | null {
+    const { backend, engine } = this.#deps;
+    return backend.isEnabled("table-files") ? (engine.tables ?? null) : null;
+  }
+
+  /**
+   * Returns an empty object once the rows are durable on a quorum. It always removes the staged files.
+   *
+   * It must be called within `Dispatcher.serve`, which checks the leader and the restore gate. It
+   * ignores locks and existing rows, so the caller must have the keys to itself.
+   */
+  async ingest(request: IngestRequest): Promise<Partial<Rejected> | Refusal> {
+    const { admission, backend, engine, regions } = this.#deps;
+    const { check, context, mode, tables } = request;
+    const othersWrote = regions.watch(context);
+    const propose = async (files: TableFiles): Promise<Partial<Rejected> | Refusal> => {
+      const batch = await this.#batchOf(files, request);
+      const regionError =
+        othersWrote() ?? this.#checkRegion(request) ?? check?.() ?? this.#grow(request);
+      if (regionError !== null) return { regionError };
+      await backend.proposer.propose(context, batch);
+      return {};
+    };
+    try {
+      const { files } = this;
+      if (files === null) return new Refusal("some nodes run a release without table files");
+      if (tables.length === 0) return {};
+      return await admission.admit<Partial<Rejected> | Refusal>(
+        { mode, isWrite: true },
+        context,
+        (reason) => new Refusal(reason),
+        () => this.#memory.run(copiesPerEntry * sumOf(tables, "fileBytes"), () => propose(files)),
+      );
+    } finally {
+      await Promise.all(tables.map(({ file }) => engine.tables?.remove(file)));
+    }
+  }
+
+  async #batchOf(files: TableFiles, { mode, tables }: IngestRequest): Promise<WriteBatch> {
+    const batch = createWriteBatch();
+    for (const table of tables) {
+      const chunks: Buffer[] = [];
+      for await (const chunk of files.read(table.file)) chunks.push(chunk);
+      putTable(batch, { ...table, file: Buffer.concat(chunks) });
+    }
+    if (mode === "transactional") putBypass(batch);
+    return batch;
+  }
+
+  #checkRegion({ context, mode, tables }: IngestRequest): Draft<RegionError> | null {
+    const { regions } = this.#deps;
+    const region = regions.locate(context, "data");
+    if ("code" in region) return regionErrorToWire(region);
+    if (region.flashbackStartTs !== undefined) return inProgressError(region);
+    const { lower, upper } = regionRange(region);
+    if (tables.some(({ first, last }) => first.compare(lower) < 0 || last.compare(upper) >= 0)) {
+      const message = `a table file has keys outside region ${region.id}`;
+      return { message, keyNotInRegion: { regionId: BigInt(region.id) } };
+    }
+    return regions.check(context, mode, []);
+  }
+
+  #grow({ context, mode, tables }: IngestRequest): Draft<RegionError> | null {
+    // A transaction's long value belongs to the row of its write record.
+    const withRows = tables.filter(({ family }) => mode === "raw" || family !== "default");
+    return this.#deps.regions.grow(context, {
+      rows: sumOf(withRows, "rows"),
+      bytes: sumOf(tables, "rowBytes"),
+      entryBytes: sumOf(tables, "fileBytes"),
+      hasValues: true,
+      isImported: true,
+    });
+  }
+}
+
+function sumOf(tables: readonly StagedTable[], field: "fileBytes" | "rowBytes" | "rows"): number {
+  return tables.reduce((sum, table) => sum + table[field], 0);
+}
