@@ -19,6 +19,7 @@ import {
 import { rocksdbVersion } from "./harness/rocksdb-version.ts";
 import { createWarmUp, warmUpSecondsDefault } from "./harness/warm-up.ts";
 import { benchKvCluster } from "./kv/cluster.ts";
+import { benchKvData } from "./kv/data/data.ts";
 import { benchKv } from "./kv/kv.ts";
 import { benchKvOverload } from "./kv/overload.ts";
 import { benchKvProfile } from "./kv/profile.ts";
@@ -67,6 +68,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "harbor-import": benchHarborImport,
   kv: benchKv,
   "kv-cluster": benchKvCluster,
+  "kv-data": benchKvData,
   "kv-overload": benchKvOverload,
   "kv-profile": benchKvProfile,
   "kv-restart": benchKvRestart,
@@ -124,6 +126,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   management     list APIs on 100,000 artifacts, 16 clients (SAMPAN_BENCH_DATA=DIR reuses the data)
   kv             a standalone node, 1 to 1,000 concurrent requests; peers: etcd, 0.3.0 to 0.5.0
   kv-cluster     three replicated stores, 16 to 1,000 concurrent requests; peers: etcd, 0.3.0 to 0.5.0
+  kv-data        replace one of three stores with 1 GiB of memory, back up and restore, beside a tenth of
+                 the data or the peer 0.5.0; move a quarter of it as one region (--only cluster or region)
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
                  and cgroup v1); peers: 0.5.0 (--only one-phase or two-phase)
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
@@ -185,6 +189,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   --seconds N  for production: duration of each load (10); for tidb: of the long load (600)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50); for lazy: 4, 500 and 100
+  --size MIB, --row-size BYTES  for kv-data: all rows (8192) and one (4096); it needs three times the
+               disk space
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --nodes N, --size MB  for p2p-rollout: number of agents (4) and image size (300); each pull needs
                disk space for N + 3 copies
@@ -213,6 +219,7 @@ function readArguments() {
         only: { type: "string", default: "" },
         nodes: { type: "string" },
         size: { type: "string" },
+        "row-size": { type: "string", default: "4096" },
         layer: { type: "string" },
         rate: { type: "string" },
         images: { type: "string", default: "1000" },
@@ -245,6 +252,10 @@ const swarm = {
   ...(values.layer !== undefined && { layerBytes: Number(values.layer) * 2 ** 20 }),
   rate: Number(values.rate ?? (name === "lazy" ? 100 : 50)) * 1e6,
 };
+const kvData = {
+  bytes: Math.ceil(Number(values.size ?? 8192) * 2 ** 20),
+  rowBytes: Number(values["row-size"]),
+};
 const replication = {
   smallImages: Number(values.images),
   largeImageMiB: Number(values["image-size"]),
@@ -266,6 +277,7 @@ const counts = [
   artifacts,
   tableRows,
   seconds,
+  ...Object.values(kvData),
   ...Object.values(swarm),
   ...Object.values(replication),
 ];
@@ -302,6 +314,7 @@ try {
     artifacts,
     tableRows,
     longLoadSeconds: seconds,
+    kvData,
     swarm,
     replication,
     production,

@@ -21,7 +21,7 @@ export interface MemoryLimit {
 }
 
 export function createMemoryLimit(megabytes: number): MemoryLimit {
-  const bytes = megabytes * 1e6;
+  const bytes = Math.round(megabytes * 1e6);
   let available: Promise<boolean> | null = null;
   let wasApplied = false;
   return {

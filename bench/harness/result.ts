@@ -39,6 +39,8 @@ export interface BenchOptions {
   readonly tableRows: number;
   /** The duration of the TiDB benchmark's long load. */
   readonly longLoadSeconds: number;
+  /** The size of all rows in the benchmark `kv-data`, and that of one. */
+  readonly kvData: { readonly bytes: number; readonly rowBytes: number };
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
   readonly production: ProductionOptions;

@@ -140,6 +140,7 @@ export const slowTests = [
   "test/crash/powerloss/model.test.ts",
   "test/crash/powerloss/powerloss.test.ts",
   "test/crash/powerloss/rocksdb.test.ts",
+  "test/crash/powerloss/tables.test.ts",
   "test/e2e/copy.test.ts",
   "test/e2e/foreign-layers.test.ts",
   "test/e2e/harbor-accounts.test.ts",

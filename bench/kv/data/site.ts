@@ -1,0 +1,113 @@
+// A PD with stores that can be added and removed, and the commands that work on it.
+
+import { rm } from "node:fs/promises";
+import { createNodeEnv } from "@sampan/env/node";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
+import { waitFor } from "#harness/wait";
+import type { Build } from "../../contenders/sampan.ts";
+import { commandsOf, untilReplicated } from "../../contenders/sampan-kv-cluster.ts";
+import type { MemoryLimit } from "../../harness/memory-limit.ts";
+import { measureCommand, type Running, startServer, type Usage } from "../../harness/process.ts";
+
+export interface SiteOptions {
+  readonly build: Build;
+  readonly memoryLimit: MemoryLimit;
+  /** It is removed at the end. */
+  readonly directory: string;
+  readonly replicas: number;
+}
+
+export interface Site {
+  readonly client: KvClient;
+  /** The running stores, oldest first. */
+  readonly stores: readonly Running[];
+  addStore(): Promise<Running>;
+  /** Resolves once the oldest store's regions have moved. It runs until `stopOldest`. */
+  drainOldest(): Promise<void>;
+  stopOldest(): Promise<void>;
+  /** Runs `sampan kv` with these arguments. */
+  command(...args: string[]): Promise<Usage>;
+  /** Returns the sizes that PD has for the regions, in MiB. */
+  regionSizes(): Promise<number[]>;
+}
+
+interface RegionsPage {
+  readonly regions: readonly {
+    readonly approximate_size?: number;
+    readonly peers: readonly { readonly store_id: number }[];
+  }[];
+}
+
+const moveMsMax = 3_600_000;
+const retryTimeoutMs = 60_000;
+
+export async function withSite<T>(
+  options: SiteOptions,
+  use: (site: Site) => Promise<T>,
+): Promise<T> {
+  const { build, directory, replicas } = options;
+  const nodes = [];
+  while (nodes.length < replicas + 2)
+    nodes.push({ clients: await freeAddress(), status: await freeAddress() });
+  const addresses = { members: nodes.slice(0, 1), stores: nodes.slice(1) };
+  const commands = commandsOf(addresses, directory, { SAMPAN_REPLICAS: `${replicas}` }, options);
+  const startNext = (): Promise<Running> => {
+    const command = commands.shift();
+    if (command === undefined) throw new Error("only one store can be added");
+    return startServer(command);
+  };
+  const pd = await startNext();
+  const endpoints = [new URL(pd.url).host];
+  const regions = async () =>
+    ((await readJson(`${pd.url}/pd/api/v1/regions`)) as RegionsPage).regions;
+  const stores: Running[] = [];
+  const addStore = async (): Promise<Running> => {
+    const store = await startNext();
+    stores.push(store);
+    return store;
+  };
+  const drainOldest = async (): Promise<void> => {
+    const { id } = (await readJson(`${stores[0]?.url}/status`)) as { readonly id: number };
+    const remove = async () =>
+      (await fetch(`${pd.url}/pd/api/v1/store/${id}`, { method: "DELETE" })).ok;
+    await waitFor(`PD to accept the removal of store ${id}`, remove);
+    await waitFor(`the regions of store ${id} to move`, regions, {
+      until: (all) => all.every(({ peers }) => peers.every(({ store_id }) => store_id !== id)),
+      timeoutMs: moveMsMax,
+      pollMs: 250,
+    });
+  };
+  try {
+    while (stores.length < replicas) await addStore();
+    if (replicas > 1) await untilReplicated(pd.url);
+    const env = createNodeEnv({ service: "bench", log: { level: "error", format: "json" } });
+    const client = await openClient(
+      env,
+      { transport: createGrpcTransport() },
+      { endpoints, retryTimeoutMs },
+    );
+    return await use({
+      client,
+      stores,
+      addStore,
+      drainOldest,
+      stopOldest: async () => await stores.shift()?.stop(),
+      command: (...args) =>
+        measureCommand(
+          process.execPath,
+          [build.program, "kv", ...args, "--pd", ...endpoints],
+          build.settings,
+        ),
+      regionSizes: async () =>
+        (await regions()).map(({ approximate_size = 0 }) => approximate_size),
+    }).finally(() => client.close());
+  } finally {
+    await Promise.all([pd, ...stores].map((each) => each.stop()));
+    await rm(directory, { recursive: true });
+  }
+}
+
+async function readJson(url: string): Promise<unknown> {
+  return await (await fetch(url)).json();
+}
