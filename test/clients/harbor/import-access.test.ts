@@ -106,10 +106,9 @@ test("a run without the database says what it cannot see", async (t) => {
   match(messageOf(report, "untagged accessories"), /--database/);
 });
 
-test("a public project gets a shared name, and a private one a local name", async (t) => {
+test("an administrator's project gets a shared name, as replication may have made it", async (t) => {
   const { sampan, run } = await startReplay(t);
   deepEqual(failuresOf(await run()), []);
-  const projects = await sampan.api.read<{ name: string; shared_name?: true }[]>("/projects");
-  const shared = projects.filter((each) => each.shared_name).map(({ name }) => name);
-  deepEqual(shared, ["acme-open"]);
+  const project = await sampan.api.read<{ shared_name?: true }>("/projects/acme-open");
+  deepEqual(project.shared_name, true);
 });

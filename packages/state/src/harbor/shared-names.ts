@@ -1,13 +1,11 @@
-// Decides which imported projects share their name with Docker Hub. Harbor does not record who chose a
-// name, and every client of a mirror can pull from a public project, so its repositories must be compared
-// with Docker Hub's. Private names are not sent there, so a private project could take no repository under
-// a shared name. It gets a local one, like any project that an administrator creates.
+// Imported projects get no local name, which would take pulls from a mirror of Docker Hub. Harbor does not
+// record who chose a name: an administrator also owns the projects that replication creates.
 
 import type { Document } from "../document/document.ts";
 
 export function withSharedNames(document: Document): Document {
   const projects = document.projects?.map((each) =>
-    each.public && each.proxy_cache === undefined ? { ...each, shared_name: true } : each,
+    each.proxy_cache !== undefined ? each : { ...each, shared_name: true },
   );
   return { ...document, projects };
 }
