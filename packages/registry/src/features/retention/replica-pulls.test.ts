@@ -2,6 +2,7 @@
 
 import { deepEqual, equal } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import type { RepositoryName } from "@sampan/oci/model";
 import { createConnect } from "../registries/connection.ts";
 import { caughtUp, openPeer, openSite, type Site, until } from "../replication/testing/sites.ts";
 import { createReplicaPulls } from "./replica-pulls.ts";
@@ -84,4 +85,21 @@ test("a replica that has no pull times does not stop retention", async (t) => {
   await pushAll(source);
   await pull(source, app, "here");
   deepEqual(await (await retain(t, source, "nDaysSinceLastPull", 1))(), ["here"]);
+});
+
+test("a replica whose proxy keeps returning 503 is not asked about every repository", async (t) => {
+  const [source, replica] = await Promise.all([openSite(t), openSite(t)]);
+  await source.link(replica);
+  let requests = 0;
+  replica.faults.intercept = ({ url = "" }, response) => {
+    if (url.endsWith("/systeminfo")) requests += 1;
+    return Boolean(response.writeHead(503).end());
+  };
+  const { env, store } = source;
+  const connect = createConnect(env, { store }, { retriesMax: 0 });
+  t.after(() => connect.close());
+  const readPulls = createReplicaPulls(env, { store, connect });
+  for (let count = 0; count < 10; count += 1)
+    equal((await readPulls(`${app}-${count}` as RepositoryName))?.isComplete, false);
+  equal(requests, 3);
 });

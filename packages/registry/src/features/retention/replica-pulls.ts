@@ -33,6 +33,8 @@ export type ReadReplicaPulls = (
 
 /** A replica that does not answer is not asked about further repositories for this long. */
 const downMs = 5 * 60_000;
+/** One server error may concern one repository. This many in a row show a proxy whose registry is down. */
+const errorsInRowMax = 3;
 
 export async function listDeletingPolicies(reader: Reader): Promise<Policy[]> {
   return (await listPolicies(reader)).filter((each) => each.enabled && replicatesDeletions(each));
@@ -45,6 +47,7 @@ export function createReplicaPulls(
   signal?: AbortSignal,
 ): ReadReplicaPulls {
   const downUntilMs = new Map<number, number>();
+  const errorsInRow = new Map<number, number>();
 
   /** Returns the cause of a failure as text. Project members read it, so it never quotes the replica. */
   async function ask(
@@ -58,6 +61,7 @@ export function createReplicaPulls(
     if (!remote.ok) return remote.error.message;
     try {
       const answer = await remote.value.readPullTimes({ name, asked, signal });
+      errorsInRow.delete(registryId);
       if (answer.ok) return answer.value;
       return `it returned ${answer.error.status}; check that its login may push and list artifacts`;
     } catch (error) {
@@ -65,7 +69,9 @@ export function createReplicaPulls(
       if (!(error instanceof IoError)) throw error;
       const fields = { registry: remote.value.registry.name, error: errorMessage(error) };
       env.log.warn("cannot read the pull times of a replica", fields);
-      if (error.code === "unreachable" || error.code === "stalled")
+      const errors = (errorsInRow.get(registryId) ?? 0) + 1;
+      errorsInRow.set(registryId, errors);
+      if (error.code === "unreachable" || error.code === "stalled" || errors >= errorsInRowMax)
         downUntilMs.set(registryId, env.clock.monotonic() + downMs);
       return "it is unavailable";
     } finally {
