@@ -137,7 +137,7 @@ export class MemoryBudget {
   ): Promise<ResizableGrant> {
     signal?.throwIfAborted();
     const account = this.#accounts[use];
-    if (account.queue.size === 0 && this.#fits(use, bytes)) return this.#grant(account, bytes);
+    if (this.hasRoom(use, bytes)) return this.#grant(account, bytes);
     if (owner !== null && account.mayOverdraw(owner)) return this.#overdraw(owner, use, bytes);
     if (account.queue.size >= waitingMax) throw this.refuse();
     if (account.queue.size === 0) account.queuedSinceMs = this.#clock.monotonic();
@@ -158,6 +158,11 @@ export class MemoryBudget {
       signal?.addEventListener("abort", leave, { once: true });
       this.#serve(use);
     });
+  }
+
+  /** Returns true if `take` would not wait. */
+  hasRoom(use: MemoryUse, bytes: number): boolean {
+    return this.#accounts[use].queue.size === 0 && this.#fits(use, bytes);
   }
 
   /** Takes memory that only makes the caller faster. Returns null if the budget has none to spare. */

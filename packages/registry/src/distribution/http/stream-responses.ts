@@ -120,7 +120,12 @@ class StreamResponse {
 
   async #resume(reopen: NonNullable<StreamBody["reopen"]>): Promise<void> {
     const [start, end] = [this.#position, this.#body.bytes];
-    if (this.#deps.budget.canSpare(streamMemoryBytes)) {
+    const { budget } = this.#deps;
+    // One job can leave nothing to spare, so a client that has sped up is treated like a new download.
+    const mayStream = this.#writer.pace.isSlow
+      ? budget.canSpare(streamMemoryBytes)
+      : budget.hasRoom("download", streamMemoryBytes - rangedMemoryBytes);
+    if (mayStream) {
       this.#grant.resize(streamMemoryBytes);
       this.#range = null;
       await this.#openSource(reopen({ start, end }));
