@@ -15,7 +15,7 @@ import { readContents } from "../advisories/advisory-writes.store.ts";
 import { listOutdatedTags } from "../lazy-pull/outdated-tags.store.ts";
 import { setLocalName } from "../routing/local-names.store.ts";
 import { declaredHostsKey, heldHostKey } from "../routing/names.store.ts";
-import { inside, json, open, outside } from "../routing/testing/routing-world.ts";
+import { inside, json, open } from "../routing/testing/routing-world.ts";
 import { check, type ScanWorld, waitFor } from "../scanning/testing/scan-world.ts";
 import {
   advisories,
@@ -195,15 +195,12 @@ test("a mirror as release 0.4.0 stored it has findings until its names are decla
   deepEqual(await findings(), []);
 });
 
-test("a public project has a finding once the mirror also has images under its name", async (context) => {
-  const { api, create, publish, push, resolve, stored } = await open(context);
+test("a public project with a shared name has a finding once it has images", async (context) => {
+  const { api, create, push } = await open(context);
   const findings = async () => named(json(await api(200, "GET", healthPath)), "mirror");
   await create("team", { shared_name: true });
-  await push("team/own", inside);
   deepEqual(await findings(), []);
-  publish("team/app", outside);
-  await resolve("hub/team/app");
-  await stored("v1");
+  await push("team/own", inside);
   deepEqual(await findings(), ["warning mirror-shares-name team"]);
   await api(200, "PUT", "/overrides?name=team/own");
   deepEqual(await findings(), []);

@@ -50,7 +50,7 @@ import { decodeQuota } from "../quotas/quota-records.store.ts";
 import { removeQuota } from "../quotas/quotas.store.ts";
 import { deletePage } from "../replication/records.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
-import { releasedKey, setLocalName } from "../routing/local-names.store.ts";
+import { setLocalName } from "../routing/local-names.store.ts";
 import { moveMirror, reserveName } from "../routing/names.store.ts";
 import { putOverride } from "../routing/overrides.store.ts";
 import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
@@ -397,7 +397,6 @@ async function removeProject(
   if (project.virtualOf !== undefined)
     putOverride(transaction, { name, origin: "declared", actor, createdMs: nowMs });
   if (project.registryId ?? project.virtualOf) await setLocalName(transaction, name, "routed");
-  transaction.delete(releasedKey(name));
   await moveMirror(transaction, { name }, project.mirrorHost);
   for (const cleanup of projectCleanups) await cleanup(transaction, project);
   await removeProjectMembers(transaction, name);

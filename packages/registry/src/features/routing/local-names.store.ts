@@ -3,7 +3,6 @@
 // an override, a local name takes no request that names a mirrored host. It outlives its project.
 //
 //   routing 7  project:text   the kind
-//   routing 10 project:text   (empty) an administrator has released the name of an existing project
 
 import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import { textSegment } from "../../meta/key-segments.ts";
@@ -24,8 +23,6 @@ const prefix = featurePrefix("routing", 7);
 const pageNames = 1_000;
 
 const keyOf = (project: string): Key => bytes(prefix + textSegment(project));
-export const releasedKey = (project: string): Key =>
-  bytes(featurePrefix("routing", 10) + textSegment(project));
 
 /** Takes the name of a project, or of a repository in it. */
 export async function findLocalName(reader: Reader, name: string): Promise<LocalName | null> {
@@ -43,15 +40,6 @@ export async function setLocalName(
   if (project === sharedProject) return;
   if (kind !== null) transaction.put(keyOf(project), Buffer.from(kind));
   else if (await findLocalName(transaction, project)) transaction.delete(keyOf(project));
-}
-
-/** Records that Docker Hub is meant to answer beside the project's images, until the project is deleted. */
-export function markReleased(transaction: Transaction, project: string): void {
-  transaction.put(releasedKey(project), Buffer.alloc(0));
-}
-
-export async function isReleased(reader: Reader, project: string): Promise<boolean> {
-  return (await reader.get(releasedKey(project))) !== null;
 }
 
 export async function* localNamesOf(reader: Reader, kind: LocalName): AsyncGenerator<string> {

@@ -254,37 +254,16 @@ test("beside a mirror, an undeclared host gets 404, unless 0.5.0 was installed",
   await expectFor("other.example", insideDigest);
 });
 
-test("Docker Hub does not answer for a name that a project with images lacks", async (context) => {
-  const { upstream, addUser, create, createAs, get, publish, push, resolve } = await open(context);
+test("only an administrator can hide a namespace of Docker Hub, even an uncached one", async (context) => {
+  const { api, addUser, create, createAs, publish, push, resolve } = await open(context);
   await createAs(await addUser({}), "mine");
   await create("replica", { use_defaults: "settings" });
   await create("imported", { shared_name: true });
   for (const project of ["mine", "replica", "imported"]) {
-    const typo = `${project}/typo`;
-    publish(typo, outside);
-    await push(`${project}/app`, inside);
-    const sent = upstream.requests.length;
-    for (const path of ["manifests/v1", "tags/list", `blobs/${outside.config.digest}`])
-      equal((await get(typo, path)).status, 404);
-    match(String((await get(typo, "manifests/v1")).body), /has images of its own/);
-    equal(upstream.requests.length, sent);
-    await push(typo, inside, "v1", { status: 403 });
-    equal(await resolve(typo, "v1?ns=docker.io"), outsideDigest);
-  }
-});
-
-test("a push hides no namespace of Docker Hub that is known to be wanted", async (context) => {
-  const { api, create, publish, push, resolve, stored } = await open(context);
-  for (const project of ["team", "vendor"]) await create(project, { shared_name: true });
-  publish("team/app", outside);
-  await resolve("hub/team/app");
-  await stored("v1");
-  await api(200, "PUT", "/overrides?name=vendor/own");
-  await create("released");
-  await api(200, "DELETE", "/reserved-names?name=released");
-  for (const project of ["team", "vendor", "library", "released"]) {
-    await push(`${project}/own`, inside);
     publish(`${project}/db`, outside);
+    await push(`${project}/own`, inside);
     equal(await resolve(`${project}/db`), outsideDigest);
+    await api(200, "PUT", `/overrides?name=${project}`);
+    equal(await resolve(`${project}/db`), 404);
   }
 });

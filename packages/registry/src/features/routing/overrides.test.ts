@@ -57,38 +57,35 @@ test("a user's project changes nothing that is pulled under a host's name", asyn
 });
 
 test("a new repository cannot take a name that the mirror of Docker Hub serves", async (context) => {
-  const { api, upstream, createAs, addUser, publish, push, resolve, stored } = await open(context);
+  const { api, upstream, createAs, addUser, publish, push, resolve } = await open(context);
   const login = await addUser({});
-  publish("team/db", outside);
-  publish("team/app", outside);
-  await resolve("team/app");
-  await stored("v1");
-  await createAs(login, "team");
-  await api(200, "PUT", "/projects/team", withBin);
-  match(await push("team/db", inside, "v1", { login, status: 403 }), /override add team.db/);
-  await push("team/own", inside, "v1", { login });
-  await api(409, "POST", "/projects/team/repositories/db/artifacts?from=team/own:v1");
-  equal(await resolve("team/db"), outsideDigest);
+  publish("vendor/db", outside);
+  await createAs(login, "vendor");
+  await api(200, "PUT", "/projects/vendor", withBin);
+  match(await push("vendor/db", inside, "v1", { login, status: 403 }), /override add vendor.db/);
+  await push("vendor/own", inside, "v1", { login });
+  await api(409, "POST", "/projects/vendor/repositories/db/artifacts?from=vendor/own:v1");
+  equal(await resolve("vendor/db"), outsideDigest);
 
-  publish("team/own", other);
-  equal(await resolve("team/own"), insideDigest);
-  equal(await resolve("team/own", "v1?ns=docker.io"), otherDigest);
+  publish("vendor/own", other);
+  equal(await resolve("vendor/own"), insideDigest);
+  equal(await resolve("vendor/own", "v1?ns=docker.io"), otherDigest);
 
   upstream.intercept = (_, response) => Boolean(response.writeHead(500).end());
-  await push("team/own", inside, "v2", { login });
-  await push("team/new", inside, "v1", { login, status: 503 });
+  await push("vendor/own", inside, "v2", { login });
+  await push("vendor/new", inside, "v1", { login, status: 503 });
   upstream.intercept = () => false;
 
-  await api(200, "PUT", "/overrides?name=team/db");
-  await push("team/db", inside, "v1", { login });
-  equal(await resolve("team/db"), insideDigest);
-  await api(409, "DELETE", "/overrides?name=team/db");
-  await api(200, "DELETE", "/projects/team/repositories/db");
-  await api(200, "DELETE", "/reserved-names?name=team/db");
-  equal(await resolve("team/db"), outsideDigest);
+  await api(200, "PUT", "/overrides?name=vendor/db");
+  await push("vendor/db", inside, "v1", { login });
+  equal(await resolve("vendor/db"), insideDigest);
+  await api(409, "DELETE", "/overrides?name=vendor/db");
+  await api(200, "DELETE", "/projects/vendor/repositories/db");
+  await api(200, "DELETE", "/reserved-names?name=vendor/db");
+  equal(await resolve("vendor/db"), outsideDigest);
   deepEqual(json(await api(200, "GET", "/overrides")), []);
-  const [entry] = json(await api(200, "GET", "/projects/team/trash"));
-  const refused = await api(409, "POST", "/projects/team/trash/restore", { id: entry.id });
+  const [entry] = json(await api(200, "GET", "/projects/vendor/trash"));
+  const refused = await api(409, "POST", "/projects/vendor/trash/restore", { id: entry.id });
   match(String(refused.body), /override add/);
 });
 

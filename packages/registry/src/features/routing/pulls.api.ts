@@ -72,34 +72,21 @@ export function notForHost(host: string, isHeld: boolean): Resolution {
   };
 }
 
-/** Serves a local name. */
-export const insteadOfDockerHub = explainingMisses(
-  (project) =>
-    `${project} is a local name, so the mirror of Docker Hub does not answer for it; if the project ` +
-    `is empty or deleted, an administrator can change that with: sampan project release ${project}`,
-);
-
-/** Serves a shared name under which only the project's images are in use. */
-export const besideOwnImages = explainingMisses(
-  (project) =>
-    `the project ${project} has images of its own, so the mirror of Docker Hub does not answer for ` +
-    "it; if you mean Docker Hub's image, put the name of the proxy cache project in front",
-);
-
-/** Serves this registry's repository, and explains why Docker Hub does not answer for a missing one. */
-function explainingMisses(why: (project: string | null) => string): Resolution {
-  return {
-    isAlias: false,
-    async serve(context, route, call) {
-      const reply = await dispatch(context, route, call);
-      if (reply.status !== 404 || call.request.method === "HEAD" || isAboutBlob(route))
-        return reply;
-      if (await exists(context, call.repository)) return reply;
-      const message = `${call.repository} not found; ${why(projectOf(call.repository))}`;
-      return failureReply("name-unknown", { message, detail: { name: call.repository } });
-    },
-  };
-}
+/** Serves a local name, and explains why the mirror of Docker Hub does not answer for a miss. */
+export const insteadOfDockerHub: Resolution = {
+  isAlias: false,
+  async serve(context, route, call) {
+    const reply = await dispatch(context, route, call);
+    if (reply.status !== 404 || call.request.method === "HEAD" || isAboutBlob(route)) return reply;
+    if (await exists(context, call.repository)) return reply;
+    const project = projectOf(call.repository);
+    const message =
+      `${call.repository} not found; ${project} is a local name, so the mirror of Docker Hub does ` +
+      "not answer for it; if the project is empty or deleted, an administrator can change that " +
+      `with: sampan project release ${project}`;
+    return failureReply("name-unknown", { message, detail: { name: call.repository } });
+  },
+};
 
 export function throughVirtual(members: readonly Member[]): Resolution {
   return {

@@ -13,7 +13,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
-import { findLocalName, markReleased, setLocalName } from "./local-names.store.ts";
+import { findLocalName, setLocalName } from "./local-names.store.ts";
 import { findMirror, heldHostKey, isHeldHost, isReserved, unreserveName } from "./names.store.ts";
 import { auditName, invalidName, type NameRequest, nameQuery } from "./overrides.api.ts";
 import { isOverridden, overrideKey } from "./overrides.store.ts";
@@ -66,15 +66,13 @@ async function releaseName(transaction: Transaction, name: RepositoryName): Prom
   if (project === null) {
     if ((await findRepository(transaction, name)) !== null) return false;
   } else {
-    const exists = (await findProject(transaction, project)) !== null;
-    if (exists) {
+    if ((await findProject(transaction, project)) !== null) {
       // Repositories under a local name were never compared with the mirror's.
       const range = repositoriesRange(project, null);
       const used = await transaction.scan(range, { limit: 1, keysOnly: true });
       if (!isLocal || used.length > 0 || (await isOverridden(transaction, name))) return false;
     }
     await setLocalName(transaction, project, null);
-    if (exists) markReleased(transaction, project);
     noteForJournal(transaction, { type: "project", project });
   }
   unreserveName(transaction, name);

@@ -16,7 +16,6 @@ import { answersForHost } from "./hosts.store.ts";
 import { isHeldHost } from "./names.store.ts";
 import {
   findMirrored,
-  findNameUse,
   findServedHosts,
   hidesDockerHub,
   isOrdinary,
@@ -78,10 +77,7 @@ export function createNameRouting(
     return withSnapshot(store, async (reader) => {
       const source = await findMirrored(reader, host, name);
       if (source !== null && !(await keepsHost(reader, routing, host))) {
-        const mayBeLocal = host === null && routing !== null;
-        if (mayBeLocal && (await findNameUse(reader, routing.project.name)) === "local")
-          return (await load()).besideOwnImages;
-        return (await load()).throughMirror(source, mayBeLocal);
+        return (await load()).throughMirror(source, host === null && routing !== null);
       }
       if (
         routing &&

@@ -8,7 +8,8 @@ import { sendsPrivateNames } from "./contested-names.ts";
 import { dockerHub } from "./hosts.core.ts";
 import { sharedProject } from "./local-names.store.ts";
 import { findMirror, whoAnswersAnyHost } from "./names.store.ts";
-import { allProjects, findNameUse, isDecidedLocal, isOrdinary } from "./sources.store.ts";
+import { isOverridden } from "./overrides.store.ts";
+import { allProjects, isDecidedLocal, isOrdinary, repositoriesOf } from "./sources.store.ts";
 
 const intervalMs = 30 * 60_000;
 const projectsTogether = 250;
@@ -42,7 +43,7 @@ export const mirrorSharesName: HealthCheck<Store> = {
   name: "mirror-shares-name",
   severity: "warning",
   description:
-    "A private project, or one whose name is in use at Docker Hub too, shares its name with the mirror.",
+    "A project that is private or has images shares its name with the mirror of Docker Hub.",
   remedy: "Make the name local with `sampan project override add`.",
   intervalMs,
   run: (store) =>
@@ -50,11 +51,10 @@ export const mirrorSharesName: HealthCheck<Store> = {
       if ((await findMirror(reader, dockerHub)) === null) return [];
       const sendsNames = await sendsPrivateNames(reader);
       const problems: Problem[] = [];
-      for await (const { name, isPublic, use } of sharedProjects(reader)) {
-        if (isPublic && use !== "both") continue;
+      for await (const { name, public: isPublic } of projectsAtRisk(reader)) {
         const sentences = [
           `The project ${name} shares its name with ${dockerHub}/${name}.`,
-          use !== "local" && "A pull of a repository that it lacks goes there.",
+          "A pull of a repository that it lacks goes there.",
           !isPublic &&
             (sendsNames
               ? "The names of its new repositories are sent there."
@@ -73,21 +73,23 @@ export const mirrorSharesName: HealthCheck<Store> = {
     }),
 };
 
-async function* sharedProjects(reader: Snapshot) {
+async function* projectsAtRisk(reader: Snapshot): AsyncGenerator<Project> {
   const projects: Project[] = [];
   for await (const project of allProjects(reader)) {
     if (isOrdinary(project) && project.name !== sharedProject) projects.push(project);
   }
   while (projects.length > 0) {
     const page = projects.splice(0, projectsTogether);
-    const areLocal = await Promise.all(page.map(({ name }) => isDecidedLocal(reader, name)));
-    const shared = page.filter((_, index) => !areLocal[index]);
-    yield* await Promise.all(
-      shared.map(async ({ name, public: isPublic }) => ({
-        name,
-        isPublic,
-        use: await findNameUse(reader, name),
-      })),
-    );
+    const areAtRisk = await Promise.all(page.map((project) => isAtRisk(reader, project)));
+    yield* page.filter((_, index) => areAtRisk[index]);
   }
+}
+
+async function isAtRisk(reader: Snapshot, project: Project): Promise<boolean> {
+  if (await isDecidedLocal(reader, project.name)) return false;
+  if (!project.public) return true;
+  for await (const name of repositoriesOf(reader, project.name)) {
+    if (!(await isOverridden(reader, name))) return true;
+  }
+  return false;
 }

@@ -15,7 +15,7 @@ import { proxyNamesOf } from "../proxy-cache/names.core.ts";
 import { addressOf } from "../registries/registry-type.core.ts";
 import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-registries.store.ts";
 import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
-import { findLocalName, isReleased, sharedProject } from "./local-names.store.ts";
+import { findLocalName, sharedProject } from "./local-names.store.ts";
 import {
   finalRefusalsKey,
   findMirror,
@@ -113,26 +113,6 @@ export async function isCachedNamespace(reader: Snapshot, name: ProjectName): Pr
   const after = `${mirror}/${name}/`;
   const { names } = await listRepositoryNames(reader, { project: null, after, limit: 1 });
   return names[0]?.startsWith(after) === true;
-}
-
-/**
- * Returns which images are in use under a shared name: the project's, Docker Hub's, or both. A pull that
- * names no host goes to the mirror unless the result is `local`. So nobody can publish a misspelled
- * internal name at Docker Hub and have it served, and no push hides a namespace that clients pull from.
- */
-export async function findNameUse(
-  reader: Snapshot,
-  project: ProjectName,
-): Promise<"local" | "mirror" | "both"> {
-  if (project === sharedProject) return "mirror";
-  for await (const name of repositoriesOf(reader, project)) {
-    // A repository with an override stands in for one of Docker Hub's.
-    if (await isOverridden(reader, name)) continue;
-    const isWanted =
-      (await isCachedNamespace(reader, project)) || (await isReleased(reader, project));
-    return isWanted ? "both" : "local";
-  }
-  return "mirror";
 }
 
 /** Returns the members of a virtual project in order, without the deleted ones. */

@@ -33,8 +33,6 @@ export class MirrorWorkload {
   readonly #pushed = new Map<string, Image>();
   /** The images that administrators have put in place of the upstreams', by `TIER/NAME`. */
   readonly #overrides = new Map<string, Image>();
-  /** The projects to which a push has begun, as `TIER/PROJECT`. */
-  readonly #usedProjects = new Set<string>();
 
   constructor(env: Env, parts: MirrorParts) {
     this.#env = env;
@@ -61,7 +59,7 @@ export class MirrorWorkload {
     for (const name of names) await this.#pull(name);
     const tier = pick(random, tierNames) ?? "edge";
     await this.#usePrivateProject(tier);
-    await this.#pullStrayNames(tier);
+    await this.#pullForUndeclaredHost(tier);
     await this.#removeMirror(tier, pick(random, hosts) ?? hosts[0]);
   }
 
@@ -75,17 +73,10 @@ export class MirrorWorkload {
     }
   }
 
-  async #pullStrayNames(tier: TierName): Promise<void> {
-    const { tiers, images, problem } = this.#parts;
-    await this.#push(tier, "team/app", true);
-    tiers.published.set("docker.io/team/typo", images.image("docker.io"));
-    for (const [host, name] of [
-      [null, "team/typo"],
-      ["undeclared.example", "private/app"],
-    ] as const) {
-      const { status } = await this.#client(tier, host, name).send("GET", `manifests/${tag}`);
-      if (status !== 404) problem(`${tier} serves the wrong image for ${host ?? tier}/${name}`);
-    }
+  async #pullForUndeclaredHost(tier: TierName): Promise<void> {
+    const client = this.#client(tier, "undeclared.example", "private/app");
+    const { status } = await client.send("GET", `manifests/${tag}`);
+    if (status !== 404) this.#parts.problem(`${tier} answers for an undeclared host`);
   }
 
   async #removeMirror(tier: TierName, host: Host): Promise<void> {
@@ -150,7 +141,6 @@ export class MirrorWorkload {
       if (status !== 403) problem(`${tier} lets a user's ${name} replace an image of docker.io`);
       return operations.add("mirrors: push refused");
     }
-    this.#usedProjects.add(`${tier}/${project.project_name}`);
     await client.push(image, tag);
     this.#pushed.set(`${tier}/${name}`, image);
     const missing = await client.fetchAll("GET", tag, image);
@@ -183,20 +173,12 @@ export class MirrorWorkload {
     const image = this.#expected(through === "central" ? through : "edge", host, name);
     // Docker names no host. It then gets a user's image if Docker Hub has none of that name.
     const isDocker = host === "docker.io" && image !== undefined && random.int(2) === 0;
-    let client = this.#client(through, isDocker ? null : host, name);
-    // A project with images may also cause a miss, after which Docker asks the host itself.
-    const isMiss = isDocker && (await client.send("GET", `manifests/${tag}`)).status === 404;
-    if (isMiss && this.#mayHide(through, name)) client = this.#client(through, host, name);
+    const client = this.#client(through, isDocker ? null : host, name);
     const isRight = image
       ? (await client.fetchAll("GET", tag, image)) === null
       : (await client.send("GET", `manifests/${tag}`)).status === 404;
     if (!isRight) problem(`${through} serves the wrong image for ${host}/${name}`);
     operations.add(`mirrors: pull from ${through}`);
-  }
-
-  #mayHide(tier: string, name: string): boolean {
-    const [project] = name.split("/");
-    return project !== "library" && this.#usedProjects.has(`${tier}/${project}`);
   }
 
   #expected(tier: TierName, host: Host, name: string): Image | undefined {
