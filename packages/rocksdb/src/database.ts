@@ -16,7 +16,7 @@ import { packedBytes, packInto, unpack } from "./packed.ts";
 import { PagePool } from "./pages.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { Snapshot } from "./snapshot.ts";
-import type { TableSummary } from "./tables.ts";
+import { packRewrite, type TableRewrite, type TableSummary } from "./tables.ts";
 import { packRead, readBytes, unpackPage, type VisiblePage, type VisibleRead } from "./visible.ts";
 
 /** The size of the buffer that carries a cached read's keys in and, if they fit, its values out. */
@@ -350,10 +350,12 @@ export class Database {
     const serial = this.#native.rangeSerial(this.#handle);
     // Batches are written in order, so this waits for the deletions that `serial` counts.
     await this.write(encodeBatch([]), { sync: false });
-    const keys = await this.#native.refreshDeleted(this.#handle, index, serial);
-    return keys.flatMap((upper, at) =>
-      at % 2 === 0 ? [] : { lower: keys[at - 1] as Buffer, upper },
-    );
+    return pairUp(await this.#native.refreshDeleted(this.#handle, index, serial));
+  }
+
+  /** Returns the first and the last key of each run of small files that `compact` can join. */
+  async findSmallFiles(family: string): Promise<Bounds[]> {
+    return pairUp(await this.#native.smallFiles(this.#handle, this.#familyIndex(family)));
   }
 
   /** Estimates the bytes that the range takes in SST files, including deleted rows. */
@@ -403,6 +405,22 @@ export class Database {
     path: string,
   ): Promise<TableSummary | null> {
     return this.#native.buildTable(this.#handle, this.#familyIndex(family), packed, count, path);
+  }
+
+  /** Writes a table for the families `write` and `default` from two open SST files (table_rewrite.h). */
+  rewriteTables(
+    { writes, values }: { readonly writes: Database; readonly values: Database | null },
+    rewrite: TableRewrite,
+    paths: readonly [writes: string, values: string],
+  ): Promise<(TableSummary | null)[]> {
+    const ids = [this.#familyIndex("write"), this.#familyIndex("default")] as const;
+    const from = [writes.#handle, values === null ? null : values.#handle] as const;
+    return this.#native.rewriteTables(
+      this.#handle,
+      ...ids,
+      ...from,
+      ...packRewrite(rewrite, paths),
+    );
   }
 
   /**
@@ -528,4 +546,10 @@ export class Database {
     if (bytes instanceof Uint8Array) return;
     throw this.#createError("invalid", `keys and batches must be bytes, not ${typeof bytes}`);
   }
+}
+
+function pairUp(keys: readonly Buffer[]): Bounds[] {
+  return keys.flatMap((upper, at) =>
+    at % 2 === 0 ? [] : { lower: keys[at - 1] as Buffer, upper },
+  );
 }

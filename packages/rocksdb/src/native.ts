@@ -63,6 +63,14 @@ export interface Native {
   buildTable(
     ...args: [database: DatabaseHandle, family: number, packed: Buffer, rows: number, path: string]
   ): Promise<TableSummary | null>;
+  rewriteTables(
+    ...args: [
+      ...target: [database: DatabaseHandle, writeFamily: number, valueFamily: number],
+      ...source: [writes: DatabaseHandle, values: DatabaseHandle | null],
+      ...rewrite: [packed: Buffer, rowBytesMax: number, keyBytesMax: number],
+    ]
+  ): Promise<(TableSummary | null)[]>;
+  smallFiles(database: DatabaseHandle, family: number): Promise<Buffer[]>;
   property(database: DatabaseHandle, family: number, name: string): Promise<string | null>;
   familyIds(database: DatabaseHandle): number[];
   commits(database: DatabaseHandle): [number, number, number];

@@ -16,10 +16,11 @@ export type { Compression, FamilyOptions, LogLevel, OpenOptions } from "./option
 export type { Snapshot } from "./snapshot.ts";
 export {
   encodeSst,
+  type OpenSst,
   openSst,
   type SstCompression,
   type SstOptions,
   type SstReader,
   SstRows,
 } from "./sst.ts";
-export { copyForRetry, type TableSummary } from "./tables.ts";
+export { copyForRetry, type TableRewrite, type TableSummary } from "./tables.ts";

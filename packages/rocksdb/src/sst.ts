@@ -27,6 +27,11 @@ export interface SstReader {
   close(): Promise<void>;
 }
 
+export interface OpenSst extends SstReader {
+  /** It has the file's rows, for `Database.rewriteTables`. */
+  readonly database: Database;
+}
+
 const rowsBytesFirst = 64 * 1024;
 const cacheBytes = 1024 * 1024;
 const noKey = Buffer.alloc(0);
@@ -78,7 +83,7 @@ export async function encodeSst(
 export async function openSst(
   content: AsyncIterable<Uint8Array> | Uint8Array,
   options: SstOptions,
-): Promise<SstReader> {
+): Promise<OpenSst> {
   const { createError = createRocksError } = options;
   // RocksDB calls some kinds of damage an invalid argument.
   const { database, path, close } = await openScratch({
@@ -99,7 +104,7 @@ export async function openSst(
     await close();
     throw error;
   }
-  return { iterate: (lower) => database.iterate("default", { ...all, lower }), close };
+  return { database, iterate: (lower) => database.iterate("default", { ...all, lower }), close };
 }
 
 interface Scratch {

@@ -1,6 +1,7 @@
 // Table files that are written for ingestion.
 
 import { copyFile, open } from "node:fs/promises";
+import { packedBytes, packInto } from "./packed.ts";
 
 export interface TableSummary {
   /** The first and the last key. */
@@ -12,6 +13,36 @@ export interface TableSummary {
   readonly fileBytes: number;
   /** The latest timestamp of a key in a family with `hasVersions`, and otherwise 0. */
   readonly newestTs: bigint;
+}
+
+/** How the puts of a backup's files become those of new tables. */
+export interface TableRewrite {
+  /** The key in the files at which to start. */
+  readonly lower: Uint8Array;
+  /** The new user key before which to end. An empty one sets no limit. */
+  readonly end: Uint8Array;
+  /** The rows end at the first user key without the old prefix. */
+  readonly oldPrefix: Uint8Array;
+  readonly newPrefix: Uint8Array;
+  /** The inverted timestamp of all new keys. If it is empty, the rows keep their timestamps. */
+  readonly version: Uint8Array;
+  /** With a `version`, this replaces the type and the start_ts of each write record. */
+  readonly recordStart: Uint8Array;
+  /** This replaces the fields that follow a write record's value. */
+  readonly recordEnd: Uint8Array;
+  /** About how large the keys and values of both tables may be together. */
+  readonly rowBytesMax: number;
+  /** The rows end before a longer user key. */
+  readonly keyBytesMax: number;
+}
+
+export function packRewrite(rewrite: TableRewrite, paths: readonly string[]) {
+  const { end, lower, newPrefix, oldPrefix, recordEnd, recordStart, version } = rewrite;
+  const items = [lower, end, oldPrefix, newPrefix, version, recordStart, recordEnd];
+  items.push(...paths.map((path) => Buffer.from(path)));
+  const packed = Buffer.alloc(packedBytes(items));
+  packInto(packed, items);
+  return [packed, rewrite.rowBytesMax, rewrite.keyBytesMax] as const;
 }
 
 /** The end of the property's name. Its eight bytes follow. */

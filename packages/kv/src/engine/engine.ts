@@ -1,6 +1,8 @@
 // The interface of an ordered key-value storage engine on one disk. It is implemented by RocksDB
 // (rocksdb.ts) and in memory (memory.ts), and both must pass conformance.ts.
 
+import type { TableRewrite } from "@sampan/rocksdb";
+
 export type Family = "default" | "lock" | "write" | "raft";
 export const families = ["default", "lock", "write", "raft"] as const satisfies readonly Family[];
 
@@ -325,6 +327,11 @@ export interface Table {
   readonly fileBytes: number;
   /** The latest commit timestamp in the write CF, and 0 in the others. */
   readonly newestTs: bigint;
+  /**
+   * Set in the write CF if the leader had no version of any key from the first to the last. Other replicas
+   * then remove what they have not collected yet (store/replicas/uncover-restored.ts).
+   */
+  readonly replacesVersions?: boolean;
   /** A staged file of the local engine or, in a batch that is replicated, the file's content. */
   readonly file: StagedFile | Buffer;
 }
@@ -345,6 +352,14 @@ export interface TableFiles {
   export(family: Family, bounds: EngineBounds, at: EngineSnapshot): Promise<StagedTable | null>;
   /** Like `export`, for all these rows, whose keys must ascend. Each is copied as it is yielded. */
   build(family: Family, rows: Iterable<EngineRow>): Promise<StagedTable | null>;
+  /**
+   * Builds a table of write records, and one of long values, from the first puts of two readers of this
+   * engine's `SstFiles`. It leaves out a table without rows.
+   */
+  rewrite?(
+    source: { readonly writes: object; readonly values: object | null },
+    rewrite: TableRewrite,
+  ): Promise<StagedTable[]>;
   /** Stores a file that another engine has written. */
   store(content: AsyncIterable<Uint8Array>): Promise<StagedFile>;
   read(file: StagedFile): AsyncIterable<Buffer>;

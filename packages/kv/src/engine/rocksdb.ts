@@ -34,6 +34,7 @@ import { type ReclaimOptions, SpaceReclaimer } from "./space-reclaimer.ts";
 import type { SstFiles } from "./sst-files.ts";
 import { DiskTables, tableThreads, throwFileError } from "./tables/disk-tables.ts";
 import { DiskWrites } from "./tables/disk-writes.ts";
+import { joinSmallFiles } from "./tables/join-files.ts";
 import { familyIds } from "./write-batch.ts";
 
 export { trimAllocator } from "@sampan/rocksdb";
@@ -57,7 +58,7 @@ export interface RocksEngineOptions {
 }
 
 export interface DiskEngine extends Engine {
-  /** Frees the disk space of deleted rows until the signal is aborted. */
+  /** Frees the disk space of deleted rows, and joins small files, until the signal is aborted. */
   reclaimSpace(options: ReclaimOptions, signal: AbortSignal): Promise<void>;
 }
 
@@ -269,13 +270,19 @@ class RocksEngine extends RocksReader implements DiskEngine {
   async reclaimSpace(options: ReclaimOptions, signal: AbortSignal): Promise<void> {
     // RocksDB must not flush after a failed write.
     const isWritable = () => !this.#refusesWrites && !this.#database.isClosed;
-    this.#reclaimer = new SpaceReclaimer(this.#env, {
-      database: this.#database,
-      isWritable,
-      pieceBytes: 2 * this.#fileBytes,
-    });
+    const deps = { database: this.#database, pieceBytes: 2 * this.#fileBytes };
+    this.#reclaimer = new SpaceReclaimer(this.#env, { ...deps, isWritable });
+    const joining = {
+      ...deps,
+      mayCompact: () => isWritable() && !options.isDiskFull(),
+      ingestions: () => this.tables.ingestions,
+      intervalMs: options.intervalMs,
+    };
     try {
-      await this.#reclaimer.run(options, signal);
+      await Promise.all([
+        this.#reclaimer.run(options, signal),
+        joinSmallFiles(this.#env, joining, signal),
+      ]);
     } finally {
       this.#reclaimer = null;
     }

@@ -11,6 +11,7 @@ import { createNodeEnv } from "@sampan/env/node";
 import type { WriteBatch } from "./engine.ts";
 import { openRocksEngine } from "./rocksdb.ts";
 import type { Database } from "./space-reclaimer.ts";
+import { putTable } from "./tables/tables.ts";
 import { createWriteBatch } from "./write-batch.ts";
 
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
@@ -53,6 +54,11 @@ async function openFilled(context: TestContext) {
   return {
     write,
     reopen,
+    async ingest(row: number) {
+      const table = await engine.tables?.build("default", [{ key: keyOf(row), value: keyOf(row) }]);
+      await write((batch) => putTable(batch, table ?? assert.fail()));
+    },
+    fileCount: () => readdirSync(directory).filter((name) => name.endsWith(".sst")).length,
     snapshot: () => engine.snapshot(),
     first: (row: number) =>
       engine.first("default", { lower: keyOf(row), upper: keyOf(row + 1) }, null),
@@ -71,6 +77,26 @@ async function openFilled(context: TestContext) {
     },
   };
 }
+
+test(
+  "small ingested files are joined, also those from before a restart",
+  options,
+  async (context) => {
+    const disk = await openFilled(context);
+    const added = Array.from({ length: 24 }, (_, at) => 200 + at);
+    const untilJoined = async () => {
+      while (disk.fileCount() > 6 && !context.signal.aborted) await env.clock.sleep(10);
+    };
+    for (const row of added.slice(0, 12)) await disk.ingest(row);
+    await disk.reopen();
+    assert.ok(disk.fileCount() > 12);
+    disk.reclaim({ isFull: false });
+    await untilJoined();
+    for (const row of added.slice(12)) await disk.ingest(row);
+    await untilJoined();
+    for (const row of added) assert.deepEqual((await disk.first(row))?.value, keyOf(row));
+  },
+);
 
 test("the space of deleted keys is freed", options, async (context) => {
   const disk = await openFilled(context);

@@ -7,6 +7,8 @@ import { nameOf } from "./transactional/sorted-names.ts";
 export class Latches {
   /** The tail of each key's queue. A key without a holder or waiter has no entry. */
   readonly #lasts = new Map<string, Holder>();
+  /** The ranges [from, to) that are held or waited for. */
+  readonly #ranges = new Map<Holder, { readonly from: string; readonly to: string }>();
   #count = 0;
 
   /** The number of callers that hold latches or wait for them. */
@@ -28,6 +30,11 @@ export class Latches {
       if (last !== undefined) before.push(last.gone());
       this.#lasts.set(name, holder);
     }
+    if (this.#ranges.size > 0) {
+      for (const [other, { from, to }] of this.#ranges) {
+        if (names.some((name) => from <= name && name < to)) before.push(other.gone());
+      }
+    }
     this.#count += 1;
     let reply: Maybe<Reply>;
     try {
@@ -41,6 +48,29 @@ export class Latches {
       reply.then(release, release);
     } else this.#release(names, holder);
     return reply;
+  }
+
+  /** Like `hold`, for all keys of [start, end). It visits every held key, so it is for bulk writes. */
+  async holdRange<Reply>(
+    start: Uint8Array,
+    end: Uint8Array,
+    run: () => Promise<Reply>,
+  ): Promise<Reply> {
+    const [from, to] = [nameOf(start), nameOf(end)];
+    const before = new Set<Promise<void>>();
+    for (const [name, last] of this.#lasts) if (from <= name && name < to) before.add(last.gone());
+    for (const [other, range] of this.#ranges) {
+      if (from < range.to && range.from < to) before.add(other.gone());
+    }
+    const holder = new Holder();
+    this.#ranges.set(holder, { from, to });
+    try {
+      await Promise.all(before);
+      return await run();
+    } finally {
+      this.#ranges.delete(holder);
+      holder.leave();
+    }
   }
 
   #release(names: readonly string[], holder: Holder): void {

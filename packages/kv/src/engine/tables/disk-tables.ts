@@ -11,8 +11,10 @@ import { Semaphore } from "@sampan/env/async";
 import {
   copyForRetry,
   type Database,
+  type OpenSst,
   type Snapshot,
   SstRows,
+  type TableRewrite,
   type TableSummary,
 } from "@sampan/rocksdb";
 import type {
@@ -38,6 +40,8 @@ export class DiskTables implements TableFiles {
   readonly #fileBytesMax: number;
   readonly #threads = new Semaphore(tableThreads);
   #lastFile = 0;
+  /** How often files were ingested since the engine was opened. */
+  ingestions = 0;
 
   constructor(database: Database, directory: string, fileBytesMax: number) {
     this.#database = database;
@@ -56,6 +60,23 @@ export class DiskTables implements TableFiles {
     const packed = new SstRows();
     for (const { key, value } of rows) packed.add(key, value);
     return this.#writeTable(family, (path) => this.#database.buildTable(family, packed, path));
+  }
+
+  rewrite(
+    source: { readonly writes: OpenSst; readonly values: OpenSst | null },
+    rewrite: TableRewrite,
+  ): Promise<StagedTable[]> {
+    const from = { writes: source.writes.database, values: source.values?.database ?? null };
+    return this.#stage((writesPath, writesFile) =>
+      this.#stage(async (valuesPath, valuesFile) => {
+        const paths = [writesPath, valuesPath] as const;
+        const [writes, values] = await this.#database.rewriteTables(from, rewrite, paths);
+        const tables: StagedTable[] = [];
+        if (writes) tables.push({ ...writes, family: "write", file: writesFile });
+        if (values) tables.push({ ...values, family: "default", file: valuesFile });
+        return tables;
+      }),
+    );
   }
 
   store(content: AsyncIterable<Uint8Array>): Promise<StagedFile> {
@@ -95,7 +116,9 @@ export class DiskTables implements TableFiles {
 
   ingest(family: Family, files: readonly StagedFile[]): Promise<void> {
     const paths = files.map((file) => this.#path(file, "taken"));
-    return this.#database.ingest(family, paths);
+    return this.#database.ingest(family, paths).then(() => {
+      this.ingestions += 1;
+    });
   }
 
   /** Like `ingest`, after a crash that may have come before, during or after it. */

@@ -52,6 +52,7 @@ export function encodeTable(table: Table): Buffer {
     rowBytes,
     fileBytes,
     newestTs: `${table.newestTs}`,
+    replacesVersions: table.replacesVersions,
     file: isStaged ? file : null,
   });
   const head = Buffer.alloc(lengthBytes + description.length);
@@ -74,6 +75,7 @@ export function decodeTable(bytes: Buffer): Table {
       rowBytes: Number(fields.rowBytes),
       fileBytes: Number(fields.fileBytes),
       newestTs: BigInt(fields.newestTs),
+      ...(fields.replacesVersions === true && { replacesVersions: true }),
       file: fields.file === null ? bytes.subarray(end) : Number(fields.file),
     };
   } catch (error) {

@@ -2,15 +2,15 @@
 // all its stores, and then asks the leader to ingest them. BR's restores use the service too
 // (restorer.ts).
 //
-// Only the leader keeps what is written. It ingests the rows as ordinary writes through Raft, so they
+// Only the leader keeps what is written. It sends the rows through Raft (upload-writer.ts), so they
 // are replicated, counted and collected like committed ones. As in TiKV, an ingest ignores locks and
 // may add versions in the past: the importer must have the keys to itself. Unlike in TiKV it is not
 // atomic. One that fails may leave some of its rows, and repeating it is harmless. A row below the GC
 // safe point gets a later timestamp (row-timestamp.ts).
 
-import { assert, type Env, errorMessage, IoError } from "@sampan/env";
+import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import { type Key, putCommitted, type Timestamp } from "../../core/index.ts";
+import type { Key } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
@@ -18,33 +18,26 @@ import {
   type ImportSST,
   type IngestResponse,
   type MultiIngestRequest,
-  PairOp,
   type SSTMeta,
-  WriteBatch,
   type WriteRequest,
   type WriteResponse,
 } from "../../proto/import-sstpb.ts";
-import type { Context } from "../../proto/kvrpcpb.ts";
 import { type Call, CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import { txnChecks } from "../commands.ts";
 import type { Dispatcher } from "../dispatch.ts";
-import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
-import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { type DuplicatesPage, findDuplicates } from "./duplicates.ts";
 import type { Restorer } from "./restorer.ts";
-import { rowTimestamp } from "./row-timestamp.ts";
 import { epochError, fileId, uuidBytes } from "./sst-meta.ts";
 import { invalid, type StagedRows, stageRows } from "./stage-rows.ts";
 import { StagedFiles, stagingLimitsDefault } from "./staged-files.ts";
+import { type UploadWriterDeps, writeUpload } from "./upload-writer.ts";
 
-export interface ImporterDeps {
+export interface ImporterDeps extends UploadWriterDeps {
   /** The local engine; its writes are not replicated. */
   readonly engine: Engine;
   readonly backend: Pick<RegionBackend, "held" | "leads">;
   readonly dispatcher: Dispatcher;
-  readonly scheduler: TxnScheduler;
-  readonly placement: Pick<PlacementDriver, "timestamp">;
   readonly restorer: Restorer;
   readonly isDiskFull: () => boolean;
 }
@@ -100,8 +93,8 @@ export class Importer {
         restorer.setSpeedLimit(Number(speedLimit));
         return {};
       },
-      // TiKV tunes RocksDB for ingested files, and compacts them afterwards. Here an ingest is ordinary
-      // writes, which need neither.
+      // TiKV tunes RocksDB for ingested files, and compacts them afterwards. Here the engine joins
+      // them by itself.
       SwitchMode: () => ({}),
       Compact: () => ({}),
       MultiIngest: (request, call) => this.#serveIngest(request, call),
@@ -192,7 +185,7 @@ export class Importer {
     { context, ssts }: MultiIngestRequest,
     { signal }: Call,
   ): Promise<Draft<RegionError> | null> {
-    const { placement, scheduler } = this.#deps;
+    const { scheduler } = this.#deps;
     const uploads: Upload[] = [];
     for (const sst of ssts) {
       const upload = this.#uploads.get(fileId(sst));
@@ -207,40 +200,11 @@ export class Importer {
       uploads.push(upload);
     }
     for (const { file } of uploads) {
-      const now = await placement.timestamp();
-      for await (const chunk of this.#files.read(file)) {
-        if (signal.aborted) return { message: "the ingest was cancelled" };
-        const error = await this.#writeChunk(context, chunk, now);
-        if (error !== null) return error;
-      }
+      const read = (from: number, to?: number) => this.#files.read(file, from, to);
+      const error = await writeUpload(this.#deps, { context, read, signal });
+      if (error !== null) return error;
     }
     return null;
-  }
-
-  async #writeChunk(
-    context: Context | null,
-    chunk: Uint8Array,
-    now: Timestamp,
-  ): Promise<Draft<RegionError> | null> {
-    const batch = WriteBatch.decode(chunk);
-    assert(batch.ok, "a staged chunk is a write batch");
-    const { commitTs, pairs } = batch.value;
-    const { scheduler } = this.#deps;
-    const keys = pairs.map(({ key }) => key);
-    const written = await scheduler.write({ context, keys, hasValues: true }, (reader) => {
-      const times = { commitTs, safePoint: scheduler.safePoint.value, now };
-      if (now <= times.safePoint) return { modifies: [], isOvertaken: true };
-      const modifies = pairs.flatMap(({ key, op, value }) => {
-        const at = rowTimestamp(reader, key, times);
-        return at === null ? [] : putCommitted(key, at, op === PairOp.delete ? null : value);
-      });
-      return { modifies, isImported: true, isOvertaken: false };
-    });
-    if (!written.ok) return written.error;
-    if (!written.value.isOvertaken) return null;
-    return {
-      message: "the GC safe point has passed the start of the ingest; write the file again",
-    };
   }
 
   async #discard(metas: readonly SSTMeta[]): Promise<void> {

@@ -33,21 +33,41 @@ export interface FilePair {
 const noKey = Buffer.alloc(0);
 export const noRule: RewriteRule = { oldKeyPrefix: noKey, newKeyPrefix: noKey, newTimestamp: 0n };
 
+/** Returns where the files have the new key `start`, or null if all their new keys are below it. */
+export function lowerInFiles(
+  { oldKeyPrefix, newKeyPrefix }: RewriteRule,
+  start: Key,
+): Buffer | null {
+  if (hasPrefix(start, newKeyPrefix)) {
+    return dataKey(Buffer.concat([oldKeyPrefix, start.subarray(newKeyPrefix.length)]));
+  }
+  return Buffer.compare(start, newKeyPrefix) > 0 ? null : dataKey(oldKeyPrefix);
+}
+
 /** Yields the rows whose new keys are in the range, in chunks of one Raft entry each. */
 export async function* readRestoredRows(
   files: FilePair,
-  { oldKeyPrefix, newKeyPrefix }: RewriteRule,
+  rule: RewriteRule,
   { start, end }: KeyRange,
 ): AsyncIterable<readonly RestoredRow[]> {
-  const startsInside = hasPrefix(start, newKeyPrefix);
-  if (!startsInside && Buffer.compare(start, newKeyPrefix) > 0) return;
-  const lower = dataKey(
-    startsInside
-      ? Buffer.concat([oldKeyPrefix, start.subarray(newKeyPrefix.length)])
-      : oldKeyPrefix,
-  );
+  const lower = lowerInFiles(rule, start);
+  if (lower === null) return;
   const writes = files.writes.iterate(lower);
   const values = files.values?.iterate(lower) ?? null;
+  try {
+    yield* readChunks(writes, values, rule, end);
+  } finally {
+    writes.close();
+    values?.close();
+  }
+}
+
+async function* readChunks(
+  writes: EngineIterator,
+  values: EngineIterator | null,
+  { oldKeyPrefix, newKeyPrefix }: RewriteRule,
+  end: Key | null,
+): AsyncIterable<readonly RestoredRow[]> {
   let chunk: RestoredRow[] = [];
   let bytes = 0;
   let previous: Key | null = null;

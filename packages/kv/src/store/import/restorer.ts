@@ -25,9 +25,9 @@ import type { BackupDeps, BackupStorage } from "../backup/storage.ts";
 import { clipRange, type KeyRange } from "../regions/region-guard.ts";
 import { ingestKeys, type KeyIngest, type KeyRestoreDeps } from "./keys/key-restore.ts";
 import { naming } from "./restore-errors.ts";
+import { restorePair } from "./restore-pair.ts";
 import { ledRange } from "./restore-writer.ts";
-import { noRule, readRestoredRows } from "./restored-rows.ts";
-import { writeSnapshotRows } from "./snapshot-writer.ts";
+import { noRule } from "./restored-rows.ts";
 import { type Download, epochError, fileId, uuidBytes } from "./sst-meta.ts";
 
 export interface RestorerDeps extends BackupDeps, KeyRestoreDeps {
@@ -182,12 +182,8 @@ export class Restorer {
     let values: SstReader | null = null;
     try {
       if (pair.values !== null) values = await this.#open(pair.values, signal);
-      for await (const rows of readRestoredRows({ writes, values }, rule, range)) {
-        signal.throwIfAborted();
-        const error = await writeSnapshotRows(this.#env.clock, this.#deps, rows, rule);
-        if (error !== null) return error;
-      }
-      return null;
+      const restore = { pair: { writes, values }, rule, range, signal };
+      return await restorePair(this.#env.clock, this.#deps, restore);
     } finally {
       await Promise.all([writes.close(), values?.close()]);
     }

@@ -40,14 +40,14 @@ export async function writeSnapshotRows(
   all: readonly RestoredRow[],
   rule: RewriteRule,
 ): Promise<Draft<RegionError> | null> {
-  const { placement, scheduler } = deps;
+  const { scheduler } = deps;
   const plan = {
     keepsTimestamps: await keepsTimestamps(deps, rule),
     newTimestamp: rule.newTimestamp,
   };
   const kept = plan.keepsTimestamps ? all.map(({ commitTs }) => commitTs) : [];
   const newestTs = latest(rule.newTimestamp, ...kept);
-  const now = await (placement.restores?.timestampAfter(newestTs) ?? placement.timestamp());
+  const now = await timestampAfter(deps, newestTs);
   return writeByRegion(clock, deps, all, async (context, inside) => {
     const othersWrote = scheduler.regions.watch(context);
     const rows = await withoutPresent(scheduler, inside);
@@ -67,7 +67,15 @@ export async function writeSnapshotRows(
   });
 }
 
-async function keepsTimestamps(
+/** Returns a new timestamp, which is after `newestTs` unless PD cannot move that far ahead. */
+export function timestampAfter(
+  { placement }: RestoreWriterDeps,
+  newestTs: Timestamp,
+): Promise<Timestamp> {
+  return placement.restores?.timestampAfter(newestTs) ?? placement.timestamp();
+}
+
+export async function keepsTimestamps(
   { placement }: RestoreWriterDeps,
   { newKeyPrefix, newTimestamp }: RewriteRule,
 ): Promise<boolean> {

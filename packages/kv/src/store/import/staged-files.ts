@@ -78,9 +78,9 @@ export class StagedFiles {
     await this.#engine.write(batch, { sync: false });
   }
 
-  /** Yields every chunk, or fails with `busy` if the file is deleted meanwhile. */
-  async *read(id: number): AsyncGenerator<Uint8Array> {
-    for (let at = 0; at < this.#use(id).chunks; at += 1) {
+  /** Yields the chunks [from, to), or fails with `busy` if the file is deleted meanwhile. */
+  async *read(id: number, from = 0, to = Infinity): AsyncGenerator<Uint8Array> {
+    for (let at = from; at < Math.min(to, this.#use(id).chunks); at += 1) {
       const chunk = await this.#engine.get("raft", keyOf(id, at), null);
       if (chunk === null) throw expired();
       yield chunk;

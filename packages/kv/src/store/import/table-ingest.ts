@@ -38,6 +38,8 @@ export interface IngestRequest {
 export const entryRowBytes = 4 * 1024 * 1024;
 /** An entry is copied for the Raft log, each follower and the engine, and other leaders send theirs. */
 const copiesPerEntry = 8;
+/** Rows are collected and packed in buffers that grow by doubling, and copied for another thread. */
+const copiesPerRow = 5;
 const memoryBytesDefault = 64 * 1024 * 1024;
 
 export class TableIngest {
@@ -56,6 +58,11 @@ export class TableIngest {
     return backend.isEnabled("table-files") ? (engine.tables ?? null) : null;
   }
 
+  /** Runs a task that collects the rows of one entry, once there is memory for them. It must not ingest. */
+  withRowMemory<T>(task: () => Promise<T>): Promise<T> {
+    return this.#memory.run(copiesPerRow * entryRowBytes, task);
+  }
+
   /**
    * Returns an empty object once the rows are durable on a quorum. It always removes the staged files.
    *
@@ -63,7 +70,7 @@ export class TableIngest {
    * ignores locks and existing rows, so the caller must have the keys to itself.
    */
   async ingest(request: IngestRequest): Promise<Partial<Rejected> | Refusal> {
-    const { admission, backend, engine, regions } = this.#deps;
+    const { admission, backend, regions } = this.#deps;
     const { check, context, mode, tables } = request;
     const othersWrote = regions.watch(context);
     const propose = async (files: TableFiles): Promise<Partial<Rejected> | Refusal> => {
@@ -85,8 +92,12 @@ export class TableIngest {
         () => this.#memory.run(copiesPerEntry * sumOf(tables, "fileBytes"), () => propose(files)),
       );
     } finally {
-      await Promise.all(tables.map(({ file }) => engine.tables?.remove(file)));
+      await this.discard(tables);
     }
+  }
+
+  async discard(tables: readonly StagedTable[]): Promise<void> {
+    await Promise.all(tables.map(({ file }) => this.#deps.engine.tables?.remove(file)));
   }
 
   async #batchOf(files: TableFiles, { mode, tables }: IngestRequest): Promise<WriteBatch> {
@@ -126,6 +137,9 @@ export class TableIngest {
   }
 }
 
-function sumOf(tables: readonly StagedTable[], field: "fileBytes" | "rowBytes" | "rows"): number {
+export function sumOf(
+  tables: readonly StagedTable[],
+  field: "fileBytes" | "rowBytes" | "rows",
+): number {
   return tables.reduce((sum, table) => sum + table[field], 0);
 }

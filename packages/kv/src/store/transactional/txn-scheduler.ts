@@ -202,6 +202,11 @@ export class TxnScheduler {
     });
   }
 
+  /** Calls `run` once earlier writes to [start, end) are applied. Later ones wait until it has ended. */
+  holdRange<Reply>(start: Key, end: Key, run: () => Promise<Reply>): Promise<Reply> {
+    return this.#latches.holdRange(start, end, run);
+  }
+
   #grow(
     context: Context | null,
     { modifies, isImported = false, isPipelined = false }: Decision,

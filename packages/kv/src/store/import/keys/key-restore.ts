@@ -18,14 +18,14 @@ import type { Dispatcher } from "../../dispatch.ts";
 import type { RestoreRaw } from "../../raw/raw-writes.ts";
 import { clipRange, type KeyRange } from "../../regions/region-guard.ts";
 import { regionErrorToWire } from "../../regions/region-message.ts";
-import { type RestoreWriterDeps, writeByRegion } from "../restore-writer.ts";
-import { noRule, type RestoredRow, readRestoredRows } from "../restored-rows.ts";
-import { writeSnapshotRows } from "../snapshot-writer.ts";
+import { type PairRestoreDeps, restorePair } from "../restore-pair.ts";
+import { writeByRegion } from "../restore-writer.ts";
+import { noRule, type RestoredRow } from "../restored-rows.ts";
 import type { Download } from "../sst-meta.ts";
 import { hasLongValues, hasWriteRecords } from "./file-kind.ts";
 import { readRawFile } from "./raw-file.ts";
 
-export interface KeyRestoreDeps extends RestoreWriterDeps {
+export interface KeyRestoreDeps extends PairRestoreDeps {
   readonly apiVersion: ApiVersion;
   readonly dispatcher: Dispatcher;
   readonly raw: { readonly restore: RestoreRaw };
@@ -113,13 +113,10 @@ async function ingestTransactions(clock: Clock, deps: KeyRestoreDeps, ingest: Op
     ? await ingest.open({ ...download, name, sst: valuesDownload.sst })
     : null;
   try {
-    for await (const rows of readRestoredRows({ writes, values }, noRule, range)) {
-      signal.throwIfAborted();
-      await checkUnlocked(deps, rows);
-      const error = await writeSnapshotRows(clock, deps, rows, noRule);
-      if (error !== null) return { message: error.message ?? "" };
-    }
-    return null;
+    const checkRows = (rows: readonly RestoredRow[]) => checkUnlocked(deps, rows);
+    const restore = { pair: { writes, values }, rule: noRule, range, signal, checkRows };
+    const error = await restorePair(clock, deps, restore);
+    return error && { message: error.message ?? "" };
   } finally {
     await values?.close();
   }
