@@ -367,6 +367,8 @@ function createRaw(
   return {
     rows,
     reads,
+    requests,
+    latches: writes.latches,
     restore: commands.restore,
     commands: { ...createRawReads(rows, reads, limits), ...commands },
     calls: createRawCalls(writes, reads, apiVersion),

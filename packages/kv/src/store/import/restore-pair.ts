@@ -7,8 +7,7 @@ import type { StagedTable } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
 import type { RewriteRule } from "../../proto/import-sstpb.ts";
-import { keyAfter } from "../transactional/snapshot-reader.ts";
-import type { RestoreWriterDeps } from "./restore-writer.ts";
+import { type RestoreWriterDeps, restoreInPieces } from "./restore-writer.ts";
 import { type RestoredRow, readRestoredRows } from "./restored-rows.ts";
 import { buildRestoredTables, type RestoreSource, type TableTimes } from "./restored-tables.ts";
 import { keepsTimestamps, timestampAfter, writeSnapshotRows } from "./snapshot-writer.ts";
@@ -29,35 +28,21 @@ export interface PairRestore extends RestoreSource {
   readonly checkRows?: (rows: readonly RestoredRow[]) => Promise<void>;
 }
 
-/** Tables are tried again after this many chunks of rows, which are about as much as one piece. */
-const chunksPerPiece = 16;
-
 /** Returns null once the rows are durable on a quorum. */
-export async function restorePair(
+export function restorePair(
   clock: Clock,
   deps: PairRestoreDeps,
   { checkRows, pair, range, rule, signal }: PairRestore,
 ): Promise<Draft<RegionError> | null> {
-  for (let { start } = range; ; ) {
-    signal.throwIfAborted();
-    const rest = { start, end: range.end };
-    const next = await restoreAsTables(deps, { pair, rule, range: rest });
-    if (next !== null) {
-      start = next;
-      continue;
-    }
-    let chunks = 0;
-    for await (const rows of readRestoredRows(pair, rule, rest)) {
-      signal.throwIfAborted();
+  const rest = (start: Key | null) => ({ start: start ?? range.start, end: range.end });
+  return restoreInPieces(signal, {
+    writeTables: (start) => restoreAsTables(deps, { pair, rule, range: rest(start) }),
+    readRows: (start) => readRestoredRows(pair, rule, rest(start)),
+    async writeRows(rows) {
       await checkRows?.(rows);
-      const error = await writeSnapshotRows(clock, deps, rows, rule);
-      if (error !== null) return error;
-      start = keyAfter(rows.at(-1)?.key ?? start);
-      chunks += 1;
-      if (chunks === chunksPerPiece) break;
-    }
-    if (chunks < chunksPerPiece) return null;
-  }
+      return writeSnapshotRows(clock, deps, rows, rule);
+    },
+  });
 }
 
 /** Restores the first rows of the range, and returns the key after them. Returns null if it cannot. */

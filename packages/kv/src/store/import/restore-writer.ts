@@ -13,6 +13,7 @@ import type { Dispatcher } from "../dispatch.ts";
 import type { PlacementDriver } from "../placement.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import type { StoreRegions } from "../store-regions.ts";
+import { keyAfter } from "../transactional/snapshot-reader.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 
 export interface RestoreWriterDeps {
@@ -66,6 +67,37 @@ export async function writeByRegion<Row extends { readonly key: Key }>(
     failures += 1;
   }
   return null;
+}
+
+/** The two ways to restore a file from the key `start` on, which is null at first. */
+export interface PieceWriter<Row> {
+  /** Restores some rows as table files, and returns the key after them. Returns null if it cannot. */
+  writeTables(start: Key | null): Promise<Key | null>;
+  readRows(start: Key | null): AsyncIterable<readonly Row[]>;
+  writeRows(rows: readonly Row[]): Promise<Draft<RegionError> | null>;
+}
+
+/** Tables are tried again after this many chunks of rows, which are about as much as one table. */
+const chunksPerPiece = 16;
+
+/** Returns null once all rows are durable on a quorum. */
+export async function restoreInPieces<Row extends { readonly key: Key }>(signal: AbortSignal, writer: PieceWriter<Row>): Promise<Draft<RegionError> | null> {
+  for (let start: Key | null = null; ; ) {
+    signal.throwIfAborted();
+    const next: Key | null = await writer.writeTables(start);
+    start = next ?? start;
+    if (next !== null) continue;
+    let chunks = 0;
+    for await (const rows of writer.readRows(start)) {
+      signal.throwIfAborted();
+      const error = await writer.writeRows(rows);
+      if (error !== null) return error;
+      start = keyAfter((rows.at(-1) as Row).key);
+      chunks += 1;
+      if (chunks === chunksPerPiece) break;
+    }
+    if (chunks < chunksPerPiece) return null;
+  }
 }
 
 /** Returns the keys of the request's region, if this store leads it. */

@@ -3,7 +3,7 @@
 
 import { assert, errorCode } from "@sampan/env";
 import { dataRange, decodeVersionKey, type Key, type Modify } from "../../core/index.ts";
-import type { StagedTable, TableFiles } from "../../engine/engine.ts";
+import type { EngineRow, StagedTable, TableFiles } from "../../engine/engine.ts";
 import { createWriteBatch, decodeWriteBatch } from "../../engine/write-batch.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import { Refusal } from "../backup/own-requests.ts";
@@ -50,7 +50,7 @@ export class VersionRows {
   }
 }
 
-function* putsOf(encoded: Buffer) {
+export function* putsOf(encoded: Buffer): Iterable<EngineRow> {
   for (const change of decodeWriteBatch(encoded)) if (change.type === "put") yield change;
 }
 

@@ -9,6 +9,7 @@ import { createMemoryBackups, parseRows } from "../../backup/testing/memory-back
 import { crc64 } from "../../raw/crc64.ts";
 import { RawClient } from "../../testing/raw-client.ts";
 import { call, contextOf, copied, type StoreWorld, withStore } from "../../testing/store-world.ts";
+import { entryRowBytes } from "../table-ingest.ts";
 
 interface Backup {
   readonly files: readonly File[];
@@ -143,6 +144,26 @@ test("a raw backup restores a range or all of a column family, across other regi
       await restore(world, backup);
       const values = (await scanRaw(world, cf)).map((pair) => pair.split("=")[1]);
       assert.deepEqual(values, ["1", "2", "3", "4", "own", "5"]);
+    });
+  }
+});
+
+test("large files of raw keys go in as several tables, which replace existing values", async (context) => {
+  const keys = ["r1", "r2", "r2\0", "r3"];
+  const large = "v".repeat(entryRowBytes / 2);
+  for (const version of ["v1", "v2"] as const) {
+    const apiVersion = APIVersion[version];
+    await setUp().inStore(version, async (world) => {
+      const client = new RawClient(world);
+      for (const key of keys) await client.put({ [key]: large });
+      const backup = await backUp(world, { isRawKv: true, dstApiVersion: apiVersion });
+      await client.removeRange("r", "s");
+      await client.put({ r1: "old", r11: "own" });
+      const reads = context.mock.method(world.engine.tables, "read");
+      await restore(world, backup, { sst: { apiVersion } });
+      const found = (await scanRaw(world)).map((pair) => pair.replace(large, "large"));
+      assert.deepEqual(found, ["r1=large", "r11=own", "r2=large", "r2\0=large", "r3=large"]);
+      assert.deepEqual([reads.mock.callCount(), world.engine.tables.count], [2, 0]);
     });
   }
 });

@@ -5,7 +5,7 @@
 // their write records, and the ingest of the values' own file does nothing.
 
 import { type Clock, IoError } from "@sampan/env";
-import { type ApiVersion, dataKey, type Region, regionRange } from "../../../core/index.ts";
+import { type ApiVersion, dataKey, encodeRegionKey, type Key, type Region, regionRange } from "../../../core/index.ts";
 import type { SstReader } from "../../../engine/sst-files.ts";
 import type { Draft } from "../../../proto/codec.ts";
 import type { RegionError } from "../../../proto/errorpb.ts";
@@ -18,17 +18,18 @@ import type { Dispatcher } from "../../dispatch.ts";
 import type { RestoreRaw } from "../../raw/raw-writes.ts";
 import { clipRange, type KeyRange } from "../../regions/region-guard.ts";
 import { regionErrorToWire } from "../../regions/region-message.ts";
-import { type PairRestoreDeps, restorePair } from "../restore-pair.ts";
-import { writeByRegion } from "../restore-writer.ts";
+import { restorePair } from "../restore-pair.ts";
+import { restoreInPieces, writeByRegion } from "../restore-writer.ts";
 import { noRule, type RestoredRow } from "../restored-rows.ts";
 import type { Download } from "../sst-meta.ts";
 import { hasLongValues, hasWriteRecords } from "./file-kind.ts";
 import { readRawFile } from "./raw-file.ts";
+import { type RawTablesDeps, restoreRawTable } from "./raw-tables.ts";
 
-export interface KeyRestoreDeps extends PairRestoreDeps {
+export interface KeyRestoreDeps extends RawTablesDeps {
   readonly apiVersion: ApiVersion;
   readonly dispatcher: Dispatcher;
-  readonly raw: { readonly restore: RestoreRaw };
+  readonly raw: RawTablesDeps["raw"] & { readonly restore: RestoreRaw };
 }
 
 export interface KeyIngest {
@@ -158,21 +159,19 @@ async function ingestRaw(
   const whole = { start: region.startKey, end: region.endKey };
   const range = clipRange(whole, [start, sst.endKeyExclusive ? end : noKey]);
   if (range === null) return null;
-  const bounds = regionRange({ startKey: range.start, endKey: range.end });
-  for await (const rows of readRawFile(file, deps.apiVersion, bounds)) {
-    signal.throwIfAborted();
-    const error = await writeByRegion(
-      clock,
-      { ...deps, mode: "raw" },
-      rows,
-      async (context, inside) => {
+  const readRows = (from: Key | null) => {
+    const startKey = from === null ? range.start : encodeRegionKey(deps.regions.coding("raw"), from);
+    return readRawFile(file, deps.apiVersion, regionRange({ startKey, endKey: range.end }));
+  };
+  const error = await restoreInPieces(signal, {
+    writeTables: async (from) => cf === "default" ? restoreRawTable(deps, readRows(from)) : null,
+    readRows,
+    writeRows: (rows) => writeByRegion(clock, { ...deps, mode: "raw" }, rows, async (context, inside) => {
         const response = await deps.raw.restore({ context, cf }, inside);
         return response.error === undefined ? response : new Refusal(response.error);
-      },
-    );
-    if (error !== null) return { message: error.message ?? "" };
-  }
-  return null;
+      }),
+  });
+  return error && { message: error.message ?? "" };
 }
 
 function nameIn(cf: "default" | "write", { name }: Download): string {

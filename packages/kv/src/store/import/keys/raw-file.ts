@@ -21,6 +21,7 @@ export async function* readRawFile(
   const rows = file.iterate(lower);
   let chunk: RawEntry[] = [];
   let bytes = 0;
+  try {
   while ((await rows.next()) && Buffer.compare(rows.key, upper) < 0) {
     const rowBytes = rows.key.length + rows.value.length;
     if (!fitsInChunk(chunk.length, bytes, rowBytes)) {
@@ -32,6 +33,9 @@ export async function* readRawFile(
     chunk.push({ key, ...decodeRawValue(apiVersion, Buffer.from(rows.value)) });
     bytes += rowBytes;
   }
+  } finally {
+ rows.close();
+}
   if (chunk.length > 0) yield chunk;
 }
 
