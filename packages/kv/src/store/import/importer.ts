@@ -14,13 +14,13 @@ import type { Key } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
-import {
-  type ImportSST,
-  type IngestResponse,
-  type MultiIngestRequest,
-  type SSTMeta,
-  type WriteRequest,
-  type WriteResponse,
+import type {
+  ImportSST,
+  IngestResponse,
+  MultiIngestRequest,
+  SSTMeta,
+  WriteRequest,
+  WriteResponse,
 } from "../../proto/import-sstpb.ts";
 import { type Call, CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import { txnChecks } from "../commands.ts";

@@ -81,7 +81,10 @@ export interface PieceWriter<Row> {
 const chunksPerPiece = 16;
 
 /** Returns null once all rows are durable on a quorum. */
-export async function restoreInPieces<Row extends { readonly key: Key }>(signal: AbortSignal, writer: PieceWriter<Row>): Promise<Draft<RegionError> | null> {
+export async function restoreInPieces<Row extends { readonly key: Key }>(
+  signal: AbortSignal,
+  writer: PieceWriter<Row>,
+): Promise<Draft<RegionError> | null> {
   for (let start: Key | null = null; ; ) {
     signal.throwIfAborted();
     const next: Key | null = await writer.writeTables(start);

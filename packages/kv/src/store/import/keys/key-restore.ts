@@ -5,7 +5,14 @@
 // their write records, and the ingest of the values' own file does nothing.
 
 import { type Clock, IoError } from "@sampan/env";
-import { type ApiVersion, dataKey, encodeRegionKey, type Key, type Region, regionRange } from "../../../core/index.ts";
+import {
+  type ApiVersion,
+  dataKey,
+  encodeRegionKey,
+  type Key,
+  type Region,
+  regionRange,
+} from "../../../core/index.ts";
 import type { SstReader } from "../../../engine/sst-files.ts";
 import type { Draft } from "../../../proto/codec.ts";
 import type { RegionError } from "../../../proto/errorpb.ts";
@@ -160,13 +167,15 @@ async function ingestRaw(
   const range = clipRange(whole, [start, sst.endKeyExclusive ? end : noKey]);
   if (range === null) return null;
   const readRows = (from: Key | null) => {
-    const startKey = from === null ? range.start : encodeRegionKey(deps.regions.coding("raw"), from);
+    const startKey =
+      from === null ? range.start : encodeRegionKey(deps.regions.coding("raw"), from);
     return readRawFile(file, deps.apiVersion, regionRange({ startKey, endKey: range.end }));
   };
   const error = await restoreInPieces(signal, {
-    writeTables: async (from) => cf === "default" ? restoreRawTable(deps, readRows(from)) : null,
+    writeTables: async (from) => (cf === "default" ? restoreRawTable(deps, readRows(from)) : null),
     readRows,
-    writeRows: (rows) => writeByRegion(clock, { ...deps, mode: "raw" }, rows, async (context, inside) => {
+    writeRows: (rows) =>
+      writeByRegion(clock, { ...deps, mode: "raw" }, rows, async (context, inside) => {
         const response = await deps.raw.restore({ context, cf }, inside);
         return response.error === undefined ? response : new Refusal(response.error);
       }),

@@ -22,20 +22,20 @@ export async function* readRawFile(
   let chunk: RawEntry[] = [];
   let bytes = 0;
   try {
-  while ((await rows.next()) && Buffer.compare(rows.key, upper) < 0) {
-    const rowBytes = rows.key.length + rows.value.length;
-    if (!fitsInChunk(chunk.length, bytes, rowBytes)) {
-      yield chunk;
-      chunk = [];
-      bytes = 0;
+    while ((await rows.next()) && Buffer.compare(rows.key, upper) < 0) {
+      const rowBytes = rows.key.length + rows.value.length;
+      if (!fitsInChunk(chunk.length, bytes, rowBytes)) {
+        yield chunk;
+        chunk = [];
+        bytes = 0;
+      }
+      const key = keyOf(apiVersion, Buffer.from(rows.key));
+      chunk.push({ key, ...decodeRawValue(apiVersion, Buffer.from(rows.value)) });
+      bytes += rowBytes;
     }
-    const key = keyOf(apiVersion, Buffer.from(rows.key));
-    chunk.push({ key, ...decodeRawValue(apiVersion, Buffer.from(rows.value)) });
-    bytes += rowBytes;
-  }
   } finally {
- rows.close();
-}
+    rows.close();
+  }
   if (chunk.length > 0) yield chunk;
 }
 

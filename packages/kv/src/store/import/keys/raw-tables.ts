@@ -4,25 +4,32 @@ import { encodeRegionKey, type Key } from "../../../core/index.ts";
 import type { TableFiles } from "../../../engine/engine.ts";
 import { createWriteBatch } from "../../../engine/write-batch.ts";
 import type { Context } from "../../../proto/kvrpcpb.ts";
+import { Refusal } from "../../backup/own-requests.ts";
 import type { Rejected } from "../../commands.ts";
-import { keyAfter } from "../../transactional/snapshot-reader.ts";
 import type { Latches } from "../../latches.ts";
+import type { RawRequests } from "../../raw/raw-requests.ts";
 import type { RawEntry, RawRows } from "../../raw/raw-rows.ts";
+import { keyAfter } from "../../transactional/snapshot-reader.ts";
 import type { PairRestoreDeps } from "../restore-pair.ts";
 import { entryRowBytes } from "../table-ingest.ts";
 import { noTablesAfter, putsOf, tableRowBytesMin } from "../version-tables.ts";
-import type { RawRequests } from "../../raw/raw-requests.ts";
-import { Refusal } from "../../backup/own-requests.ts";
 
 export interface RawTablesDeps extends PairRestoreDeps {
-  readonly raw: { readonly rows: RawRows; readonly latches: Latches; readonly requests: RawRequests };
+  readonly raw: {
+    readonly rows: RawRows;
+    readonly latches: Latches;
+    readonly requests: RawRequests;
+  };
 }
 
 /**
  * Restores the first chunks into the default CF, and returns the key after them. Returns null if they must
  * be written as rows.
  */
-export async function restoreRawTable(deps: RawTablesDeps, chunks: AsyncIterable<readonly RawEntry[]>): Promise<Key | null> {
+export async function restoreRawTable(
+  deps: RawTablesDeps,
+  chunks: AsyncIterable<readonly RawEntry[]>,
+): Promise<Key | null> {
   const { raw, regions, scheduler, serveRegion, tableIngest } = deps;
   const { files } = tableIngest;
   // Among transactional keys, each raw key has to be checked.
@@ -35,11 +42,16 @@ export async function restoreRawTable(deps: RawTablesDeps, chunks: AsyncIterable
     const region = regions.held.byKey(encodeRegionKey(regions.coding("raw"), first));
     if (region === null || tables.length === 0) return null;
     const ingest = async (context: Context) =>
-      raw.requests.onKeys<Partial<Rejected> | Refusal>({ context, cf: "" }, [first, last], (reason) => new Refusal(reason), () => {
-        // The ingest removes its files, and can outlast the request.
-        const request = { context, mode: "raw", tables: tables.splice(0) } as const;
-        return raw.latches.holdRange(first, end, () => tableIngest.ingest(request));
-      });
+      raw.requests.onKeys<Partial<Rejected> | Refusal>(
+        { context, cf: "" },
+        [first, last],
+        (reason) => new Refusal(reason),
+        () => {
+          // The ingest removes its files, and can outlast the request.
+          const request = { context, mode: "raw", tables: tables.splice(0) } as const;
+          return raw.latches.holdRange(first, end, () => tableIngest.ingest(request));
+        },
+      );
     const { regionError } = await serveRegion<Partial<Rejected>>(region, ingest, "raw");
     return regionError === undefined ? end : null;
   } finally {
@@ -47,7 +59,11 @@ export async function restoreRawTable(deps: RawTablesDeps, chunks: AsyncIterable
   }
 }
 
-async function buildTable({ raw, scheduler }: RawTablesDeps, files: TableFiles, chunks: AsyncIterable<readonly RawEntry[]>) {
+async function buildTable(
+  { raw, scheduler }: RawTablesDeps,
+  files: TableFiles,
+  chunks: AsyncIterable<readonly RawEntry[]>,
+) {
   const batch = createWriteBatch();
   let first: Key | null = null;
   let last: Key | null = null;
@@ -64,5 +80,9 @@ async function buildTable({ raw, scheduler }: RawTablesDeps, files: TableFiles, 
   }
   if (first === null || last === null || batch.bytes < tableRowBytesMin) return null;
   const built = files.build("default", putsOf(batch.encoded()));
-  return { first, last, tables: await built.then((table) => (table ? [table] : []), noTablesAfter) };
+  return {
+    first,
+    last,
+    tables: await built.then((table) => (table ? [table] : []), noTablesAfter),
+  };
 }
