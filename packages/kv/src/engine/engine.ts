@@ -1,8 +1,6 @@
 // The interface of an ordered key-value storage engine on one disk. It is implemented by RocksDB
 // (rocksdb.ts) and in memory (memory.ts), and both must pass conformance.ts.
 
-import type { TableRewrite } from "@sampan/rocksdb";
-
 export type Family = "default" | "lock" | "write" | "raft";
 export const families = ["default", "lock", "write", "raft"] as const satisfies readonly Family[];
 
@@ -341,6 +339,19 @@ export type StagedFile = number;
 
 export interface StagedTable extends Table {
   readonly file: StagedFile;
+}
+
+/** `TableRewrite` in @sampan/rocksdb describes the fields. */
+export interface TableRewrite {
+  readonly lower: Uint8Array;
+  readonly end: Uint8Array;
+  readonly oldPrefix: Uint8Array;
+  readonly newPrefix: Uint8Array;
+  readonly version: Uint8Array;
+  readonly recordStart: Uint8Array;
+  readonly recordEnd: Uint8Array;
+  readonly rowBytesMax: number;
+  readonly keyBytesMax: number;
 }
 
 /** A failure here, such as `disk-full`, leaves no file and does not stop the engine. */

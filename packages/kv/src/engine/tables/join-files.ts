@@ -3,10 +3,13 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
-import type { Database } from "@sampan/rocksdb";
+import type { EngineBounds, Family } from "../engine.ts";
+import type { Database } from "../space-reclaimer.ts";
 
 export interface JoinDeps {
-  readonly database: Pick<Database, "approximateSize" | "compact" | "findSmallFiles">;
+  readonly database: Pick<Database, "approximateSize" | "compact"> & {
+    findSmallFiles(family: Family): Promise<readonly EngineBounds[]>;
+  };
   /** False while the disk is full, or after a failed write. */
   readonly mayCompact: () => boolean;
   /** Returns the number of ingestions since the engine was opened. */
@@ -47,7 +50,7 @@ export async function joinSmallFiles(env: Env, deps: JoinDeps, signal: AbortSign
 /** Returns false if it had to stop early. It pauses for half of the time. */
 async function joinAll({ clock }: Env, deps: JoinDeps, signal: AbortSignal): Promise<boolean> {
   const { database, mayCompact, pieceBytes } = deps;
-  for (const family of ["default", "write"]) {
+  for (const family of ["default", "write"] as const) {
     for (const run of await database.findSmallFiles(family)) {
       // Small files of an upper level can lie far apart, above much other data.
       if ((await database.approximateSize(family, run)) > pieceBytes) continue;
