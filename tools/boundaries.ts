@@ -278,6 +278,19 @@ export const areas: readonly Area[] = [
     why: "PD and the stores communicate only by RPC",
   },
   {
+    path: "packages/kv/src/store/backup/chunks",
+    values: [
+      "packages/kv/src/backup/chunks/codec.ts",
+      "packages/kv/src/backup/records.ts",
+      "packages/kv/src/store",
+      "packages/kv/src/core",
+      "packages/kv/src/engine",
+      "packages/env",
+    ],
+    types: ["packages/kv/src/proto", "packages/kv/src/rpc"],
+    why: "only this part of the store knows the format of Sampan's backups",
+  },
+  {
     path: "packages/kv/src/store/coprocessor",
     values: [
       "packages/kv/src/store",

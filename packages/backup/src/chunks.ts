@@ -61,6 +61,8 @@ export interface Series {
 
 export interface ChunkWriter {
   add(items: readonly Item[]): Promise<void>;
+  /** Writes whole chunks concurrently, after the items so far. */
+  addCompressed(chunks: readonly Uint8Array[]): Promise<void>;
   finish(): Promise<ChunkList>;
 }
 
@@ -77,7 +79,7 @@ export function createChunkWriter(
   let count = 0;
   let bytes = 0;
 
-  async function write(path: string, stored: Buffer): Promise<Chunk> {
+  async function write(path: string, stored: Uint8Array): Promise<Chunk> {
     await series.destination.write(path, stored);
     return { bytes: stored.length, digest: computeDigest(stored) };
   }
@@ -89,23 +91,39 @@ export function createChunkWriter(
     openPart = [];
   }
 
-  async function flush(): Promise<void> {
-    if (parts.length === partsMax) {
+  async function writeNext(compressed: Uint8Array): Promise<Chunk> {
+    const part = Math.ceil((number + 1 - listedChunksMax) / partChunksMax);
+    if (part > partsMax) {
       throw new IoError("invalid", `the store exceeds a backup's limit of ${number} chunks`);
     }
+    number += 1;
+    const stored = series.keys?.encrypt(number, compressed) ?? compressed;
+    return await write(chunkPath(series, number, part > 0 ? part : undefined), stored);
+  }
+
+  async function append(chunks: readonly Uint8Array[]): Promise<void> {
+    const writes = chunks.map(writeNext);
+    // No write may go on after a failure has released the lock.
+    await Promise.allSettled(writes);
+    for (const written of writes) {
+      (listed.length < listedChunksMax ? listed : openPart).push(await written);
+      if (openPart.length === partChunksMax) await closePart();
+    }
+  }
+
+  async function flush(): Promise<void> {
     const plain = Buffer.concat([...frames, encodeEnd(count)]);
     frames = [];
     count = 0;
     bytes = 0;
-    number += 1;
-    const compressed = await promisify(gzip)(plain, { level: 3, chunkSize: zlibChunkBytes });
-    const stored = series.keys?.encrypt(number, compressed) ?? compressed;
-    if (number <= listedChunksMax) listed.push(await write(chunkPath(series, number), stored));
-    else openPart.push(await write(chunkPath(series, number, parts.length + 1), stored));
-    if (openPart.length === partChunksMax) await closePart();
+    await append([await promisify(gzip)(plain, { level: 3, chunkSize: zlibChunkBytes })]);
   }
 
   return {
+    async addCompressed(chunks) {
+      if (frames.length > 0) await flush();
+      await append(chunks);
+    },
     async add(items) {
       for (let start = 0, end = 0; start < items.length; start = end) {
         do bytes += encodedBytes(items[end++] as Item);
@@ -159,9 +177,8 @@ async function readIndex(series: Series, path: string, part: Part): Promise<Chun
 
 /** Throws `corrupt` if the chunk is missing or damaged. */
 export async function* readChunk(series: Series, chunk: LocatedChunk): AsyncGenerator<Item[]> {
-  const stored = await readStored(series, chunk);
+  const compressed = await readCompressed(series, chunk);
   try {
-    const compressed = series.keys?.decrypt(chunk.number, stored) ?? stored;
     const plain = await promisify(gunzip)(compressed, {
       maxOutputLength: chunkBytesMax,
       chunkSize: zlibChunkBytes,
@@ -172,6 +189,16 @@ export async function* readChunk(series: Series, chunk: LocatedChunk): AsyncGene
       }
       yield batch;
     }
+  } catch (error) {
+    throw damaged(series, chunk.path, `cannot be decoded (${errorMessage(error)})`);
+  }
+}
+
+/** Returns the checked and decrypted chunk. */
+export async function readCompressed(series: Series, chunk: LocatedChunk): Promise<Buffer> {
+  const stored = await readStored(series, chunk);
+  try {
+    return series.keys?.decrypt(chunk.number, stored) ?? stored;
   } catch (error) {
     throw damaged(series, chunk.path, `cannot be decoded (${errorMessage(error)})`);
   }

@@ -163,8 +163,14 @@ async function write(
   const recordWriter = createChunkWriter(recordSeries, chunkBytes, grouping);
   let files = 0;
   meter.report("records");
-  for await (const batch of session.items()) {
+  for await (const batch of session.packedItems?.() ?? session.items()) {
     signal.throwIfAborted();
+    if ("chunks" in batch) {
+      await recordWriter.addCompressed(batch.chunks.map(({ compressed }) => compressed));
+      for (const { records } of batch.chunks) counts.records += records;
+      meter.report("records");
+      continue;
+    }
     await recordWriter.add(batch.filter(({ type }) => type !== "blob"));
     await blobWriter.add(batch.filter(({ type }) => type === "blob"));
     for (const item of batch) {

@@ -16,5 +16,5 @@ export type { BackupInfo } from "./manifest.ts";
 export { describeMissingKey } from "./master-keys.ts";
 export type { Progress } from "./progress.ts";
 export { type DeleteResult, deleteBackup } from "./prune.ts";
-export { type BackupReader, type OpenOptions, openBackup } from "./reader.ts";
+export { type BackupReader, type OpenOptions, openBackup, type StoredChunk } from "./reader.ts";
 export { type VerifyOptions, type VerifyResult, verifyBackup } from "./verify.ts";

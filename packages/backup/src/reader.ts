@@ -3,17 +3,23 @@
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { blobsIn, readStoredBlob } from "./blobs.ts";
 import { findBackup, requireBackups } from "./catalog.ts";
-import { readSeries } from "./chunks.ts";
+import { locateChunks, readChunk, readCompressed, readSeries, type Series } from "./chunks.ts";
 import type { Destination } from "./destinations/destination.ts";
 import { blobPath } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
 import { type BackupInfo, describe } from "./manifest.ts";
-import type { BackupSession, BlobItem } from "./source.ts";
+import type { BackupSession, BlobItem, Item } from "./source.ts";
 
 export interface OpenOptions {
   /** By default the newest backup that has a manifest. */
   readonly id?: string | null | undefined;
   readonly passphrase?: string | null | undefined;
+}
+
+/** Each call reads the chunk from the destination. */
+export interface StoredChunk {
+  compressed(): Promise<Buffer>;
+  items(): AsyncIterable<readonly Item[]>;
 }
 
 /**
@@ -22,6 +28,8 @@ export interface OpenOptions {
  */
 export interface BackupReader extends BackupSession {
   readonly backup: BackupInfo;
+  /** Lists the chunks of records and files. A reader that changes `items` must not have it. */
+  readonly chunks?: (() => AsyncIterable<StoredChunk>) | undefined;
   /** Yields only the blobs, without reading the records. */
   blobs(): AsyncIterable<BlobItem>;
   /** Returns true if the blob is stored with the right size. It does not read the content. */
@@ -47,13 +55,22 @@ export async function openBackup(
     const keys = passphrase === null ? null : await unlock(passphrase);
     const blobItems = () =>
       readSeries({ destination, id, kind: "blobs", keys: null }, manifest.blobChunks);
+    const records: Series = { destination, id, kind: "records", keys };
     const missing = new Set(manifest.missingBlobs);
     return {
       origin: manifest.origin,
       backup: describe(manifest),
       async *items() {
-        yield* readSeries({ destination, id, kind: "records", keys }, manifest.recordChunks);
+        yield* readSeries(records, manifest.recordChunks);
         yield* blobItems();
+      },
+      async *chunks() {
+        for await (const chunk of locateChunks(records, manifest.recordChunks)) {
+          yield {
+            compressed: () => readCompressed(records, chunk),
+            items: () => readChunk(records, chunk),
+          };
+        }
       },
       blobs: () => blobsIn(blobItems()),
       hasBlob: async ({ digest, bytes }) =>

@@ -10,6 +10,8 @@ export interface BackupSession {
   readonly origin: Origin;
   /** Yields everything as of the session's point in time, in bounded batches. May be called once. */
   items(): AsyncIterable<readonly Item[]>;
+  /** Like `items`, but records may come as finished chunks. A backup calls it instead if it exists. */
+  packedItems?(): AsyncIterable<readonly Item[] | PackedBatch>;
   /**
    * Reads a blob that `items` listed, which stays available until `close`. Calls may overlap.
    * Throws `IoError` with the code `not-found` if the source has lost it. With `verify`, the source
@@ -57,6 +59,17 @@ export interface Origin {
   readonly timestamp: string;
   /** The same time in milliseconds since the epoch. */
   readonly timeMs: number;
+}
+
+/** Consecutive chunks, which are written concurrently. */
+export interface PackedBatch {
+  readonly chunks: readonly PackedRecords[];
+}
+
+/** A chunk of records in the stored format, before encryption. */
+export interface PackedRecords {
+  readonly records: number;
+  readonly compressed: Uint8Array;
 }
 
 export type Item = RecordItem | FileItem | BlobItem;

@@ -96,6 +96,7 @@ export async function openPoint(
   let sorting: Promise<void> | undefined;
   return {
     ...reader,
+    chunks: undefined,
     timestamp: to,
     description,
     async *items() {

@@ -20,6 +20,7 @@ import { confirm } from "../admin/client/results.ts";
 import { binarySize } from "../admin/client/sizes.ts";
 import { describeRanges, formatTimestamp, type WantedTime } from "../backup/log-times.ts";
 import { backupJson, timeOf } from "../backup/stored.ts";
+import { createTimeLeft } from "../backup/time-left.ts";
 import {
   createBackupEnv,
   describeProgress,
@@ -60,14 +61,17 @@ export async function backUp(
     { access, interrupted },
     ({ env, destination, line, signal }) =>
       withCluster(env, terminal, options, (cluster) => {
+        const timeLeft = createTimeLeft(env.clock);
         const source = createClusterSource(env, cluster, {
           version: readVersion(),
           mode,
           callPd: (request) => callPd(terminal, options, request),
           onWarning: (text) => omissions.push(text),
-          onProgress(read) {
+          onProgress(read, total) {
             keys = read;
-            line.show(`read ${plural(keys.transactional + keys.raw, "key")}`);
+            const done = keys.transactional + keys.raw;
+            const count = done < total ? `${done} of about ${total} keys` : plural(done, "key");
+            line.show(`read ${count}${timeLeft({ phase: "reading", done, total })}`);
           },
         });
         return createBackup(
@@ -120,7 +124,9 @@ export async function restore(
     async (work) => {
       const { env, destination, line, signal } = work;
       const admin = createPdAdmin(terminal, options, line.warn);
-      const onProgress = (progress: RestoreProgress) => line.show(describeRestore(progress));
+      const timeLeft = createTimeLeft(env.clock);
+      const onProgress = (progress: RestoreProgress) =>
+        line.show(`${describeRestore(progress)}${timeLeft(progress)}`);
       const write = async (reader: BackupReader, cluster: ClusterAccess) => ({
         backup: reader.backup,
         result: await restoreCluster(
@@ -240,6 +246,7 @@ function describeKeys(keys: { readonly transactional: number; readonly raw: numb
 }
 
 function describeRestore({ phase, done, total }: RestoreProgress): string {
+  if (phase === "scattering") return `scattering ${plural(total, "region")}`;
   if (phase === "splitting") return `split ${done} of ${plural(total, "region")}`;
   return `${phase === "checking" ? "checked" : "restored"} ${done} of ${plural(total, "key")}`;
 }

@@ -6,17 +6,19 @@ import { readApiVersion } from "../client/cluster-status.ts";
 import { KeySpace } from "../client/key-space.ts";
 import { RawRequests } from "../client/raw/raw-requests.ts";
 import { Backoffer } from "../client/routing/backoffer.ts";
+import type { KeyScope } from "../client/routing/by-region.ts";
 import { Cluster } from "../client/routing/cluster.ts";
 import { KeyCommands } from "../client/routing/key-commands.ts";
 import { Placement } from "../client/routing/placement.ts";
-import type { Transport } from "../client/transport.ts";
+import { statusOf, type Transport, unimplemented } from "../client/transport.ts";
 import { BackgroundTasks } from "../client/txn/background-tasks.ts";
 import type { CommitDeps } from "../client/txn/commit-plan.ts";
 import { LockResolver } from "../client/txn/lock-resolver.ts";
 import { Timestamps } from "../client/txn/timestamps.ts";
 import { restoreSource } from "../core/index.ts";
+import type { Store } from "../proto/metapb.ts";
 import { askTime } from "../timestamps/ask-time.ts";
-import type { KeyspaceRecord } from "./records.ts";
+import type { KeyspaceRecord, Row } from "./records.ts";
 
 /** Long enough for an election or a store's restart, since starting over is expensive. */
 const retryTimeoutMs = 60_000;
@@ -85,6 +87,29 @@ export async function openClusterAccess(
     placement.close();
     throw error;
   }
+}
+
+export function scopeOf({ raw, txn }: ClusterAccess, kind: Row["kind"] | "raw"): KeyScope {
+  return kind === "transactional" ? txn.commands.scope : raw.scope;
+}
+
+export async function listStores(env: Env, access: ClusterAccess): Promise<readonly Store[]> {
+  const { stores } = await access.placement.ask(
+    new Backoffer(env, { forMs: access.retryTimeoutMs }),
+    ({ pd, header }, signal) =>
+      pd.GetAllStores({ header, excludeTombstoneStores: true }, { signal }),
+  );
+  return stores;
+}
+
+/** Turns the failure of a method that the store lacks into a response, which the client does not retry. */
+export function unlessUnimplemented<Response>(
+  call: Promise<Response>,
+): Promise<Response | { readonly regionError: null; readonly isUnsupported: true }> {
+  return call.catch((error: unknown) => {
+    if (statusOf(error) !== unimplemented) throw error;
+    return { regionError: null, isUnsupported: true } as const;
+  });
 }
 
 async function listKeyspaces(env: Env, placement: Placement): Promise<KeyspaceRecord[]> {

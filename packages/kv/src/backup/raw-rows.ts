@@ -17,9 +17,10 @@ export async function* readRawRows(
   access: ClusterAccess,
   family: RawFamily,
   signal: AbortSignal,
+  start: Uint8Array = access.raw.scope.space.all.start,
 ): AsyncGenerator<Row[]> {
   const hasTtl = await supportsTtl(access, signal);
-  for (let range: WireRange = access.raw.scope.space.all; ; ) {
+  for (let range: WireRange = { start, end: access.raw.scope.space.all.end }; ; ) {
     const pairs = await readPage(access, { family, range, wanted: pageRowsMax }, signal);
     const last = pairs.at(-1);
     if (last === undefined) return;
@@ -29,8 +30,8 @@ export async function* readRawRows(
       yield rows;
       continue;
     }
-    for (let start = 0; start < rows.length; start += keyRequestsMax) {
-      yield await withExpiry(access, rows.slice(start, start + keyRequestsMax), signal);
+    for (let at = 0; at < rows.length; at += keyRequestsMax) {
+      yield await withExpiry(access, rows.slice(at, at + keyRequestsMax), signal);
     }
   }
 }

@@ -22,13 +22,15 @@ export interface Row {
   readonly expiresAtS: bigint;
 }
 
-export function modeOfRow({ kind }: Row): KeyMode {
+export function modeOfRow({ kind }: Pick<Row, "kind">): KeyMode {
   return kind === "transactional" ? kind : "raw";
 }
 
 /** The first byte of a record's key is an index into this list. */
-const kinds = ["transactional", ...rawFamilies] as const;
-const expiryBytes = 8;
+export const kinds = ["transactional", ...rawFamilies] as const;
+export const expiryBytes = 8;
+/** An API V2 key starts with a mode byte and three bytes of keyspace ID. */
+export const keyspacePrefixBytes = 4;
 
 export function recordKey(kind: Row["kind"], key: Uint8Array): Uint8Array {
   return Buffer.concat([Buffer.of(kinds.indexOf(kind)), key]);
@@ -120,9 +122,8 @@ export function haveTexts(list: unknown, fields: readonly string[]): boolean {
   );
 }
 
-/** An API V2 key starts with a mode byte and three bytes of keyspace ID. */
 export function keyspaceIdOf(key: Uint8Array): number {
-  if (key.length < 4) throw malformed("key");
+  if (key.length < keyspacePrefixBytes) throw malformed("key");
   return Buffer.from(key.buffer, key.byteOffset, 4).readUIntBE(1, 3);
 }
 

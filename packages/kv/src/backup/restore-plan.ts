@@ -4,6 +4,10 @@
 import type { BackupReader } from "@sampan/backup";
 import { IoError } from "@sampan/env";
 import type { KeyMode } from "../core/index.ts";
+import type { ChunkSummary } from "../proto/chunkpb.ts";
+import { kindOfTag } from "./chunks/codec.ts";
+import { type Content, readPieces } from "./chunks/pieces.ts";
+import { readAhead, type Sequence } from "./chunks/read-ahead.ts";
 import {
   type ClusterRecord,
   decodeCluster,
@@ -16,12 +20,20 @@ const regionBytesDefault = 64 * 2 ** 20;
 const regionKeysMax = 640_000;
 /** At this number, every second key is dropped. The stores split the larger regions as they fill. */
 const splitKeysMax = 8_192;
+/** Each sequence is one piece, so their number limits the memory. */
+const readLimits = { sequencesMax: 8, batchMax: 1, bytesMax: 1, bytesOf: () => 0 };
+
+/** The numbers of keys in a piece of the backup. */
+interface PlannedPiece extends Record<KeyMode, number> {
+  startsRegion: boolean;
+}
 
 export interface RestorePlan extends ClusterRecord {
   readonly keys: Readonly<Record<KeyMode, number>>;
   /** The keys that are not restored, because an API V1 cluster takes only one kind. */
   readonly omitted?: { readonly mode: KeyMode; readonly keys: number };
   readonly hasTtl: boolean;
+  readonly pieces: readonly Readonly<PlannedPiece>[];
   readonly splitKeys: Readonly<Record<KeyMode, readonly Uint8Array[]>>;
 }
 
@@ -48,27 +60,47 @@ export async function planRestore(
   const splitKeys: Record<KeyMode, Uint8Array[]> = { transactional: [], raw: [] };
   let scale = 1;
   let region = { bytes: 0, keys: 0 };
-  for await (const items of reader.items()) {
-    signal.throwIfAborted();
-    for (const item of items) {
+  const pieces: PlannedPiece[] = [];
+
+  /** Adds records that stay in one region: a single one, or a chunk. */
+  function add(
+    piece: PlannedPiece,
+    mode: KeyMode,
+    run: Omit<ChunkSummary, "lastKey" | "tag">,
+  ): void {
+    keys[mode] += run.records;
+    piece[mode] += run.records;
+    hasTtl ||= run.hasTtl;
+    if (region.bytes >= regionBytes * scale || region.keys >= regionKeysMax * scale) {
+      // The copy does not pin the chunk.
+      splitKeys[mode].push(Buffer.from(run.firstKey));
+      piece.startsRegion = true;
+      region = { bytes: 0, keys: 0 };
+      if (splitKeys[mode].length === splitKeysMax) {
+        splitKeys[mode] = splitKeys[mode].filter((_, index) => index % 2 === 1);
+        scale *= 2;
+      }
+    }
+    region.bytes += run.bytes;
+    region.keys += run.records;
+  }
+
+  for await (const content of readContents(reader, signal)) {
+    const piece = { transactional: 0, raw: 0, startsRegion: false };
+    pieces.push(piece);
+    if ("summary" in content)
+      add(piece, modeOfRow({ kind: kindOfTag(content.summary.tag) }), content.summary);
+    for (const item of "items" in content ? content.items : []) {
       if (item.type === "file") cluster = decodeCluster(item);
       if (item.type !== "record") continue;
       const row = decodeRow(item);
-      const { key, value, expiresAtS } = row;
-      const mode = modeOfRow(row);
-      keys[mode] += 1;
-      hasTtl ||= expiresAtS !== 0n;
-      if (region.bytes >= regionBytes * scale || region.keys >= regionKeysMax * scale) {
-        // The copy does not pin the chunk.
-        splitKeys[mode].push(Buffer.from(key));
-        region = { bytes: 0, keys: 0 };
-        if (splitKeys[mode].length === splitKeysMax) {
-          splitKeys[mode] = splitKeys[mode].filter((_, index) => index % 2 === 1);
-          scale *= 2;
-        }
-      }
-      region.bytes += key.length + value.length;
-      region.keys += 1;
+      const bytes = row.key.length + row.value.length;
+      add(piece, modeOfRow(row), {
+        firstKey: row.key,
+        records: 1,
+        bytes,
+        hasTtl: row.expiresAtS !== 0n,
+      });
     }
     options.onRead(keys.transactional + keys.raw);
   }
@@ -76,7 +108,14 @@ export async function planRestore(
     const message = `backup ${reader.backup.id} does not describe its cluster; use another backup`;
     throw new IoError("corrupt", message);
   }
-  return { ...cluster, keys, hasTtl, splitKeys };
+  return { ...cluster, keys, hasTtl, pieces, splitKeys };
+}
+
+async function* readContents(reader: BackupReader, signal: AbortSignal): AsyncGenerator<Content> {
+  async function* loads(): AsyncGenerator<Sequence<Content>> {
+    for await (const load of readPieces(reader)) yield (emit) => load().then(emit);
+  }
+  for await (const contents of readAhead(loads(), readLimits, signal)) yield* contents;
 }
 
 /** Narrows the plan to the wanted kind of keys, or else to the main kind of a backup that has two. */

@@ -7,7 +7,7 @@ import { statusOf, unimplemented } from "../client/transport.ts";
 import { wholeCluster } from "../client/txn-store/safe-point.ts";
 import { barrierIdOf, type RestoreMark, restoreSource } from "../core/index.ts";
 import { Tikv } from "../proto/tikvpb.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
+import { type ClusterAccess, listStores } from "./cluster-access.ts";
 import { findRawFamilies, supportsTtl } from "./raw-rows.ts";
 import type { RestorePlan } from "./restore-plan.ts";
 import { hasTransactionalRows } from "./transactional-rows.ts";
@@ -114,19 +114,15 @@ export async function claimCluster(
  */
 export async function notifyStores(
   env: Env,
-  { placement, retryTimeoutMs, transport }: ClusterAccess,
+  access: ClusterAccess,
   outer: AbortSignal,
 ): Promise<void> {
-  const { stores } = await placement.ask(
-    new Backoffer(env, { forMs: retryTimeoutMs }),
-    ({ pd, header }, signal) =>
-      pd.GetAllStores({ header, excludeTombstoneStores: true }, { signal }),
-  );
+  const stores = await listStores(env, access);
   const request = { context: { requestSource: restoreSource } };
   const timeout = new AbortController();
   const timer = env.clock.timer(notifyMsMax, () => timeout.abort());
   const notified = stores.map(async ({ address }) => {
-    const connection = transport.connect(address);
+    const connection = access.transport.connect(address);
     try {
       await withAnySignal([outer, timeout.signal], (signal) =>
         connection.client(Tikv).GetHealthFeedback(request, { signal }),

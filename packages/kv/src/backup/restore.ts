@@ -1,23 +1,17 @@
-// Restores a backup into an empty cluster with ordinary writes, so the target may have any size.
+// Restores a backup into an empty cluster, which may have any size.
 // Writing a record twice is harmless, which lets a restore resume from its last saved position.
 
 import type { BackupReader } from "@sampan/backup";
 import type { Env } from "@sampan/env";
 import { readKeyKinds } from "../client/key-kinds.ts";
-import { RegionClient } from "../client/region-client.ts";
 import type { KeyMode, Timestamp } from "../core/index.ts";
-import type { ClusterAccess } from "./cluster-access.ts";
+import { type MapKey, PieceWriter } from "./chunks/piece-writer.ts";
+import { type PieceWork, writePieces } from "./chunks/write-pieces.ts";
+import { type ClusterAccess, listStores } from "./cluster-access.ts";
 import { type CallPd, writePdSettings } from "./pd-settings.ts";
-import { writeRawRows } from "./raw-rows.ts";
-import {
-  decodeRow,
-  type KeyspaceRecord,
-  keyspaceIdOf,
-  modeOfRow,
-  type Row,
-  withKeyspaceId,
-} from "./records.ts";
+import { type KeyspaceRecord, keyspaceIdOf, withKeyspaceId } from "./records.ts";
 import { checkOrigin, planRestore, type RestorePlan, selectKind } from "./restore-plan.ts";
+import { prepareRegions } from "./restore-regions.ts";
 import {
   checkCompatible,
   checkEmpty,
@@ -28,14 +22,6 @@ import {
   refuse,
   saveProgress,
 } from "./restore-target.ts";
-import { writeTransactionalRows } from "./transactional-rows.ts";
-
-/** Limits of one write. A larger record is written alone. */
-const batchRowsMax = 512;
-const batchBytesMax = 512 * 1024;
-/** The batches that are written concurrently. The position is saved after each such round. */
-const roundBatchesMax = 8;
-const splitKeysPerCall = 16;
 
 /** The operations that PD offers only over HTTP. */
 export interface PdAdmin {
@@ -47,7 +33,7 @@ export interface PdAdmin {
 }
 
 export interface RestoreProgress {
-  readonly phase: "checking" | "splitting" | "writing";
+  readonly phase: "checking" | "splitting" | "scattering" | "writing";
   readonly done: number;
   readonly total: number;
 }
@@ -77,9 +63,6 @@ interface RestoreDeps {
   readonly access: ClusterAccess;
   readonly admin: PdAdmin;
 }
-
-/** Maps a key of the backup to its key in the target. */
-type MapKey = (key: Uint8Array) => Uint8Array;
 
 /** Throws `IoError`, or the signal's reason. Nothing is written until all checks have passed. */
 export async function restoreCluster(
@@ -128,22 +111,28 @@ export async function restoreCluster(
   else if (plan.pd)
     warn("the backup's placement rules, labels and resource groups were not restored");
   const resumedKeys = resumeAt ?? 0;
-  if (resumedKeys === 0) await splitRegions(env, access, { plan, mapKey, onProgress }, signal);
-
-  let done = resumedKeys;
-  let expiredKeys = 0;
-  for await (const round of readRounds(reader, plan, { skipped: resumedKeys, mapKey })) {
-    signal.throwIfAborted();
-    const writes = round.map((batch) => writeBatch(env, access, batch, signal));
-    await Promise.allSettled(writes);
-    for (const write of writes) expiredKeys += await write;
-    for (const { length } of round) done += length;
-    await saveProgress(env, access, { backupId, records: done });
-    onProgress?.({ phase: "writing", done, total: plan.keys.transactional + plan.keys.raw });
+  const { length: stores } = await listStores(env, access);
+  for (const kind of resumedKeys === 0 ? (["transactional", "raw"] as const) : []) {
+    const keys = plan.splitKeys[kind].map(mapKey).sort(Buffer.compare);
+    const report = (phase: RestoreProgress["phase"], done: number) =>
+      onProgress?.({ phase, done, total: keys.length + 1 });
+    await prepareRegions(env, access, { mode: kind, keys, stores, onProgress: report }, signal);
   }
+
+  const writer = new PieceWriter(env, access, { mapKey, omitted: omitted?.mode, signal });
+  const total = plan.keys.transactional + plan.keys.raw;
+  const work: PieceWork = {
+    plan,
+    stores,
+    resumedKeys,
+    write: (content) => writer.write(content),
+    save: (records) => saveProgress(env, access, { backupId, records }),
+    onWritten: (done) => onProgress?.({ phase: "writing", done, total }),
+  };
+  await writePieces(reader, work, signal);
   await deleteMarks(env, access, { backupId, records: Number.POSITIVE_INFINITY });
   const keyspaces = plan.keyspaces.map(({ name }) => name);
-  return { keys: plan.keys, expiredKeys, resumedKeys, keyspaces, warnings };
+  return { keys: plan.keys, expiredKeys: writer.expiredKeys, resumedKeys, keyspaces, warnings };
 }
 
 /** The target assigns its own IDs, so keyspaces are matched by name. */
@@ -169,72 +158,4 @@ async function restoreKeyspaces(
     if (!taken.has(id)) return key;
     throw refuse(`the backup has keys of keyspace ID ${id}, which another keyspace has here`);
   };
-}
-
-async function splitRegions(
-  env: Env,
-  { txn, raw, retryTimeoutMs }: ClusterAccess,
-  work: {
-    readonly plan: RestorePlan;
-    readonly mapKey: MapKey;
-    readonly onProgress: RestoreOptions["onProgress"];
-  },
-  signal: AbortSignal,
-): Promise<void> {
-  for (const mode of ["transactional", "raw"] as const) {
-    const keys = work.plan.splitKeys[mode].map(work.mapKey).sort(Buffer.compare);
-    const scope = mode === "raw" ? raw.scope : txn.commands.scope;
-    const regions = new RegionClient(env, scope, { face: mode, retryTimeoutMs });
-    for (let done = 0; done < keys.length; done += splitKeysPerCall) {
-      signal.throwIfAborted();
-      work.onProgress?.({ phase: "splitting", done, total: keys.length });
-      await regions.split(keys.slice(done, done + splitKeysPerCall));
-    }
-  }
-}
-
-/** Yields the records after the first `skipped`, in batches whose rows are of one kind. */
-async function* readRounds(
-  reader: BackupReader,
-  { omitted }: RestorePlan,
-  { skipped, mapKey }: { readonly skipped: number; readonly mapKey: MapKey },
-): AsyncGenerator<Row[][]> {
-  let round: Row[][] = [];
-  let batchBytes = 0;
-  let position = 0;
-  for await (const items of reader.items()) {
-    for (const item of items) {
-      if (item.type !== "record") continue;
-      const row = decodeRow(item);
-      if (modeOfRow(row) === omitted?.mode || ++position <= skipped) continue;
-      const bytes = row.key.length + row.value.length;
-      let batch = round.at(-1) ?? [];
-      const fits = batch.length < batchRowsMax && batchBytes + bytes <= batchBytesMax;
-      if (batch[0]?.kind !== row.kind || !fits) {
-        if (round.length === roundBatchesMax) {
-          yield round;
-          round = [];
-        }
-        batch = [];
-        batchBytes = 0;
-        round.push(batch);
-      }
-      batch.push({ ...row, key: mapKey(row.key) });
-      batchBytes += bytes;
-    }
-  }
-  if (round.length > 0) yield round;
-}
-
-/** Returns the number of expired keys that it skipped. */
-async function writeBatch(
-  env: Env,
-  access: ClusterAccess,
-  rows: readonly Row[],
-  signal: AbortSignal,
-): Promise<number> {
-  const kind = rows[0]?.kind ?? "transactional";
-  if (kind !== "transactional") return await writeRawRows(access, { family: kind, rows }, signal);
-  await writeTransactionalRows(env, access, rows, signal);
-  return 0;
 }

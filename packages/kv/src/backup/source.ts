@@ -1,18 +1,27 @@
 // A running cluster as the source of a backup. Transactional keys are read at one timestamp, as any
 // transaction reads them, so locks are resolved. Raw keys have no versions to read at a timestamp.
 
-import type { BackupSession, BackupSource, Item } from "@sampan/backup/source";
+import type { BackupSession, BackupSource, Item, PackedBatch } from "@sampan/backup/source";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { type KeyKinds, readKeyKinds } from "../client/key-kinds.ts";
 import { readRestoreMarks } from "../client/restore-marks.ts";
 import { TransactionError } from "../client/txn/transaction-error.ts";
 import { readSafePoint } from "../client/txn-store/safe-point.ts";
 import { keepServiceSafePoint } from "../client/txn-store/service-safe-point.ts";
-import { type KeyMode, physicalMs } from "../core/index.ts";
+import { type KeyMode, physicalMs, type Timestamp } from "../core/index.ts";
+import { ExportUnsupported, exportChunks } from "./chunks/export-chunks.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import { type CallPd, readPdSettings } from "./pd-settings.ts";
 import { findRawFamilies, readRawRows, withoutTransactions } from "./raw-rows.ts";
-import { encodeCluster, encodeRow, type RawFamily, rawFamilies, recordFormat } from "./records.ts";
+import {
+  encodeCluster,
+  encodeRow,
+  modeOfRow,
+  type RawFamily,
+  type Row,
+  rawFamilies,
+  recordFormat,
+} from "./records.ts";
 import { readTransactionalRows } from "./transactional-rows.ts";
 
 export interface SourceOptions {
@@ -24,8 +33,10 @@ export interface SourceOptions {
   readonly callPd?: CallPd;
   /** Called for each kind of data that the backup leaves out. */
   readonly onWarning?: (text: string) => void;
-  /** Called with the number of keys of each kind that have been read. */
-  readonly onProgress?: (keys: Readonly<Record<KeyMode, number>>) => void;
+  /** Called with the number of keys of each kind that have been read, and PD's estimate of all or 0. */
+  readonly onProgress?: (keys: Readonly<Record<KeyMode, number>>, estimate: number) => void;
+  /** A smaller size than the default for the chunks that stores pack. */
+  readonly chunkBytes?: number;
 }
 
 export function createClusterSource(
@@ -61,15 +72,27 @@ async function openSession(
   }
   const hold = await keepServiceSafePoint(env, access, timestamp);
 
-  async function* items(): AsyncGenerator<readonly Item[]> {
+  async function* batches<Batch extends readonly Item[] | PackedBatch>(
+    read: (
+      env: Env,
+      access: ClusterAccess,
+      scan: Scan,
+      signal: AbortSignal,
+    ) => AsyncIterable<Batch>,
+  ): AsyncGenerator<Batch | readonly Item[]> {
     const keys = { transactional: 0, raw: 0 };
+    const estimate = callPd && options.onProgress ? await estimateKeys(callPd) : 0;
+    async function* counted(kind: Row["kind"]): AsyncGenerator<Batch> {
+      const scan = { kind, isMixed, readTs: timestamp, chunkBytes: options.chunkBytes };
+      for await (const batch of read(env, access, scan, signal)) {
+        keys[modeOfRow(scan)] += recordsIn(batch);
+        options.onProgress?.(keys, estimate);
+        yield batch;
+      }
+    }
     if (kinds.transactional) {
       try {
-        for await (const rows of readTransactionalRows(env, access, timestamp, signal)) {
-          keys.transactional += rows.length;
-          options.onProgress?.(keys);
-          yield rows.map(encodeRow);
-        }
+        yield* counted("transactional");
       } catch (error) {
         if (error instanceof TransactionError)
           throw refuse(`${error.message}; run the backup again`);
@@ -82,14 +105,7 @@ async function openSession(
       }
     }
     await hold.remove();
-    for (const family of kinds.raw) {
-      for await (const page of readRawRows(access, family, signal)) {
-        const rows = isMixed ? await withoutTransactions(access, page, signal) : page;
-        keys.raw += rows.length;
-        options.onProgress?.(keys);
-        yield rows.map(encodeRow);
-      }
-    }
+    for (const family of kinds.raw) yield* counted(family);
     // Keyspaces are listed last, so that the list includes those of all keys that were read.
     const keyspaces = await access.keyspaces();
     yield [
@@ -106,10 +122,68 @@ async function openSession(
       timestamp: `${timestamp}`,
       timeMs: physicalMs(timestamp),
     },
-    items,
+    items: () => batches(readRecords),
+    // Only the reader of rows tells the two kinds of a mixed cluster apart.
+    ...(!isMixed && { packedItems: () => batches(readChunks) }),
     readBlob: () => Promise.reject(new IoError("not-found", "a KV cluster has no blobs")),
     close: () => hold.remove(),
   };
+}
+
+interface Scan {
+  readonly kind: Row["kind"];
+  readonly isMixed: boolean;
+  readonly readTs: Timestamp;
+  readonly chunkBytes: number | undefined;
+  readonly start?: Uint8Array;
+}
+
+/** Goes on with ordinary scans from the first store that cannot pack chunks. */
+async function* readChunks(
+  env: Env,
+  access: ClusterAccess,
+  scan: Scan,
+  signal: AbortSignal,
+): AsyncGenerator<PackedBatch | Item[]> {
+  try {
+    for await (const chunks of exportChunks(env, access, scan, signal)) yield { chunks };
+  } catch (error) {
+    if (!(error instanceof ExportUnsupported)) throw error;
+    yield* readRecords(env, access, { ...scan, start: error.key }, signal);
+  }
+}
+
+async function* readRecords(
+  env: Env,
+  access: ClusterAccess,
+  scan: Scan,
+  signal: AbortSignal,
+): AsyncGenerator<Item[]> {
+  if (scan.kind === "transactional") {
+    for await (const rows of readTransactionalRows(env, access, scan, signal))
+      yield rows.map(encodeRow);
+    return;
+  }
+  for await (const rows of readRawRows(access, scan.kind, signal, scan.start)) {
+    yield (scan.isMixed ? await withoutTransactions(access, rows, signal) : rows).map(encodeRow);
+  }
+}
+
+function recordsIn(batch: readonly Item[] | PackedBatch): number {
+  return "chunks" in batch
+    ? batch.chunks.reduce((sum, { records }) => sum + records, 0)
+    : batch.length;
+}
+
+/** Returns 0 if PD does not tell, since the number serves only to show progress. */
+async function estimateKeys(callPd: CallPd): Promise<number> {
+  try {
+    const { text } = await callPd({ method: "GET", path: "stats/region" });
+    const { count, storage_keys: keys, unmeasured_count: unmeasured = 0 } = JSON.parse(text);
+    return count > unmeasured ? Math.round((keys * count) / (count - unmeasured)) || 0 : 0;
+  } catch {
+    return 0;
+  }
 }
 
 export async function checkNotRestoring(env: Env, access: ClusterAccess): Promise<void> {

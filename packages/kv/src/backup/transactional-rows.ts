@@ -19,12 +19,12 @@ const retriedCodes = new Set(["conflict", "locked", "undetermined"]);
 export async function* readTransactionalRows(
   env: Env,
   { txn, retryTimeoutMs }: ClusterAccess,
-  readTs: Timestamp,
+  { readTs, start }: { readonly readTs: Timestamp; readonly start?: Uint8Array | undefined },
   signal: AbortSignal,
 ): AsyncGenerator<Row[]> {
   const { cluster, space } = txn.commands.scope;
   const reader = new SnapshotReader(env, txn, readTs);
-  for (let range: WireRange = space.all; ; ) {
+  for (let range: WireRange = { start: start ?? space.all.start, end: space.all.end }; ; ) {
     const limit = cluster.scans.limit(pageRowsMax, false);
     const scan = { range, limit, reverse: false, keysOnly: false };
     const entries = await reader.scan(scan, { forMs: retryTimeoutMs, signal });

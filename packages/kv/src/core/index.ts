@@ -111,7 +111,7 @@ export {
   newLock,
 } from "./lock-record.ts";
 export { lostStoreMessage } from "./lost-store.ts";
-export { encodedEnd } from "./memcomparable.ts";
+export { encodedEnd, writeEncoded } from "./memcomparable.ts";
 export { type Modify, type MvccFamily, putCommitted, putValue } from "./modify.ts";
 export type { Key, Mutation } from "./mutation.ts";
 export type { CommittedWrite, MvccReader } from "./mvcc-reader.ts";

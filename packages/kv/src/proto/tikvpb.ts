@@ -1,6 +1,7 @@
 // The Tikv service of a store, including the BatchCommands stream.
 
 import { assert, ok } from "@sampan/env";
+import * as chunkpb from "./chunkpb.ts";
 import type { Message } from "./codec.ts";
 import * as coprocessor from "./coprocessor.ts";
 import { orEncoded } from "./encoded.ts";
@@ -220,4 +221,7 @@ export const Tikv = service("tikvpb.Tikv", {
   GetStoreSafeTS: unary(kvrpcpb.StoreSafeTSRequest, kvrpcpb.StoreSafeTSResponse),
   GetHealthFeedback: unary(kvrpcpb.GetHealthFeedbackRequest, kvrpcpb.GetHealthFeedbackResponse),
   BroadcastTxnStatus: unary(kvrpcpb.BroadcastTxnStatusRequest, kvrpcpb.BroadcastTxnStatusResponse),
+  // Sampan's own methods. They replace scans and writes, so they share the service of those.
+  SampanExportChunk: unary(chunkpb.ExportRequest, chunkpb.ExportResponse),
+  SampanIngestChunk: unary(chunkpb.IngestRequest, chunkpb.IngestResponse),
 });

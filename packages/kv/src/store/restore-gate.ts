@@ -32,6 +32,11 @@ export class RestoreGate {
     this.#placement = placement;
   }
 
+  /** True if a restore was unfinished at the last refresh. */
+  get isClosed(): boolean {
+    return this.#backupId !== null;
+  }
+
   readonly refresh = shareRefresh(async (): Promise<void> => {
     const backup = await this.#placement.unfinishedRestore();
     if (backup === this.#backupId) return;

@@ -320,7 +320,7 @@ export async function createStore(
     answerWait: (request) => backend.waits?.answer(request) ?? null,
     feed,
     feedService: createFeedHandlers(env, { clusterId: placement.clusterId, feed, gate }),
-    tikv: createTikvService({ ...service, raw: raw.calls }),
+    tikv: createTikvService({ ...service, raw: raw.calls, chunks: { ...restores, gate } }),
     backup: backup.handlers,
     logBackup: logBackup.flushes.handlers,
     importSst: { ...importer.handlers, ...logRestoreHandlers(env, restores) },

@@ -3,6 +3,7 @@
 import type { Maybe } from "../engine/engine.ts";
 import type { CommandRequest, Tikv } from "../proto/tikvpb.ts";
 import { type Call, CallRefused, type Handlers } from "../rpc/handlers.ts";
+import { type ChunkCallDeps, createChunkCalls } from "./backup/chunks/chunk-calls.ts";
 import { batchCommands } from "./batch-commands.ts";
 import { type Checks, type Command, commandTable, defaultChecks, txnChecks } from "./commands.ts";
 import { type QueuedRequest, workOf } from "./queued-work.ts";
@@ -14,6 +15,7 @@ import { mvccGetByKey, mvccGetByStartTs } from "./transactional/mvcc-call.ts";
 import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 
 export interface TikvServiceDeps extends RangeCallDeps {
+  readonly chunks: ChunkCallDeps;
   readonly raw: ReturnType<typeof createRawCalls>;
   readonly scheduler: TxnScheduler;
   readonly stale: StaleReads;
@@ -67,6 +69,7 @@ export function createTikvService(deps: TikvServiceDeps): Handlers<(typeof Tikv)
     RawCompareAndSwap: rawCall("write", raw.compareAndSwap),
     RawChecksum: rawCall("other", raw.checksum),
     ...createRangeCalls(deps),
+    ...createChunkCalls(deps.chunks),
     MvccGetByKey: (request) =>
       dispatcher.serveLocally(mvccChecks, request, () => mvccGetByKey(scheduler, request)),
     MvccGetByStartTs: (request) =>

@@ -16,6 +16,7 @@ import type { ApiVersion, KeyMode } from "../../core/index.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { KV } from "../../proto/etcdserverpb.ts";
+import type { Route } from "../../rpc/routes.ts";
 import { allRows } from "../../store/key-mode/sample-rows.ts";
 import { putStoreRecord, readStoreRecord } from "../../store/store-records.ts";
 import { openClusterAccess } from "../cluster-access.ts";
@@ -37,7 +38,18 @@ async function startCluster(
 ) {
   const node = await openNode(env, { engine }, { apiVersion });
   await node.listenAt("pd.test:1", "store.test:1");
-  const transport = createHandlerTransport((at) => (at === "pd.test:1" ? node.pd : node.store));
+  const hooks = { hasChunkCalls: true, afterChunkCall: (): void => undefined };
+  const isChunkCall = ({ path }: Route) => path.endsWith("Chunk");
+  const hooked = node.store.map((route): Route => {
+    if (route.streams || !isChunkCall(route)) return route;
+    const answer: typeof route.answer = (request, call) =>
+      Promise.resolve(route.answer(request, call)).finally(hooks.afterChunkCall);
+    return { ...route, answer };
+  });
+  const transport = createHandlerTransport((at) => {
+    if (at === "pd.test:1") return node.pd;
+    return hooks.hasChunkCalls ? hooked : hooked.filter((route) => !isChunkCall(route));
+  });
   const endpoints = ["pd.test:1"];
   const access = await openClusterAccess(env, { transport }, { endpoints });
   closers.push(node.close, access.close);
@@ -58,6 +70,7 @@ async function startCluster(
   return {
     access,
     admin,
+    hooks,
     /** Runs the store's background work, which resolves timestamps. */
     run(): void {
       const stop = new AbortController();
@@ -94,6 +107,7 @@ async function startCluster(
     async backUp(options: Partial<SourceOptions> = {}, destination = createMemoryDestination()) {
       const source = createClusterSource(env, access, {
         version: "test",
+        chunkBytes: 1 << 12,
         callPd: call,
         ...options,
       });

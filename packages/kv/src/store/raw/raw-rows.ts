@@ -95,6 +95,15 @@ export class RawRows {
     batch.put(family, this.#rowKey(key), encodeRawValue(this.#version, value, expiry));
   }
 
+  /** Like `restore`, for a table file. */
+  storedRow({ key, value, expiry }: RawEntry): EngineRow {
+    const stored = encodeRawValue(this.#version, value, expiry);
+    return {
+      key: this.#rowKey(key),
+      value: Buffer.isBuffer(stored) ? stored : Buffer.from(stored),
+    };
+  }
+
   delete(batch: WriteBatch, family: Family, key: Uint8Array): void {
     batch.delete(family, this.#rowKey(key));
   }

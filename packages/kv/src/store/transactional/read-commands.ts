@@ -9,7 +9,7 @@ import type { Draft } from "../../proto/codec.ts";
 import type { Context, KeyError, ScanResponse } from "../../proto/kvrpcpb.ts";
 import type { Rejected, ResponseOf } from "../commands.ts";
 import { PairsWriter } from "../encoded-pairs.ts";
-import { checkLeaderAfter, clipRange } from "../regions/region-guard.ts";
+import { checkLeaderAfter, clipRange, type KeyRange } from "../regions/region-guard.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import { checksNewer, findNewer } from "./check-newer.ts";
 import { EngineView, locksFor } from "./engine-view.ts";
@@ -42,7 +42,7 @@ interface ReadCommand<Reply> {
  * - A computed commit_ts is later than every read that has started, or else the read has waited for
  *   the commit (read-times.ts).
  */
-function read<Reply>(
+export function read<Reply>(
   scheduler: TxnScheduler,
   command: ReadCommand<Reply>,
   ready: Promise<unknown> | null,
@@ -131,16 +131,13 @@ export const scan: TxnCommand<"scan"> = (scheduler, request) => {
   // A reverse scan starts below `startKey` and includes `endKey`.
   const range = clipRange(region, reverse ? [endKey, startKey] : [startKey, endKey]);
   if (range === null || limit === 0) return {};
-  const isIn = (key: Key) =>
-    Buffer.compare(key, range.start) >= 0 &&
-    (range.end === null || Buffer.compare(key, range.end) < 0);
   const page = { limit, entriesPerRow: 1, withCommitTs: false };
   const respond = (reader: SnapshotReader) =>
     andThen(runSteps(readPairs(reader, page, limits)), (pairs) => pairs ?? tooLarge(limits));
   return read(
     scheduler,
     { context, readTs, ranges: [range], reverse, keysOnly, withCommitTs: false, respond },
-    scheduler.times.begin(readTs, isIn),
+    scheduler.times.begin(readTs, isWithin(range)),
   );
 };
 
@@ -176,6 +173,10 @@ function isOneOf(keys: readonly Key[]): (key: Key) => boolean {
     names ??= new Set(keys.map(nameOf));
     return names.has(nameOf(key));
   };
+}
+
+export function isWithin({ start, end }: KeyRange): (key: Key) => boolean {
+  return (key) => Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0);
 }
 
 function nameOf(key: Key): string {
