@@ -359,15 +359,19 @@ test("wrong passwords use up the client's own budget and do not lock out other c
     assert.equal(await verdictFrom("2001:db8::2", neighbour), "too-many-requests");
   }));
 
-test("who was right before is not kept waiting, not even where all guesses are used up", () =>
+test("where all guesses are used up, a password works only if it has come from there before", () =>
   withAuth(async (world) => {
     const { auth } = undelayed(world);
+    const asked = { auth, authorization: admin };
     assert.equal(await verdict(auth, admin, version), "ok");
-    for (const client of ["192.0.2.1", "192.0.2.2"]) {
-      await guessAll(auth, client);
-      world.pass(61_000);
-      await guessAll(auth, `${client}0`);
-      assert.equal(await verdictFrom(`${client}0`, { auth, authorization: admin }), "ok");
+    assert.equal(await verdictFrom("192.0.2.1", asked), "ok");
+    // After two hours, the password is no longer cached, but is still trusted.
+    for (const passedMs of [0, 2 * 3_600_000]) {
+      world.pass(passedMs);
+      await guessAll(auth, "192.0.2.2");
+      assert.equal(await verdictFrom("192.0.2.2", asked), "too-many-requests");
+      await guessAll(auth, "192.0.2.1");
+      assert.equal(await verdictFrom("192.0.2.1", asked), "ok");
     }
   }));
 

@@ -27,8 +27,22 @@ test("a flood of logins on one account delays a few and rejects the rest at no c
       assert.ok(other.ok, "another account is not delayed");
       const refused = enter(1_000);
       assert.ok(!refused.ok && refused.error.waitMs <= delayMsMax);
+      assert.equal(throttle.waitMs("a new client", "admin"), delayMsMax);
       await Promise.all(delayed);
       assert.ok(enter(1_000).ok);
     })(),
   );
+});
+
+test("guesses from ever new addresses are limited even if none of them can be checked", async () => {
+  const world = createSimulatedWorld(1);
+  const throttle = createLoginThrottle(world.env);
+  const delays = Array.from({ length: 1_000 }).flatMap((_, n) => {
+    const entered = throttle.enter(`client ${n}`, "admin");
+    if (!entered.ok) return [];
+    entered.value.withdraw();
+    return [entered.value.delay()];
+  });
+  assert.equal(delays.length, accountGuessesFree + delayedMax);
+  await world.drive(Promise.all(delays));
 });

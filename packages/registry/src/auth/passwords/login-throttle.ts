@@ -28,7 +28,10 @@ export interface Guess {
   delay(): Promise<void>;
   /** Reports a correct password: refunds the guess and resets the account's failure count. */
   right(): void;
-  /** Refunds the guess, because the password was not checked. */
+  /**
+   * Refunds the client's guess, because the password was not checked. It still counts for the account,
+   * since the client has learnt that it is not the trusted password.
+   */
   withdraw(): void;
 }
 
@@ -37,6 +40,8 @@ export interface LoginThrottle {
    * Fails with the time to wait if the client's budget is used up or too many guesses are delayed.
    */
   enter(client: string, account: string): Result<Guess, { readonly waitMs: number }>;
+  /** Returns the time with which `enter` would fail, or 0. It counts no guess. */
+  waitMs(client: string, account: string): number;
 }
 
 export function createLoginThrottle(env: Env): LoginThrottle {
@@ -46,16 +51,23 @@ export function createLoginThrottle(env: Env): LoginThrottle {
   let delayed = 0;
   const giveBack = (client: string) =>
     fullAtMs.set(client, (fullAtMs.get(client) ?? 0) - guessRefillMs);
+  function waitMsOf(client: string, account: string): number {
+    const spentMs = (fullAtMs.get(client) ?? 0) - env.clock.monotonic();
+    const waitMs = spentMs - (clientGuessesMax - 1) * guessRefillMs;
+    if (waitMs > 0) return waitMs;
+    return delayed < delayedMax ? 0 : delayOf((wrongOf.get(account) ?? 0) + 1);
+  }
   return {
+    waitMs: waitMsOf,
     enter(client, account) {
-      const nowMs = env.clock.monotonic();
-      const fullMs = Math.max(nowMs, fullAtMs.get(client) ?? 0) + guessRefillMs;
-      const waitMs = fullMs - nowMs - clientGuessesMax * guessRefillMs;
+      const waitMs = waitMsOf(client, account);
       if (waitMs > 0) return err({ waitMs });
       const wrong = (wrongOf.get(account) ?? 0) + 1;
       const delayMs = delayOf(wrong);
-      if (delayMs > 0 && delayed >= delayedMax) return err({ waitMs: delayMs });
-      fullAtMs.set(client, fullMs);
+      fullAtMs.set(
+        client,
+        Math.max(env.clock.monotonic(), fullAtMs.get(client) ?? 0) + guessRefillMs,
+      );
       wrongOf.set(account, wrong);
       return ok({
         async delay() {
@@ -69,10 +81,7 @@ export function createLoginThrottle(env: Env): LoginThrottle {
           giveBack(client);
           wrongOf.delete(account);
         },
-        withdraw() {
-          giveBack(client);
-          wrongOf.set(account, Math.max(0, (wrongOf.get(account) ?? 0) - 1));
-        },
+        withdraw: () => void giveBack(client),
       });
     },
   };

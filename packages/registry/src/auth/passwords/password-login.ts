@@ -1,11 +1,12 @@
 // Checks user names and passwords. Neither the response nor its timing reveals whether a name
-// exists. A password that was accepted before bypasses the throttle and is checked with priority.
-// An attacker with a few addresses can therefore lock out only users who share one of those
-// addresses and have not logged in since the process started. Filling the `guess` lane
-// (check-queue.ts) takes several networks at once.
+// exists. A password that was accepted before is checked with priority, and bypasses the throttle
+// at the addresses that have sent it. An attacker with a few addresses can therefore lock out only
+// users who share one of those addresses and have not logged in there since the process started.
+// Filling the `guess` lane (check-queue.ts) takes several networks at once.
 
 import type { Counter, Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
+import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import {
@@ -51,7 +52,12 @@ export type LoginFailure =
   | AccountRefused
   | ProviderUnavailable
   | CommitFailure
-  | { readonly code: "too-many"; readonly retryAfterS: number };
+  | TooMany;
+
+interface TooMany {
+  readonly code: "too-many";
+  readonly retryAfterS: number;
+}
 
 export interface LoginAttempt {
   readonly name: string;
@@ -62,12 +68,19 @@ export interface LoginAttempt {
 
 export interface PasswordLogin {
   login(attempt: LoginAttempt): Promise<Result<Identity, LoginFailure>>;
+  /**
+   * Call it before accepting a cached password. A new address is refused whenever its guess would be.
+   * Otherwise it could guess without limit, and wait for the one response that is not a refusal.
+   */
+  admit(name: string, clientAddress: string | null): TooMany | null;
   /** Call it when the user's password has changed. */
   forget(name: string): void;
 }
 
 /** The `Retry-After` when the queue is full. One check takes a fraction of a second. */
 export const busyRetryAfterS = 2;
+/** Beyond this many pairs of a name and a client, the least recently used one counts as new again. */
+const familiarMax = 50_000;
 
 export function createPasswordLogin(
   env: Env,
@@ -79,6 +92,7 @@ export function createPasswordLogin(
     directory: createDirectoryLogin(env, deps),
     throttle: createLoginThrottle(env),
     trusted: createTrustedPasswords(env),
+    familiar: new BoundedCache({ max: familiarMax }),
     failures: env.metrics.counter("sampan_auth_login_failures_total", {
       help: "Rejected password logins, by reason.",
       labels: ["reason"],
@@ -93,6 +107,7 @@ export function createPasswordLogin(
       logRefusal(env, attempt, result.error);
       return err(failure);
     },
+    admit: (name, clientAddress) => admit(state, name, clientOf(clientAddress)),
     forget: (name) => state.trusted.forget(name),
   };
 }
@@ -105,6 +120,8 @@ interface LoginState {
   readonly directory: DirectoryLogin;
   readonly throttle: LoginThrottle;
   readonly trusted: TrustedPasswords;
+  /** The clients that have sent the right password for a name. */
+  readonly familiar: BoundedCache<string, true>;
   readonly failures: Counter;
 }
 
@@ -142,10 +159,26 @@ async function runLogin(
     return err(overlong);
   }
   if (!state.trusted.has(name, password)) return runGuess(state, attempt);
+  const failure = admit(state, name, clientOf(attempt.clientAddress));
+  if (failure !== null) return err({ reason: "throttled", failure });
   const checked = await checkPassword(state, attempt, { type: "trusted" });
   // Another process changed the password, so the old one counts as a guess from now on.
   if (!checked.ok && checked.error.reason === "wrong") state.trusted.forget(name);
   return checked;
+}
+
+const familiarKey = (name: string, client: string): string => `${client} ${name}`;
+const tooMany = (waitMs: number): TooMany => ({
+  code: "too-many",
+  retryAfterS: Math.ceil(waitMs / 1000),
+});
+
+function admit({ familiar, throttle }: LoginState, name: string, client: string): TooMany | null {
+  if (familiar.get(familiarKey(name, client))) return null;
+  const waitMs = throttle.waitMs(client, throttledName(name));
+  if (waitMs > 0) return tooMany(waitMs);
+  familiar.set(familiarKey(name, client), true);
+  return null;
 }
 
 async function runGuess(
@@ -154,10 +187,7 @@ async function runGuess(
 ): Promise<Result<Identity, Refusal>> {
   const client = clientOf(attempt.clientAddress);
   const entered = state.throttle.enter(client, throttledName(attempt.name));
-  if (!entered.ok) {
-    const retryAfterS = Math.ceil(entered.error.waitMs / 1000);
-    return err({ reason: "throttled", failure: { code: "too-many", retryAfterS } });
-  }
+  if (!entered.ok) return err({ reason: "throttled", failure: tooMany(entered.error.waitMs) });
   const guess = entered.value;
   await guess.delay();
   let checked: Result<Identity, Refusal> | null = null;
@@ -168,7 +198,10 @@ async function runGuess(
     // A timeout stays counted: a directory may delay its answer to wrong passwords only.
     else if (checked.ok || !["wrong", "unavailable"].includes(checked.error.reason)) guess.right();
   }
-  if (checked.ok) state.trusted.add(attempt.name, attempt.password);
+  if (checked.ok) {
+    state.trusted.add(attempt.name, attempt.password);
+    state.familiar.set(familiarKey(attempt.name, client), true);
+  }
   return checked;
 }
 

@@ -1,5 +1,5 @@
-// Remembers each user's last accepted password since the process started, so that it bypasses the
-// throttle. Only correct passwords are added, one per user, so an attacker cannot evict entries.
+// Remembers each user's last accepted password since the process started, so that it is not
+// delayed. Only correct passwords are added, one per user, so an attacker cannot evict entries.
 
 import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";

@@ -98,7 +98,8 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
       tokens.set(key, { identity: confirmed.value, verified: signed, ...asOf }, forMs);
       return confirmed;
     }
-    const login = await verifyBasic(deps, credentials, presented.clientAddress);
+    const bySecret = await verifySecret(deps, credentials);
+    const login = bySecret ?? (await verifyPassword(deps, credentials, presented.clientAddress));
     const verified = login.ok ? await confirm(login.value, login.value) : login;
     if (verified.ok) {
       const identity = verified.value;
@@ -108,7 +109,8 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
         identity.external !== undefined &&
         identity.credentialRef?.type === "password";
       const forMs = isDirectory ? deps.rechecks.intervalMs : rightCachedMs;
-      right.set(key, { identity, verified: identity, ...asOf }, forMs);
+      const passwordOf = bySecret === null ? credentials.user : undefined;
+      right.set(key, { identity, verified: identity, passwordOf, ...asOf }, forMs);
       return verified;
     }
     if (isRefusal(verified.error)) wrong.set(key, verified.error, wrongCachedMs);
@@ -152,6 +154,8 @@ export function createVerification(env: Env, deps: VerificationDeps): Verificati
   function verify(authorization: string, clientAddress: string | null, hasWaited = false) {
     const key = keyOf(authorization);
     const known = tokens.get(key) ?? right.get(key);
+    const refusal = known?.passwordOf && deps.passwords.admit(known.passwordOf, clientAddress);
+    if (refusal) return err(refusal);
     if (known !== undefined && isFresh(known)) return ok(known.identity);
     const failure = wrong.get(key);
     if (failure !== undefined) return err(failure);
@@ -250,6 +254,8 @@ interface Known extends Freshness {
   identity: Identity;
   /** The identity as first verified; for a token, with all of its signed grants. */
   readonly verified: Identity;
+  /** The login name, if the secret is one that could be guessed. */
+  readonly passwordOf?: string | undefined;
 }
 
 interface Freshness {
@@ -311,20 +317,28 @@ async function verifyToken(
   return ok({ identity, signed, forMs: expiresMs - env.clock.now() });
 }
 
-async function verifyBasic(
-  { secrets, passwords, store }: VerificationDeps,
+const wrongBasic = err({ code: "wrong", scheme: "basic" } as const);
+
+/** Returns null if the credentials have to be checked as a password. */
+async function verifySecret(
+  { secrets }: VerificationDeps,
   credentials: BasicCredentials,
-  clientAddress: string | null,
-): Promise<Verified> {
-  const wrong = err({ code: "wrong", scheme: "basic" } as const);
+): Promise<Verified | null> {
   for (const login of secrets) {
     const found = await login(credentials);
-    if (found === "wrong") return wrong;
+    if (found === "wrong") return wrongBasic;
     if (found !== null) return "code" in found ? err(found) : ok(found);
   }
-  const { user: name, password } = credentials;
+  return null;
+}
+
+async function verifyPassword(
+  { passwords, store }: VerificationDeps,
+  { user: name, password }: BasicCredentials,
+  clientAddress: string | null,
+): Promise<Verified> {
   const login = await passwords.login({ name, password, clientAddress });
-  if (!login.ok) return login.error.code === "wrong" ? wrong : err(login.error);
+  if (!login.ok) return login.error.code === "wrong" ? wrongBasic : err(login.error);
   const refusal = await refusePasswordAlone(store, login.value);
   return refusal === null ? login : err(refusal);
 }
