@@ -70,6 +70,10 @@ async function prepare({ folder, atEnd }: Bench): Promise<readonly Check[]> {
         }),
     },
     {
+      name: "refuses to start a registry on other storage than it was installed with",
+      run: async () => runStorageCheck(await render("sampan")),
+    },
+    {
       name: "renders valid names for any release name",
       run: async () => {
         const manifests = await render(longRelease, valuesOf("everything.yaml"));
@@ -297,4 +301,19 @@ function registryOf(manifests: readonly Manifest[]) {
   assert.ok(workload !== undefined && container !== undefined, "there is no registry");
   const strategy = workload.manifest.spec?.strategy?.type;
   return { strategy, image: container.image, variables: variablesOf(container, "") };
+}
+
+async function runStorageCheck(manifests: readonly Manifest[]): Promise<void> {
+  const containers = workloadsOf(manifests).flatMap((it) => it.containers);
+  const check = containers.find(({ name }) => name === "check-storage");
+  const args = check?.command?.slice(1) ?? assert.fail("there is no check");
+  const wanted = check?.env?.find(({ name }) => name === "WANTED")?.value ?? "";
+  const given = (fixed = "") => ({ environment: { FIXED: fixed, WANTED: wanted } });
+  await run(process.execPath, args, given(fixedStorageOf(manifests)?.["storage"]));
+  await run(process.execPath, args, given());
+  const says = /installed with store=kv .* delete the ConfigMap sampan-fixed-storage/;
+  await expectRefusal(process.execPath, args, {
+    ...given("store=kv blobs=filesystem"),
+    says,
+  });
 }

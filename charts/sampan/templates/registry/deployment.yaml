@@ -29,13 +29,34 @@ spec:
       labels: {{- merge (include "sampan.labels" (list . "registry") | fromYaml) ($registry.podLabels | default dict) | include "sampan.stringMap" | nindent 8 }}
       {{- /* The checksum restarts the pods when the keys change. */}}
       {{- $checksum := $s3.accessKey | empty | ternary dict (dict "checksum/s3" (list $s3.accessKey $s3.secretKey | include "sampan.text" | sha256sum)) }}
-      annotations: {{- merge $checksum ($registry.podAnnotations | default dict) | include "sampan.stringMap" | nindent 8 }}
+      annotations: {{- merge $checksum ($registry.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" "registry") | include "sampan.stringMap" | nindent 8 }}
     spec:
       {{- include "sampan.pod" (list . $registry) | nindent 6 }}
       serviceAccountName: {{ $registry.serviceAccount.existingName | default $name | quote }}
       securityContext: {{- include "sampan.podSecurityContext" . | nindent 8 }}
       topologySpreadConstraints: {{- include "sampan.spread" (list . "registry" $registry) | trim | nindent 8 }}
       terminationGracePeriodSeconds: {{ add $registry.shutdownDelaySeconds $registry.drainSeconds 10 }}
+      {{- $guard := include "sampan.name" (list . "fixed-storage") }}
+      initContainers:
+        # kubectl apply changes this Deployment even if the API server has refused to change the ConfigMap.
+        - name: check-storage
+          {{- include "sampan.container" . | nindent 10 }}
+          command:
+            - node
+            - --eval
+            - |
+              const { FIXED, WANTED } = process.env;
+              if (FIXED && FIXED !== WANTED) {
+                console.error(`cannot start with ${WANTED}: the registry was installed with ${FIXED}, and its data would not move. ` +
+                  "Restore the earlier values. If there is no data, or you have moved it, delete the ConfigMap {{ $guard }} and this Deployment, and apply again.");
+                process.exitCode = 1;
+              }
+          env:
+            - name: FIXED
+              valueFrom: {configMapKeyRef: {name: {{ $guard }}, key: storage, optional: true}}
+            - name: WANTED
+              value: {{ include "sampan.registry.storage" . | replace "$" "$$" | quote }}
+          resources: {{- toYaml $registry.resources | nindent 12 }}
       containers:
         - name: registry
           {{- include "sampan.container" . | nindent 10 }}
