@@ -12,8 +12,8 @@ export interface CacheIdentity {
 }
 
 const dayMs = 24 * 3_600_000;
-const timesMax = 200;
-const headerPattern = new RegExp(`^[0-9a-f]{32}( \\d{1,10}){0,${timesMax}}$`);
+export const silencesMax = 200;
+const headerPattern = new RegExp(`^[0-9a-f]{32}( \\d{1,10}){0,${silencesMax}}$`);
 
 /**
  * Returns the last and the first time of each day, newest first, for at least 100 days. A retention
@@ -24,7 +24,7 @@ export function summarizeSilences(timesMs: readonly number[]): number[] {
   const days = sorted.map((ms) => Math.floor(ms / dayMs));
   return sorted
     .filter((_, at) => days[at] !== days[at - 1] || days[at] !== days[at + 1])
-    .slice(0, timesMax);
+    .slice(0, silencesMax);
 }
 
 export function formatCacheIdentity({ id, lostMs }: CacheIdentity, nowMs: number): string {

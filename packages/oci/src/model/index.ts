@@ -6,6 +6,7 @@ export {
   cacheHeader,
   formatCacheIdentity,
   parseCacheIdentity,
+  silencesMax,
   summarizeSilences,
 } from "./cache-identity.ts";
 export type { Annotations, Descriptor, Platform } from "./descriptor.ts";

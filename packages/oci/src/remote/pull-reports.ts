@@ -13,7 +13,7 @@ import { type Env, errorMessage, type Timer, trustedTime } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { BoundedCache } from "@sampan/env/cache";
-import { pulledAgoHeader } from "../model/index.ts";
+import { pulledAgoHeader, summarizeSilences } from "../model/index.ts";
 import type { HttpResponse } from "./http-client.ts";
 
 /** A runtime's GET follows its HEAD within this time, and may make the report unnecessary. */
@@ -30,6 +30,8 @@ const flushAt = pendingMax / 2;
 /** If an interval is evicted, the next pull of its manifest is reported early. */
 const intervalsMax = 50_000;
 const concurrentMax = 8;
+/** A report that is unsent after this time has failed or been refused. */
+const overdueAfterMs = 2 * intervalMsMax;
 /** A pull is saved after this delay, which grows with the number of reports to write. */
 const saveSoonMs = 200;
 const savesPerMs = 10;
@@ -104,6 +106,7 @@ export class PullReports {
   #pending = 0;
   #dropped = 0;
   #flushedMs = Number.NEGATIVE_INFINITY;
+  #overdue = { timesMs: [] as number[], untilMs: Number.NEGATIVE_INFINITY };
 
   /** `signal` aborts when the process stops. */
   constructor(env: Env, signal: AbortSignal, store?: PullReportStore) {
@@ -154,6 +157,22 @@ export class PullReports {
     this.#saveAfter(
       sinceLastMs < saveLaterMs ? saveLaterMs : saveSoonMs + this.#pending / savesPerMs,
     );
+  }
+
+  /**
+   * Summarizes the wall-clock times of the pulls that could not be reported. A node lists them among its
+   * lost caches, so that retention keeps what was in use then. It visits every pull at most once a second.
+   */
+  overdueMs(): readonly number[] {
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs < this.#overdue.untilMs) return this.#overdue.timesMs;
+    const toWallMs = this.#env.clock.now() - nowMs;
+    const timesMs = [...this.#queues.values()]
+      .flatMap(({ pulls }) => [...pulls.values()])
+      .filter(({ pulledMs }) => nowMs - pulledMs > overdueAfterMs)
+      .map(({ pulledMs }) => Math.round(pulledMs + toWallMs));
+    this.#overdue = { timesMs: summarizeSilences(timesMs), untilMs: nowMs + firstDelayMs };
+    return this.#overdue.timesMs;
   }
 
   /** Sends the scheduled reports now. It visits every queue, so it runs at most once a second. */

@@ -127,7 +127,7 @@ export interface AgentOptions {
 const supernodeGraceMs = 1_000;
 
 export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): Agent {
-  const { dialer, store } = deps;
+  const { dialer, store, unsentPulls } = deps;
   const supernodes = createSupernodes(
     env,
     {
@@ -170,7 +170,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const links = (): Link[] => supernodes.connections.flatMap(({ link }) => link ?? []);
   const reports = new PublicReports(env.clock, records.publicContent, supernodes);
   const swarmBytes = (): number => downloads.received().peer + downloads.received().supernode;
-  const condition = new ConditionReporter(env.clock, { store, links, swarmBytes }, options.version);
+  const observed = { store, links, swarmBytes, overdueMs: () => manifests.overdueMs() };
+  const condition = new ConditionReporter(env.clock, observed, options.version);
   const source = condition.counting(withProofs(routes.source, records));
   const downloads: Downloads = new Downloads(env, {
     exchange,
@@ -182,7 +183,6 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     assemble: (download, signal) => void assemble(env, { downloads, segments }, download, signal),
   });
   const standby: Standby = new Standby(env, { ...deps, downloads, exchange, supernodes, source });
-  const { unsentPulls } = deps;
   const manifests = createManifests(env, { ...routes, ...records, unsentPulls }, ending.signal);
   const { probe } = manifests;
   const access = createAccess(env, { ...routes, ...records, downloads, probe, store });

@@ -52,6 +52,11 @@ export class PullReports {
     this.#reports.note({ repository: canonicalName(wanted), digest, isCounted, report });
   }
 
+  /** Returns the times of the pulls that could not be reported. */
+  overdueMs(): readonly number[] {
+    return this.#reports.overdueMs();
+  }
+
   #reportAs({ credential, registry, repository }: Client) {
     return (pulledAgoMs: number, reference: string) =>
       this.#report({

@@ -1,6 +1,7 @@
-// What an agent reports about itself for the health checks. It requires the feature `condition`.
+// What an agent reports about itself. Each message requires the feature of the same name.
 
-import { flag, truncatedText } from "./fields.ts";
+import { silencesMax } from "@sampan/oci/model";
+import { flag, list, truncatedText, u32 } from "./fields.ts";
 import { type Forms, form } from "./forms.ts";
 
 export interface NodeCondition {
@@ -11,9 +12,12 @@ export interface NodeCondition {
   readonly isBypassing: boolean;
 }
 
-/** An agent sends it to a supernode when it connects, and after each change. */
-export type ConditionMessage = { readonly type: "condition" } & NodeCondition;
+/** An agent sends each to a supernode when it connects, and after each change. */
+export type ConditionMessage =
+  | ({ readonly type: "condition" } & NodeCondition)
+  | { readonly type: "overdue-pulls"; readonly agesS: readonly number[] };
 
 export const conditionForms: Forms<ConditionMessage> = {
   condition: form(15, { version: truncatedText(64), isCacheFull: flag, isBypassing: flag }),
+  "overdue-pulls": form(210, { agesS: list(u32, silencesMax) }),
 };

@@ -88,6 +88,8 @@ export const allFeatures = [
   "image-suspended",
   /** Nodes pass on that a registry or a repository has turned off anonymous access. */
   "login-required",
+  /** An agent tells a supernode when it served the pulls that it cannot report. */
+  "overdue-pulls",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

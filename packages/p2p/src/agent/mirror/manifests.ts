@@ -4,7 +4,7 @@
 
 import { type Env, IoError, ok, type Result } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
-import { parseDigest, verifyDigest } from "@sampan/oci/model";
+import { formatCacheIdentity, parseDigest, verifyDigest } from "@sampan/oci/model";
 import { hasManifestShape, isRegistryMediaType } from "@sampan/oci/remote";
 import { type Records, recordedManifest } from "../../source/outage.ts";
 import { createOutageNotices } from "../../source/outage-notices.ts";
@@ -25,13 +25,24 @@ export interface ManifestsDeps extends Records {
   readonly unsentPulls?: UnsentPulls | undefined;
 }
 
+/** A registry tells agents apart by their addresses, so they all send the same ID. */
+const agentId = "0".repeat(32);
+
 /** `stopped` aborts when the agent stops. */
 export function createManifests(
   env: Env,
   deps: ManifestsDeps,
   stopped: AbortSignal,
-): Manifests & { readonly probe: Probe } {
-  const manifest: Source["manifest"] = (wanted, signal) => ask(deps, wanted, signal);
+): Manifests & Pick<PullReports, "overdueMs"> & { readonly probe: Probe } {
+  const direct: Source["manifest"] = (wanted, signal) => {
+    const cache = formatCacheIdentity(
+      { id: agentId, lostMs: reports.overdueMs() },
+      env.clock.now(),
+    );
+    return deps.source.manifest({ ...wanted, cache }, signal);
+  };
+  const routes = { ...deps, source: { manifest: direct } };
+  const manifest: Source["manifest"] = (wanted, signal) => ask(routes, wanted, signal);
   const reports = new PullReports(env, { ...deps, source: { manifest } }, stopped);
   const noteOutage = createOutageNotices(env);
   const flights = new SingleFlight<string, Result<FoundManifest, Refusal>>();
@@ -41,6 +52,7 @@ export function createManifests(
   const records = { ...deps, probe };
   return {
     probe,
+    overdueMs: () => reports.overdueMs(),
     find: (wanted, signal) => {
       // The key contains the credential, but stays in memory only while the request is in flight.
       const { accept, credential, head, isPreheat, reference, registry, repository } = wanted;

@@ -243,3 +243,37 @@ test("a restarted supernode reports a private pull with the next client's creden
     await clock.sleep(2_000);
     ok((seen.pulledMs.get("live") ?? 0) >= pulledMs);
   }));
+
+for (const [node, hasSupernode] of [
+  ["a", true],
+  ["a", false],
+  ["supernode", true],
+] as const) {
+  const who =
+    node === "a" ? `an agent ${hasSupernode ? "with" : "without"} a supernode` : "a supernode";
+  test(`${who} lists a private pull from before its restart as lost until it can report it`, () =>
+    play(async (cluster, clock) => {
+      registry(cluster, clock, "sampan");
+      const { manifest } = cluster.source;
+      let header: string | undefined;
+      cluster.source.manifest = (wanted, signal) => {
+        header = wanted.cache;
+        return manifest(wanted, signal);
+      };
+      cluster.source.close(repository, "Bearer secret");
+      const { digest } = images.live.manifest;
+      const pull = { repository: `registry.example/${repository}`, digest, pulledMs: clock.now() };
+      cluster.unsentPulls.set(node, [pull]);
+      await clock.sleep(60 * 60_000);
+      if (hasSupernode) cluster.supernode();
+      const agent = cluster.agent("a");
+      const minutesLost = async () => {
+        await clock.sleep(120_000);
+        await agent.manifest("once", { headers: { authorization: "Bearer secret" } });
+        const identity = parseCacheIdentity(header ?? null, clock.now());
+        return identity?.lostMs.map((ms) => Math.round((clock.now() - ms) / 60_000));
+      };
+      deepEqual(await minutesLost(), [62]);
+      deepEqual(await minutesLost(), []);
+    }));
+}

@@ -20,6 +20,8 @@ export interface ConditionDeps {
   readonly links: () => readonly Link[];
   /** Returns the bytes received from peers and supernodes since the start. */
   readonly swarmBytes: () => number;
+  /** Returns the times of the pulls that could not be reported. */
+  readonly overdueMs: () => readonly number[];
 }
 
 interface Totals {
@@ -68,11 +70,15 @@ export class ConditionReporter {
   /** Sends the condition to each supernode that does not have it yet. */
   announce(): void {
     const condition = this.current();
-    const key = JSON.stringify(condition);
+    const overdueMs = this.#deps.overdueMs();
+    const agesS = overdueMs.map((ms) => Math.max(Math.floor((this.#clock.now() - ms) / 1000), 0));
+    // The times come from two clocks, and so vary slightly between calls.
+    const key = JSON.stringify([condition, overdueMs.map((ms) => Math.round(ms / sampleMs))]);
     for (const link of this.#deps.links()) {
       if (!link.supports("condition") || this.#sent.get(link) === key) continue;
       this.#sent.set(link, key);
       link.send({ type: "condition", ...condition });
+      if (link.supports("overdue-pulls")) link.send({ type: "overdue-pulls", agesS });
     }
   }
 

@@ -134,7 +134,8 @@ export class AgentRequests {
     this.#queue = new PullQueue(env.clock);
     this.#rollOuts = new RollOuts(env, { ...deps, blobs: this.#blobs });
     const manifest: Source["manifest"] = (wanted, until) => {
-      const identity = { id: deps.lostAgents.id, lostMs: deps.lostAgents.lostMs() };
+      const lostMs = [...deps.lostAgents.lostMs(), ...this.#manifests.overdueMs()];
+      const identity = { id: deps.lostAgents.id, lostMs };
       const cache = formatCacheIdentity(identity, env.clock.now());
       return deps.source.manifest({ ...wanted, cache }, until);
     };
@@ -149,6 +150,7 @@ export class AgentRequests {
   handleMessage(link: Link, message: Message): void {
     if (message.type === "read-position") this.#leases.report(link.node, message);
     if (message.type === "digest-mismatch") this.#leases.revoke(link.node, message);
+    if (message.type === "overdue-pulls") this.#deps.lostAgents.setOverdue(link, message.agesS);
     if (message.type === "trace") this.#traces.set(link, message);
     if (message.type === "withdraw") {
       const query = this.#awaited.get(`${link.node} ${message.request}`);

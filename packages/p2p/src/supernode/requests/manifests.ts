@@ -63,6 +63,11 @@ export class Manifests {
     return found;
   }
 
+  /** Returns the times of the pulls that could not be reported. */
+  overdueMs(): readonly number[] {
+    return this.#reports.overdueMs();
+  }
+
   /** Calls `ask` for what is not cached. */
   async #find(wanted: ManifestRequest, ask: Ask): Promise<Result<FoundManifest, Refusal>> {
     const { reference, registry } = wanted;

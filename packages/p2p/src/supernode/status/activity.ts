@@ -56,7 +56,10 @@ export class Activity {
     this.#disconnected.set(link.node, describe(link, node, reason));
   }
 
-  reported(link: Link, { type: _type, ...condition }: ConditionMessage): void {
+  reported(
+    link: Link,
+    { type: _type, ...condition }: Extract<ConditionMessage, NodeCondition>,
+  ): void {
     const node = this.#connected.get(link.node);
     if (node !== undefined) node.condition = condition;
   }

@@ -1,5 +1,6 @@
 // The agents that have pulled through this supernode and are no longer connected. They may be cut off and
-// still serve images, so they are reported to the registries for retention.
+// still serve images, so they are reported to the registries for retention. So are the pulls that a connected
+// agent cannot report, for example because it has restarted and has no credential for them.
 
 import { join } from "node:path";
 import type { Clock, Log } from "@sampan/env";
@@ -13,6 +14,8 @@ interface AgentPull {
   readonly node: string;
   /** Its last pull, accurate to `stepMs`. */
   readonly pulledMs: number;
+  /** The times of the pulls that it could not report. */
+  readonly overdueMs?: readonly number[];
   /** Marks the record that holds the supernode's own `id`. */
   readonly isSelf?: true;
 }
@@ -65,23 +68,38 @@ export class LostAgents {
     const pulledMs = this.#clock.now();
     const last = this.#pulls.get(node);
     if (last !== undefined && Math.abs(pulledMs - last.pulledMs) < stepMs) return;
-    this.#pulls.set(node, { node, pulledMs });
-    this.#store?.save(node, { node, pulledMs });
+    this.#put({ ...last, node, pulledMs });
+  }
+
+  /** Replaces the agent's earlier list. */
+  setOverdue({ node }: Pick<AgentPull, "node">, agesS: readonly number[]): void {
+    const last = this.#pulls.get(node);
+    if (agesS.length === 0 && !last?.overdueMs?.length) return;
+    const overdueMs = agesS.map((ageS) => this.#clock.now() - ageS * 1000);
+    this.#put({ node, pulledMs: last?.pulledMs ?? Math.max(...overdueMs), overdueMs });
+  }
+
+  #put(pull: AgentPull): void {
+    const { node, pulledMs } = pull;
+    this.#pulls.set(node, pull);
+    this.#store?.save(node, pull);
     if (!this.#isIdSaved) this.#store?.save(this.id, { node: this.id, pulledMs, isSelf: true });
     this.#isIdSaved = true;
   }
 
-  /** Returns the times of the lost agents' last pulls. */
+  /** Returns the times of the lost agents' last pulls, and of all agents' overdue ones. */
   lostMs(): readonly number[] {
     const nowMs = this.#clock.monotonic();
     if (nowMs < this.#summary.untilMs) return this.#summary.lostMs;
     const present = new Set<string>();
     for (const [{ node }, fromMs] of this.#links) if (fromMs <= nowMs) present.add(node);
-    const lost = [...this.#pulls.entries()].filter(([node]) => !present.has(node));
+    const lost = [...this.#pulls.entries()].flatMap(([node, { pulledMs, overdueMs = [] }]) =>
+      present.has(node) ? overdueMs : [pulledMs, ...overdueMs],
+    );
     const wallMs = this.#clock.now();
     const believed = (ms: number): number =>
       ms <= wallMs ? ms : Math.round(wallMs - elapsedSince(this.#clock, ms));
-    const lostMs = summarizeSilences(lost.map(([, { pulledMs }]) => believed(pulledMs)));
+    const lostMs = summarizeSilences(lost.map(believed));
     this.#summary = { lostMs, untilMs: nowMs + refreshMs };
     return lostMs;
   }
@@ -97,6 +115,7 @@ export function openAgentPulls(
     format: (record) => JSON.stringify(record),
     parse(text) {
       const record: AgentPull = JSON.parse(text);
+      if (record.overdueMs?.every(Number.isFinite) === false) return null;
       return typeof record.node === "string" && Number.isFinite(record.pulledMs) ? record : null;
     },
   });

@@ -246,6 +246,7 @@ export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> }
   "ask-source": { type: "ask-source", channel, pieces: 3 },
   "swarm-waits": { type: "swarm-waits", channel },
   "passed-through": { type: "passed-through", digest, bytes: 100 },
+  "overdue-pulls": { type: "overdue-pulls", agesS: [700, 90_000] },
   "ask-list": { type: "ask-list", channel },
   "list-pending": { type: "list-pending", channel },
   "piece-list": {
