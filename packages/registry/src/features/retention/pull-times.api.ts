@@ -78,7 +78,8 @@ async function listPullTimes(
     pulls: [...agesMs]
       .slice(0, pullsMax)
       .map(([digest, ms]) => ({ digest, age_ms: Math.max(Math.floor(ms), 0) })),
-    complete: replicas.isComplete && agesMs.size <= pullsMax,
+    // A replicated deletion does not name its rule, so it would reach the replicas without pull times.
+    complete: replicas.isComplete && replicas.uncounted.length === 0 && agesMs.size <= pullsMax,
     asked: [...replicas.asked],
   };
   return reply(200, body);

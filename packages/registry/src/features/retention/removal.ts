@@ -27,10 +27,12 @@ import { hasParent, manifestName } from "../gc/untagged.store.ts";
 import type { ImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
+import { spareCopies } from "../replication/deletion/copy-records.ts";
+import type { Policy } from "../replication/policies/policy.core.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
 import { hasChanged } from "./candidates.store.ts";
-import type { Candidate, Item, PullLoss } from "./evaluation.core.ts";
+import { type Candidate, type Item, itemsOf, type PullLoss } from "./evaluation.core.ts";
 import { addBlobSizes } from "./freed-bytes.store.ts";
 import type { PackedManifests } from "./packed-manifests.core.ts";
 import type { Rule } from "./policy.core.ts";
@@ -58,6 +60,8 @@ export interface Removal extends RetentionDeps, RunParameters {
   readonly minimums: readonly Rule[];
   /** True if a rule of the repository depends on pull times. */
   readonly pullsCount: boolean;
+  /** Returns the replication policies that must not copy the deletion, because it may be in use there. */
+  readonly sparingPolicies: (item: Item) => readonly Policy[];
   /** The loss of pulls that the evaluation allowed for. */
   readonly loss: PullLoss | null;
   /** The artifacts that get a verdict of their own, and so never go with an index. */
@@ -176,7 +180,9 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
       if (await hasLostPulls(transaction, removal)) return true;
       if (await hasOtherLabels(transaction, repository, candidate)) return true;
       if (pullsCount) await lockPulls(transaction, root);
-      return hasChanged(transaction, root, { before: candidate, pullsCount });
+      if (await hasChanged(transaction, root, { before: candidate, pullsCount })) return true;
+      await spareAtReplicas(transaction, removal, candidate);
+      return false;
     },
     unmarked: removal.unmarked,
     isChildKept: childKeeper(removal, candidate),
@@ -189,6 +195,25 @@ export async function removeArtifact(removal: Removal, candidate: Candidate): Pr
   const { error } = deleted;
   if (error.code === "manifest-in-use" && error.index !== null) return "REFERENCED";
   return verdictOf(removal, error.code);
+}
+
+/** A replica keeps the accessories of what stays there, so their tags need no mark. */
+async function spareAtReplicas(transaction: Transaction, removal: Removal, candidate: Candidate) {
+  const policies = itemsOf(candidate, "artifact").flatMap(removal.sparingPolicies);
+  if (policies.length === 0) return;
+  const { repository, gone } = removal;
+  const root = { repository, digest: candidate.digest };
+  const isChildKept = childKeeper(removal, candidate);
+  const { manifests } = await planDeletion(transaction, root, {
+    gone,
+    keepSinceMs: null,
+    isChildKept,
+  });
+  const references = [
+    ...candidate.tags.map(({ tag }) => tag),
+    ...manifests.map(({ digest }) => digest),
+  ];
+  await spareCopies(transaction, policies, { repository, references });
 }
 
 /** Removes the item's one tag and leaves the artifact. */
@@ -220,6 +245,11 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
   const deletion = { repository, tag, digest, actor, cause: removal.cause, nowMs: env.clock.now() };
   const deleted = await deleteTagUnless(store, deletion, async (transaction) => {
     isKept = await mustKeep(transaction);
+    if (!isKept)
+      await spareCopies(transaction, removal.sparingPolicies(item), {
+        repository,
+        references: [tag],
+      });
     return isKept;
   });
   if (deleted.ok && !isKept) return "DEL";

@@ -4,7 +4,13 @@ import { deepEqual, equal } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
 import { createConnect } from "../registries/connection.ts";
-import { caughtUp, openPeer, openSite, type Site, until } from "../replication/testing/sites.ts";
+import {
+  caughtUp,
+  openPlainPeer,
+  openSite,
+  type Site,
+  until,
+} from "../replication/testing/sites.ts";
 import { createReplicaPulls } from "./replica-pulls.ts";
 import { ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
 
@@ -79,12 +85,36 @@ test("a pull of one platform of a reduced index retains the source's index", asy
   deepEqual(await (await retain(t, source, "nDaysSinceLastPull", 1))(), ["there"]);
 });
 
-test("a replica that has no pull times does not stop retention", async (t) => {
-  const [source, replica] = await Promise.all([openSite(t), openPeer(t)]);
-  await source.link(replica);
+test("a replica without pull times keeps only what a rule by pull time deletes", async (t) => {
+  const [source, replica] = await Promise.all([openSite(t), openPlainPeer(t)]);
+  const { id } = await source.link(replica);
+  const left = async (references: readonly string[]) => {
+    await caughtUp(source, id);
+    const digests = await Promise.all(references.map((each) => replica.digestOf(app, each)));
+    return references.filter((_, index) => digests[index] !== null);
+  };
   await pushAll(source);
+  const child = await source.push(app, "child");
+  await source.pushIndex(`${app}:index`, [child]);
+  const all = [...tags, "index", child.digest];
+  deepEqual(await left(all), all);
   await pull(source, app, "here");
   deepEqual(await (await retain(t, source, "nDaysSinceLastPull", 1))(), ["here"]);
+  deepEqual(await left(all), all);
+
+  await source.push(`${app}:idle`, "idle");
+  await caughtUp(source, id);
+  for (const tag of ["here", "idle"]) await source.remove(app, tag);
+  deepEqual(await left(tags), ["there"]);
+});
+
+test("nothing goes if a replica would pass the deletion on to one without pull times", async (t) => {
+  const [source, middle, edge] = await Promise.all([openSite(t), openSite(t), openPlainPeer(t)]);
+  const { id } = await source.link(middle);
+  await middle.link(edge);
+  await pushAll(source);
+  await caughtUp(source, id);
+  deepEqual(await (await retain(t, source, "nDaysSinceLastPull", 1))(), tags);
 });
 
 test("a replica whose proxy keeps returning 503 is not asked about every repository", async (t) => {

@@ -21,6 +21,8 @@ export interface ReplicaPulls {
   readonly pulledMs: Map<string, number>;
   /** False if a replica that keeps pull times, or may keep them, did not tell them all. */
   isComplete: boolean;
+  /** The policies whose replicas keep no pull times. */
+  readonly uncounted: Policy[];
   readonly warnings: string[];
   asked: readonly string[];
 }
@@ -83,14 +85,18 @@ export function createReplicaPulls(
     const replica = `the replica of the replication policy "${policy.name}"`;
     const answer = await ask(policy, name, found.asked);
     if (answer === null) {
+      found.uncounted.push(policy);
       found.warnings.push(
         `Pulls at ${replica} do not count, because it reports no pull times. ` +
-          "To keep the images that are in use there, turn off the policy's deletions.",
+          "What a rule by pull time selects is therefore not deleted there.",
       );
       return;
     }
     if (typeof answer === "string" || !answer.complete) {
-      const cause = typeof answer === "string" ? answer : "its list is incomplete";
+      const cause =
+        typeof answer === "string"
+          ? answer
+          : "its list is too long, or lacks a registry that it passes deletions on to";
       found.isComplete = false;
       found.warnings.push(
         `Cannot read the pulls at ${replica}: ${cause}. ` +
@@ -112,7 +118,13 @@ export function createReplicaPulls(
     const policies = (await withSnapshot(store, listDeletingPolicies)).filter(({ filters }) =>
       compileFilters(filters).repository(repository),
     );
-    const found: ReplicaPulls = { pulledMs: new Map(), isComplete: true, warnings: [], asked };
+    const found: ReplicaPulls = {
+      pulledMs: new Map(),
+      isComplete: true,
+      uncounted: [],
+      warnings: [],
+      asked,
+    };
     if (policies.length === 0) return found;
     // All processes of a site have the same policies, whose timestamps tell it from other sites.
     const identity = JSON.stringify([repository, policies]);

@@ -29,8 +29,8 @@ export async function listReplicaWarnings(reader: Snapshot, id: number): Promise
       (await findRemoteRegistry(reader, registryId))?.type === "harbor"
         ? []
         : [
-            `the replication policy ${name} also deletes at its replica, ` +
-              "where pulls count only if it is a Sampan or a Harbor",
+            `the replication policy ${name} copies deletions by pull time ` +
+              "only if its replica is a Sampan or a Harbor",
           ],
     );
   return (await Promise.all(warnings)).flat();

@@ -17,6 +17,7 @@ import {
   lossEndsMs,
   type PullLoss,
   rulesFor,
+  selectorOf,
 } from "./evaluation.core.ts";
 import { userOf } from "./freed-bytes.store.ts";
 import type { PackedManifests } from "./packed-manifests.core.ts";
@@ -55,7 +56,8 @@ export async function applyRules(
   progress: Progress,
 ): Promise<void> {
   const minimums = rulesFor(run.minimums, repository);
-  const pullsCount = [...rules, ...minimums].some(dependsOnPulls);
+  const byPulls = [...rules, ...minimums].filter(dependsOnPulls).map((rule) => selectorOf(rule));
+  const pullsCount = byPulls.length > 0;
   let after: Digest | null = null;
   do {
     const replicas = pullsCount ? await run.replicaPulls(repository) : null;
@@ -74,6 +76,8 @@ export async function applyRules(
       immutable,
       related,
       pullsCount,
+      sparingPolicies: (item: Item) =>
+        byPulls.some((selects) => selects(item)) ? (replicas?.uncounted ?? []) : [],
       loss,
       evaluated,
       sizes: new Map(),

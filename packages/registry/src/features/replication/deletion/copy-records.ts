@@ -65,6 +65,23 @@ export class CopyRecords {
     return record?.host === this.#route.host ? record : null;
   }
 
+  /** Returns true if `spareCopies` has marked the reference. The mark counts at any host. */
+  async isSpared(reference: string): Promise<boolean> {
+    const key = copyKey(this.#deps.policy.id, this.#route.destination, reference);
+    const record = await withSnapshot(this.#deps.store, (at) => findRecord<StoredRecord>(at, key));
+    return record?.isSpared === true;
+  }
+
+  /** Removes the mark if the source has the reference again. */
+  async #unspare(reference: string): Promise<void> {
+    const key = copyKey(this.#deps.policy.id, this.#route.destination, reference);
+    await this.#deps.lease.write(async (transaction) => {
+      const record = await findRecord<StoredRecord>(transaction, key);
+      if (record?.isSpared && (await isAtSource(transaction, record)))
+        putRecord(transaction, key, { ...record, isSpared: false });
+    });
+  }
+
   /** Null deletes the record. */
   save(reference: string, record: CopyRecord | null): Promise<void> {
     const { source, host, destination, lazy } = this.#route;
@@ -157,7 +174,10 @@ export class CopyRecords {
     reference: string,
     sides: { readonly source: Found; readonly found: Found },
   ): Promise<void> {
-    const record = recordOfPresent(this.#deps.policy, await this.find(reference), sides);
+    const before = await this.find(reference);
+    if (before?.isSpared)
+      for (const each of new Set([reference, before.digest])) await this.#unspare(each);
+    const record = recordOfPresent(this.#deps.policy, before, sides);
     if (record === null) return;
     // The manifest of a tag belongs to the same site as the tag, unless it has a record of its own.
     const { digest } = record;
@@ -188,6 +208,29 @@ export async function findReducedFrom(
 /** The copy fails and is repeated, because a copy without a record could never be deleted. */
 const isTemporary = ({ status }: RemoteFailure): boolean =>
   status === 429 || (status >= 500 && status !== 501);
+
+/** Keeps the policies from replicating the deletions that this transaction makes or starts. */
+export async function spareCopies(
+  transaction: Transaction,
+  policies: readonly Policy[],
+  {
+    repository: source,
+    references,
+  }: { readonly repository: RepositoryName; readonly references: readonly string[] },
+): Promise<void> {
+  for (const policy of policies) {
+    const destination = destinationOf(policy, source);
+    if (!destination.ok) continue;
+    const spare = async (reference: string) => {
+      const key = copyKey(policy.id, destination.value, reference);
+      const record = await findRecord<StoredRecord>(transaction, key);
+      // A policy that is older than the records also deletes copies that have none.
+      if (record !== null || !policy.hasCopyRecords)
+        putRecord(transaction, key, { ...record, source, reference, isSpared: true });
+    };
+    await Promise.all(references.map(spare));
+  }
+}
 
 /** Deletes the record of a reference that the source has deleted, if that deletion is not replicated. */
 export function forgetCopy(

@@ -39,6 +39,10 @@ export async function replicateDeletion(
   const current = await lookUp(source, reference, signal);
   if (!current.ok) return current;
   if (current.value !== null) return ok("skipped: it exists again at the source");
+  if (await records.isSpared(reference))
+    return ok(
+      "skipped: retention deleted it by pull time, and the destination reports no pull times",
+    );
   const [head, record] = await Promise.all([
     lookUp(target, reference, signal),
     records.find(reference),

@@ -13,6 +13,8 @@ export interface CopyRecord {
   readonly isForced?: boolean;
   /** A user of a Sampan destination wrote it. A new version or time would otherwise hide that. */
   readonly isForeign?: boolean;
+  /** Retention has deleted it at the source without knowing whether the destination uses it. */
+  readonly isSpared?: boolean;
   /** The version that the policy gave to a foreign tag to spare it from a deletion. */
   readonly sparedVersion?: number;
   /** Under the digest of an index: the reduced indexes that the policy wrote in its place. */
