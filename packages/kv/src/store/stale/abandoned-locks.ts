@@ -38,11 +38,15 @@ export class AbandonedLocks {
   }
 
   /** Starts to resolve the round's abandoned locks, unless earlier ones are still being resolved. */
-  check({ locks, timestamp }: Round, signal: AbortSignal): void {
+  check({ followed, locks, timestamp }: Round, signal: AbortSignal): void {
     const now = this.#env.clock.monotonic();
     const before = this.#dueMs;
+    // A follower counts the time too, or each change of leader would start the wait again.
     this.#dueMs = new Map(
-      locks.map(({ lock: { startTs } }) => [startTs, before.get(startTs) ?? now + this.#graceMs]),
+      [...locks, ...followed].map(({ lock: { startTs } }) => [
+        startTs,
+        before.get(startTs) ?? now + this.#graceMs,
+      ]),
     );
     const abandoned = locks.filter(({ lock: { startTs, ttlMs } }) => {
       const hasExpired = physicalMs(startTs) + Number(ttlMs) < physicalMs(timestamp);

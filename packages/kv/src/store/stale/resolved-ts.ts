@@ -32,6 +32,8 @@ export interface Round {
   readonly timestamp: Timestamp;
   /** The oldest of the stored locks that held a region back. */
   readonly locks: readonly KeyLock[];
+  /** The oldest of those in the regions that other stores lead. */
+  readonly followed: readonly KeyLock[];
   /** How long reading the locks took. */
   readonly scanMs: number;
 }
@@ -71,16 +73,16 @@ export async function resolveTimestamps({
     if (id !== undefined && below < (lowered.get(id) ?? timestamp)) lowered.set(id, below);
     return id !== undefined;
   };
-  let locks: KeyLock[] = [];
-  if (led.length > 0) {
-    for (const lock of scheduler.times.inFlight()) lower(lock);
-    await eachStoredLock(scheduler, (lock) => {
-      if (lower(lock)) locks.push(lock);
-      if (locks.length >= 2 * reportedLocksMax) locks = oldestOf(locks);
-    });
-    peers.publish(timestamp, led, (id) => lowered.get(id) ?? timestamp);
-  }
-  return { timestamp, locks: oldestOf(locks), scanMs: clock.monotonic() - startMs };
+  const found = { led: [] as KeyLock[], followed: [] as KeyLock[] };
+  for (const lock of scheduler.times.inFlight()) lower(lock);
+  await eachStoredLock(scheduler, (lock) => {
+    if (pipelined.resolvedBelow(lock.lock) >= timestamp) return;
+    const list = lower(lock) ? "led" : "followed";
+    if (found[list].push(lock) >= 2 * reportedLocksMax) found[list] = oldestOf(found[list]);
+  });
+  if (led.length > 0) peers.publish(timestamp, led, (id) => lowered.get(id) ?? timestamp);
+  const scanMs = clock.monotonic() - startMs;
+  return { timestamp, locks: oldestOf(found.led), followed: oldestOf(found.followed), scanMs };
 }
 
 /** Choosing by key would let the passing locks of a busy store hide an abandoned one for ever. */
