@@ -329,6 +329,7 @@ export const areas: readonly Area[] = [
     path: "packages/kv/src/backup",
     values: [
       "packages/kv/src/timestamps/ask-time.ts",
+      "packages/kv/src/store/feed/deletion-records.ts",
       "packages/kv/src/client",
       "packages/kv/src/core",
       "packages/kv/src/proto",

@@ -9,7 +9,7 @@ import { type CreateResult, claim } from "../create.ts";
 import { acquireLock, type Lock, listLocks } from "../locks.ts";
 import { type FullBackupOptions, FullBackups } from "./full-backups.ts";
 import { pruneLogs } from "./prune.ts";
-import type { Broken, Restarted } from "./source.ts";
+import type { Broken, Gap, LogEvent, Restarted } from "./source.ts";
 import { beginLog, LogWriter, resumeLog, type WriterDeps } from "./writer.ts";
 
 const commitEveryMs = 5_000;
@@ -30,6 +30,7 @@ export type Notice =
   | { readonly type: "backup"; readonly result: CreateResult }
   | { readonly type: "failing"; readonly activity: Activity; readonly problem: string }
   | { readonly type: "recovered"; readonly activity: Activity }
+  | Gap
   | Broken;
 
 export interface ContinuousOptions extends FullBackupOptions {
@@ -212,11 +213,13 @@ class ContinuousBackup {
     let resolved = writer.head.checkpoint;
     let committedMs = Number.NEGATIVE_INFINITY;
     let stopAt: bigint | null = null;
+    this.#backups.beginRun();
     for await (const event of source.follow(resolved, signal)) {
-      if (event.type === "broken") return event;
-      if (event.type === "changes") {
-        await writer.add(event.changes);
-        continue;
+      if (event.type !== "resolved") {
+        const broken = await this.#add(writer, event);
+        if (broken === null) continue;
+        // The log keeps what was resolved before the break.
+        return (await this.#commit(writer, resolved)) ?? broken;
       }
       resolved = event.timestamp;
       if (this.#stop.aborted && stopAt === null) {
@@ -229,7 +232,7 @@ class ContinuousBackup {
       const hasNewBase =
         newest && newest.seenAt <= resolved && newest.id !== writer.head.bases.at(-1)?.id;
       const everyMs = writer.hasChanges ? commitEveryMs : idleCommitEveryMs;
-      if (!hasNewBase && clock.monotonic() - committedMs < everyMs) continue;
+      if (!hasNewBase && !event.isAwaited && clock.monotonic() - committedMs < everyMs) continue;
       const refusal = await this.#commit(writer, resolved);
       if (refusal !== null) return refusal;
       committedMs = clock.monotonic();
@@ -237,6 +240,26 @@ class ContinuousBackup {
     const refusal = await this.#commit(writer, resolved);
     this.#isFlushed = refusal === null && stopAt !== null && resolved >= stopAt;
     return refusal;
+  }
+
+  async #add(
+    writer: LogWriter,
+    event: Exclude<LogEvent, { type: "resolved" }>,
+  ): Promise<Broken | null> {
+    if (event.type === "broken") return event;
+    if (event.type === "changes") await writer.add(event.changes);
+    else if (event.type === "gap") {
+      writer.addGap(event);
+      this.#options.onNotice(event);
+    } else {
+      const { bases, checkpoint } = writer.head;
+      if (bases.length === 0 && event.timestamp <= checkpoint) {
+        return { type: "broken", cause: "a range was being deleted when the log started" };
+      }
+      this.#backups.noteDeletion(event);
+      await writer.addDeletion(event);
+    }
+    return null;
   }
 
   async #commit(writer: LogWriter, checkpoint: bigint): Promise<Broken | Restarted | null> {

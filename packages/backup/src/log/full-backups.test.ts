@@ -23,3 +23,28 @@ test("only backups in close succession lengthen the pause before the next", asyn
   }
   assert.deepEqual(pausesMs, [2_000, 2_000, 2_000, 4_000, 8_000, 2_000]);
 });
+
+test("a backup that met range deletions needs the log from before the first to after the last", async () => {
+  const source = createMemoryLogSource();
+  const deps = { source, destination: createMemoryDestination() };
+  const backups = new FullBackups(createTestEnv(), deps, {
+    passphrase: null,
+    keep: null,
+    fullEveryMs,
+  });
+  const keys = { type: "deletion", start: Buffer.of(1), end: Buffer.of(2) } as const;
+  const finish = async (timestamp: bigint) => {
+    const doneAt = await source.now();
+    backups.noteDeletion({ ...keys, timestamp, doneAt });
+    return doneAt;
+  };
+  await finish(await source.now());
+  const first = await source.now();
+  await backups.take(signal);
+  await finish(first);
+  const last = await finish(await source.now());
+  await backups.refresh();
+  await finish(await source.now());
+  const [base] = backups.basesOf({ start: 0n, bases: [] });
+  assert.deepEqual([base?.timestamp, base?.from], [first - 1n, last]);
+});

@@ -7,11 +7,14 @@ import { listFolders } from "../catalog.ts";
 import { type CreateResult, createBackup } from "../create.ts";
 import { readManifest } from "../manifest.ts";
 import { removeIncomplete } from "../prune.ts";
-import type { Head } from "./head.ts";
+import { earlier, type Head, later, type TimeRange } from "./head.ts";
+import type { Deleted } from "./source.ts";
 import type { FullBackup, WriterDeps } from "./writer.ts";
 
 /** The pause after each of a series of backups that fail, or whose logs break. */
 const pauses = { firstMs: 2_000, maxMs: 3_600_000 };
+/** Beyond this many, the oldest range deletions count as one long one. */
+const deletionsMax = 10_000;
 
 export interface FullBackupOptions {
   readonly passphrase: string | null;
@@ -34,6 +37,8 @@ export class FullBackups {
   readonly #listings = new Mutex();
   /** The oldest is first. The value is null if the backup is unreadable or has another passphrase. */
   #found = new Map<string, Found | null>();
+  /** When the range deletions that the current run has read were in progress. */
+  #deletions: TimeRange[] = [];
   #attempts = 0;
   #notBeforeMs = 0;
 
@@ -50,7 +55,36 @@ export class FullBackups {
   /** Includes the backups of other commands, whose `keep` may delete those of this one. */
   basesOf({ bases, start }: Log): Found[] {
     const known = new Set(bases.map(({ id }) => id));
-    return this.#usable().filter(({ id, timestamp }) => timestamp > start || known.has(id));
+    return this.#usable()
+      .filter(({ id, timestamp }) => timestamp > start || known.has(id))
+      .map((backup) => (known.has(backup.id) ? backup : this.#widen(backup)));
+  }
+
+  /** The source yields the deletions above the checkpoint again. */
+  beginRun(): void {
+    this.#deletions = [];
+  }
+
+  noteDeletion({ timestamp, doneAt }: Deleted): void {
+    if (this.#deletions.push({ from: timestamp, to: doneAt }) <= deletionsMax) return;
+    const oldest = this.#deletions.splice(0, deletionsMax / 2);
+    this.#deletions.unshift(
+      oldest.reduce((a, b) => ({ from: earlier(a.from, b.from), to: later(a.to, b.to) })),
+    );
+  }
+
+  /**
+   * A backup has an unknown part of a range that was deleted while it ran. A restore must therefore apply
+   * the log from before that deletion, and at least up to it.
+   */
+  #widen(backup: Found): Found {
+    let { timestamp, from } = backup;
+    for (const deletion of this.#deletions) {
+      if (deletion.to < backup.timestamp || deletion.from > backup.seenAt) continue;
+      timestamp = earlier(timestamp, deletion.from - 1n);
+      from = later(from, earlier(deletion.to, backup.seenAt));
+    }
+    return { ...backup, timestamp, from };
   }
 
   refresh(): Promise<void> {
@@ -136,7 +170,7 @@ export class FullBackups {
       const seenAt = await this.#deps.source.now();
       // A backup from the future was made before the source was put back in time.
       if (timestamp > seenAt) return null;
-      return { id, timestamp, seenAt, seenMs: this.#env.clock.monotonic() };
+      return { id, timestamp, from: timestamp, seenAt, seenMs: this.#env.clock.monotonic() };
     } catch (error) {
       if (["corrupt", "newer-format", "passphrase"].includes(errorCode(error) ?? "")) return null;
       throw error;

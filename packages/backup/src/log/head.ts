@@ -21,7 +21,10 @@ export interface TimeRange {
 /** A full backup during which the log was unbroken. */
 export interface Base {
   readonly id: string;
+  /** A restore applies the changes above this timestamp. */
   readonly timestamp: bigint;
+  /** The first time that it can restore. It is above `timestamp` if ranges were deleted during the backup. */
+  readonly from: bigint;
   /** No earlier segment has a change above the timestamp. */
   readonly firstSegment: number;
 }
@@ -35,6 +38,7 @@ export interface Run {
 }
 
 export interface Head {
+  readonly version: number;
   readonly id: bigint;
   /** When the last run started. Only a later backup can become a new base. */
   readonly start: bigint;
@@ -49,6 +53,8 @@ export interface Head {
   readonly bases: readonly Base[];
   /** The timestamps that did not show the time of day. */
   readonly wrongClock: readonly TimeRange[];
+  /** The times that cannot be restored, in order. */
+  readonly gaps: readonly TimeRange[];
   readonly encryption: { readonly salt: string; readonly check: string } | null;
 }
 
@@ -82,7 +88,10 @@ export async function readHead(
     const { start, checkpoint, segments, highest, runs, bases, wrongClock, encryption } =
       file.fields;
     const { salt, check } = fieldsOf(encryption);
+    const ranges = (value: unknown) =>
+      list(value).map(({ from, to }) => ({ from: timestamp(from), to: timestamp(to) }));
     const head: Head = {
+      version: count(file.fields["version"]),
       id,
       start: timestamp(start),
       checkpoint: timestamp(checkpoint),
@@ -96,12 +105,11 @@ export async function readHead(
       bases: list(bases).map((base) => ({
         id: text(base["id"]),
         timestamp: timestamp(base["timestamp"]),
+        from: timestamp(base["from"] ?? base["timestamp"]),
         firstSegment: count(base["firstSegment"]),
       })),
-      wrongClock: list(wrongClock).map(({ from, to }) => ({
-        from: timestamp(from),
-        to: timestamp(to),
-      })),
+      wrongClock: ranges(wrongClock),
+      gaps: ranges(file.fields["gaps"] ?? []),
       encryption: encryption === null ? null : { salt: text(salt), check: text(check) },
     };
     return { head, file };
@@ -128,3 +136,4 @@ export async function unlockHead(
 }
 
 export const later = (a: bigint, b: bigint): bigint => (a > b ? a : b);
+export const earlier = (a: bigint, b: bigint): bigint => (a < b ? a : b);

@@ -6,9 +6,18 @@ import { requireBackups } from "../catalog.ts";
 import type { Destination } from "../destinations/destination.ts";
 import { type BackupReader, type OpenOptions, openBackup } from "../reader.ts";
 import type { Item, RecordItem } from "../source.ts";
+import { DeletedRanges } from "./deleted-ranges.ts";
 import { type TimeRange, unlockHead } from "./head.ts";
 import { cutAt, type LogCatalog, listLogs, mergeRanges, type Span } from "./ranges.ts";
-import { readSegments, recordOf, runOf, timestampOf, versionsIn } from "./segments.ts";
+import {
+  rangeDeletionOf,
+  readSegments,
+  recordOf,
+  runOf,
+  timestampOf,
+  type Version,
+  versionsIn,
+} from "./segments.ts";
 import { mergeSorted, Sorter } from "./sorter.ts";
 
 export interface PointOptions extends OpenOptions {
@@ -57,6 +66,7 @@ export async function openPoint(
     throw error;
   });
   const sorter = new Sorter(options.sortBytes);
+  const deleted = new DeletedRanges();
 
   async function sortLog(): Promise<void> {
     if (to === base.timestamp) return;
@@ -70,7 +80,13 @@ export async function openPoint(
       const end = runOf(log.head, number)?.end ?? to;
       const isWanted = (at: bigint): boolean => base.timestamp < at && at <= to && at <= end;
       for await (const versions of versionsIn(open, segment)) {
-        await sorter.add(versions.filter((version) => isWanted(timestampOf(version))));
+        const ofRecords: Version[] = [];
+        for (const version of versions.filter((each) => isWanted(timestampOf(each)))) {
+          const deletion = rangeDeletionOf(version);
+          if (deletion === null) ofRecords.push(version);
+          else deleted.add(deletion);
+        }
+        await sorter.add(ofRecords);
       }
       options.onSegment?.(number - base.firstSegment + 1);
       through = segment.through;
@@ -103,7 +119,9 @@ export async function openPoint(
       sorting ??= sortLog();
       await sorting;
       const others: Item[] = [];
-      yield* mergeSorted(baseRecords(others), sorter.sorted(), (_, version) => recordOf(version));
+      const records = deleted.filter(baseRecords(others), () => base.timestamp);
+      const versions = deleted.filter(sorter.sorted(), timestampOf);
+      yield* mergeSorted(records, versions, (_, version) => recordOf(version));
       yield others;
     },
     close: () => sorter.close().finally(() => reader.close()),

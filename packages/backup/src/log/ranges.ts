@@ -7,6 +7,7 @@ import { lockForReading } from "../reader.ts";
 import { type VerifyOptions, type VerifyResult, verifyBackup } from "../verify.ts";
 import {
   type Base,
+  earlier,
   later,
   listLogIds,
   readHead,
@@ -43,10 +44,10 @@ export async function listLogs(destination: Destination): Promise<LogCatalog | n
   const stored = new Set(backups.map(({ id }) => id));
   const spans = logs.flatMap((log) => {
     if (log.head === null) return [];
-    const { bases, checkpoint } = log.head;
+    const { bases, checkpoint, gaps } = log.head;
     return bases
       .filter(({ id }) => stored.has(id))
-      .map((base) => ({ base, log, from: base.timestamp, to: checkpoint }));
+      .flatMap((base) => withoutGaps({ base, log, from: base.from, to: checkpoint }, gaps));
   });
   const problems = logs.flatMap((log) => (log.head === null ? [log.problem] : []));
   const [backup, log, span] = [backups.at(-1), logs.at(-1), spans.at(-1)];
@@ -56,6 +57,16 @@ export async function listLogs(destination: Destination): Promise<LogCatalog | n
     newer = `backup ${backup.id} is newer than the log, and is restored without --to`;
   } else if (span?.log !== log) newer = "the newest log has no complete backup";
   return { spans, problems, newer };
+}
+
+function withoutGaps(span: Span, gaps: readonly TimeRange[]): Span[] {
+  const parts: Span[] = [];
+  let { from } = span;
+  for (const gap of gaps) {
+    parts.push({ ...span, from, to: earlier(span.to, gap.from - 1n) });
+    from = later(from, gap.to + 1n);
+  }
+  return [...parts, { ...span, from }].filter((part) => part.from <= part.to);
 }
 
 /** Joins the ranges that overlap. */
@@ -74,12 +85,14 @@ export function cutAt(
   spans: readonly Span[],
   damage: { readonly log: StoredHead; readonly number: number; readonly through: bigint },
 ): Span[] {
-  return spans.map((span) => {
-    const needsIt = span.log === damage.log && span.base.firstSegment <= damage.number;
-    return needsIt && damage.through < span.to
-      ? { ...span, to: later(span.from, damage.through) }
-      : span;
-  });
+  return spans
+    .map((span) => {
+      const needsIt = span.log === damage.log && span.base.firstSegment <= damage.number;
+      return needsIt && damage.through < span.to
+        ? { ...span, to: later(span.base.timestamp, damage.through) }
+        : span;
+    })
+    .filter(({ from, to }) => from <= to);
 }
 
 export interface LogReport {
@@ -107,7 +120,7 @@ export async function verifyLogs(
     const problems = [...(catalog?.problems ?? [])];
     let segments = 0;
     for (const log of new Set(spans.map((span) => span.log))) {
-      const bases = spans.filter((span) => span.log === log).map(({ base }) => base);
+      const bases = log.head.bases.filter((base) => spans.some((span) => span.base === base));
       let open: OpenLog = { destination, head: log.head };
       try {
         open = { ...open, ...(await unlockHead(log, options.passphrase ?? null)) };

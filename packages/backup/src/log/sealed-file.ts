@@ -11,7 +11,8 @@ import { type Destination, readWhole } from "../destinations/destination.ts";
 import { type Keys, saltBytes } from "../encryption.ts";
 import { type Fields, fieldsOf, isCount, parseObject, refuseNewer } from "../layout.ts";
 
-const version = 1;
+/** A file has version 1 unless its fields give this one, which a log needs for range deletions and gaps. */
+export const deletionsVersion = 2;
 
 export interface SealedFile {
   readonly fields: Fields;
@@ -29,7 +30,13 @@ export async function seal(
   const salt = keys && Buffer.from(env.random.bytes(saltBytes)).toString("hex");
   const compressed = await promisify(gzip)(file.payload, { level: 3 });
   const stored = keys?.derive(`${salt}`).encrypt(0, compressed) ?? compressed;
-  const fields = { version, path: file.path, ...file.fields, salt, payload: computeDigest(stored) };
+  const fields = {
+    version: 1,
+    path: file.path,
+    ...file.fields,
+    salt,
+    payload: computeDigest(stored),
+  };
   const text = JSON.stringify(fields, (_, value) =>
     typeof value === "bigint" ? `${value}` : value,
   );
@@ -47,7 +54,7 @@ export async function readSealed(destination: Destination, path: string): Promis
   const { digest, hmac } = parseObject(bytes.subarray(body.length, payloadAt));
   const stored = bytes.subarray(payloadAt);
   const fields = digest === computeDigest(body) ? parseObject(body) : {};
-  refuseNewer(`${path} in ${destination.name}`, fields["version"], version);
+  refuseNewer(`${path} in ${destination.name}`, fields["version"], deletionsVersion);
   if (fields["payload"] !== computeDigest(stored) || fields["path"] !== path) {
     throw damaged(destination, path, "is truncated or altered");
   }

@@ -7,11 +7,12 @@ import { decodeItems } from "../items.ts";
 import type { RecordItem } from "../source.ts";
 import type { Head, Run } from "./head.ts";
 import { damaged, fieldReaders, readSealed } from "./sealed-file.ts";
-import type { LogChange } from "./source.ts";
+import type { LogChange, RangeDeletion } from "./source.ts";
 
 const segmentsPerFolder = 10_000;
 const readsAtOnce = 8;
 const versionHeaderBytes = 9;
+const rangeKind = 2;
 
 export const segmentsFolder = (id: bigint): string => `log/segments/${id}/`;
 
@@ -39,6 +40,20 @@ export function encodeVersion({ key, timestamp, value }: LogChange): Version {
   bytes[8] = value === null ? 0 : 1;
   if (value !== null) bytes.set(value, versionHeaderBytes);
   return { type: "record", key, value: bytes };
+}
+
+/** The key is the start of the range, and its end takes the place of a value. */
+export function encodeRangeDeletion({ start, end, timestamp }: RangeDeletion): Version {
+  const version = encodeVersion({ key: start, timestamp, value: end });
+  version.value[8] = rangeKind;
+  return version;
+}
+
+/** Returns null for the version of a single record. */
+export function rangeDeletionOf(version: Version): RangeDeletion | null {
+  const { key, value } = version;
+  if (value[8] !== rangeKind) return null;
+  return { start: key, end: value.subarray(versionHeaderBytes), timestamp: timestampOf(version) };
 }
 
 export function timestampOf({ value }: Version): bigint {

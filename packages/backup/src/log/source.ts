@@ -9,11 +9,33 @@ export interface LogChange {
   readonly value: Uint8Array | null;
 }
 
+/** It removes the versions up to the timestamp, of the keys from `start` to before `end`. */
+export interface RangeDeletion {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+  readonly timestamp: bigint;
+}
+
+/** Even reads of earlier timestamps stopped seeing the keys, at some time from `timestamp` to `doneAt`. */
+export interface Deleted extends RangeDeletion {
+  readonly type: "deletion";
+  readonly doneAt: bigint;
+}
+
+/** These times cannot be restored, because a range deletion removed changes before they were read. */
+export interface Gap {
+  readonly type: "gap";
+  readonly from: bigint;
+  readonly to: bigint;
+}
+
 /** Changes come in no particular order, and one may come more than once. */
 export type LogEvent =
   | { readonly type: "changes"; readonly changes: readonly LogChange[] }
-  /** Earlier events had every change up to this timestamp. */
-  | { readonly type: "resolved"; readonly timestamp: bigint }
+  /** Earlier events had every change up to this timestamp. The source may be waiting for its report. */
+  | { readonly type: "resolved"; readonly timestamp: bigint; readonly isAwaited?: boolean }
+  | Deleted
+  | Gap
   | Broken;
 
 /** The source has changed in a way that the log cannot record, so the log must end. */

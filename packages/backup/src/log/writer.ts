@@ -14,13 +14,28 @@ import {
   later,
   listLogIds,
   readHead,
+  type TimeRange,
   unlockHead,
   witnessPath,
 } from "./head.ts";
 import { mergeRanges } from "./ranges.ts";
-import { seal } from "./sealed-file.ts";
-import { encodeVersion, findFirstSegment, type SegmentFields, segmentPath } from "./segments.ts";
-import type { Broken, LogChange, LogPosition, LogSource, Restarted } from "./source.ts";
+import { deletionsVersion, seal } from "./sealed-file.ts";
+import {
+  encodeRangeDeletion,
+  encodeVersion,
+  findFirstSegment,
+  type SegmentFields,
+  segmentPath,
+  type Version,
+} from "./segments.ts";
+import type {
+  Broken,
+  LogChange,
+  LogPosition,
+  LogSource,
+  RangeDeletion,
+  Restarted,
+} from "./source.ts";
 
 /** The limit of a head's lists together. A log that reaches it ends, and another starts. */
 const headEntriesMax = 10_000;
@@ -34,7 +49,7 @@ export interface WriterDeps {
 }
 
 /** A complete backup with the log's passphrase. */
-export interface FullBackup extends Pick<Base, "id" | "timestamp"> {
+export interface FullBackup extends Pick<Base, "id" | "timestamp" | "from"> {
   /** The backup was complete before this timestamp. */
   readonly seenAt: bigint;
 }
@@ -72,8 +87,8 @@ export async function beginLog(
   const id = later(start, (replaced ?? 0n) + 1n);
   await deps.source.begin({ id, run: start, checkpoint: start }, replaced);
   const encryption = keys && { salt: salt.toString("hex"), check: keys.check };
-  const empty = { segments: 0, highest: 0n, runs: [], bases: [], wrongClock: [] };
-  const head = { id, start, checkpoint: start, ...empty, encryption };
+  const empty = { segments: 0, highest: 0n, runs: [], bases: [], wrongClock: [], gaps: [] };
+  const head = { version: 1, id, start, checkpoint: start, ...empty, encryption };
   return new LogWriter(env, deps, withNewRun(head, start), keys);
 }
 
@@ -114,13 +129,31 @@ export class LogWriter {
   async add(changes: readonly LogChange[]): Promise<void> {
     for (const change of changes) {
       if (change.timestamp <= this.#head.checkpoint) continue;
-      const frame = encodeItem(encodeVersion(change));
-      const pending = this.#pending;
-      pending.frames.push(frame);
-      pending.bytes += frame.length;
-      pending.highest = later(pending.highest, change.timestamp);
-      if (pending.bytes >= chunkTargetBytes) await this.#writeSegment(this.#head.checkpoint);
+      if (this.#push(encodeVersion(change), change.timestamp))
+        await this.#writeSegment(this.#head.checkpoint);
     }
+  }
+
+  async addDeletion(deletion: RangeDeletion): Promise<void> {
+    if (deletion.timestamp <= this.#head.checkpoint) return;
+    this.#head = { ...this.#head, version: deletionsVersion };
+    if (this.#push(encodeRangeDeletion(deletion), deletion.timestamp))
+      await this.#writeSegment(this.#head.checkpoint);
+  }
+
+  addGap(gap: TimeRange): void {
+    const gaps = mergeRanges([...this.#head.gaps, gap]);
+    this.#head = { ...this.#head, version: deletionsVersion, gaps };
+  }
+
+  /** Returns true if the segment is full. */
+  #push(version: Version, timestamp: bigint): boolean {
+    const frame = encodeItem(version);
+    const pending = this.#pending;
+    pending.frames.push(frame);
+    pending.bytes += frame.length;
+    pending.highest = later(pending.highest, timestamp);
+    return pending.bytes >= chunkTargetBytes;
   }
 
   /**
@@ -143,8 +176,14 @@ export class LogWriter {
     const bases = await retry(() => this.#basesOf(backups, checkpoint));
     const marked = withWrongClock(this.#head, state.overtakenClock, checkpoint);
     const head = withoutUnused({ ...marked, checkpoint, bases });
-    if (head.bases.length + head.runs.length + head.wrongClock.length > headEntriesMax) {
-      return { type: "broken", cause: `the log has over ${headEntriesMax} backups and restarts` };
+    if (
+      head.bases.length + head.runs.length + head.wrongClock.length + head.gaps.length >
+      headEntriesMax
+    ) {
+      return {
+        type: "broken",
+        cause: `the log has over ${headEntriesMax} backups, restarts and gaps`,
+      };
     }
     await retry(() => lock.confirm());
     await this.#write(headPath(head.id), head, state.description);
@@ -158,13 +197,19 @@ export class LogWriter {
 
   async #basesOf(backups: readonly FullBackup[], checkpoint: bigint): Promise<Base[]> {
     const log = { destination: this.#deps.destination, head: this.#head };
-    const known = new Map(log.head.bases.map(({ id, firstSegment }) => [id, firstSegment]));
+    const known = new Map(log.head.bases.map((base) => [base.id, base]));
     const bases: Base[] = [];
-    for (const { id, timestamp, seenAt } of backups) {
+    for (const { id, timestamp, from, seenAt } of backups) {
       // Until the log is past its end, a backup may have met a change that is about to break the log.
       if (seenAt > checkpoint && !known.has(id)) continue;
-      const firstSegment = known.get(id) ?? (await findFirstSegment(log, timestamp));
-      bases.push({ id, timestamp, firstSegment });
+      bases.push(
+        known.get(id) ?? {
+          id,
+          timestamp,
+          from,
+          firstSegment: await findFirstSegment(log, timestamp),
+        },
+      );
     }
     return bases;
   }
@@ -175,7 +220,7 @@ export class LogWriter {
     const segments = head.segments + 1;
     const fields: SegmentFields = { through, highestBefore: head.highest };
     const payload = Buffer.concat([...frames, encodeEnd(frames.length)]);
-    await this.#write(segmentPath(head, segments), fields, payload);
+    await this.#write(segmentPath(head, segments), { version: head.version, ...fields }, payload);
     this.#head = { ...head, segments, highest: later(head.highest, highest) };
     this.#pending = { frames: [], bytes: 0, highest: 0n };
   }
@@ -212,10 +257,15 @@ function withWrongClock(head: Head, clock: bigint | null, to: bigint): Head {
 
 /** Leaves out what is older than every base. */
 function withoutUnused(head: Head): Head {
-  const [oldest] = head.bases;
-  if (oldest === undefined) return head;
+  if (head.bases.length === 0) return head;
   const first = Math.min(...head.bases.map(({ firstSegment }) => firstSegment));
   const runAt = head.runs.findLastIndex(({ firstSegment }) => firstSegment <= first);
-  const wrongClock = head.wrongClock.filter(({ to }) => to >= oldest.timestamp);
-  return { ...head, runs: head.runs.slice(Math.max(runAt, 0)), wrongClock };
+  const isUsed = ({ to }: TimeRange) => head.bases.some(({ timestamp }) => to >= timestamp);
+  const runs = head.runs.slice(Math.max(runAt, 0));
+  return {
+    ...head,
+    runs,
+    wrongClock: head.wrongClock.filter(isUsed),
+    gaps: head.gaps.filter(isUsed),
+  };
 }

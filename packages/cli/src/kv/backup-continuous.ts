@@ -3,7 +3,8 @@
 import { openDestination } from "@sampan/backup";
 import { isLogRunning, type Notice, runContinuousBackup } from "@sampan/backup/log";
 import { type Env, IoError, unreachable } from "@sampan/env";
-import { endLog, openLogSource } from "@sampan/kv/backup";
+import { backoffMs } from "@sampan/env/backoff";
+import { type ClusterAccess, endLog, openLogSource } from "@sampan/kv/backup";
 import { formatTimestamp } from "../backup/log-times.ts";
 import {
   createBackupEnv,
@@ -20,6 +21,8 @@ import { type BackupOptions, storageOptions, withCluster } from "./backup-action
 import { callPd } from "./pd-api.ts";
 
 const fullEveryMsDefault = 24 * 3_600_000;
+const retries = { firstMs: 250, maxMs: 5_000 };
+const unreachableExitCode = 3;
 
 export type ContinuousOptions = BackupOptions & {
   readonly continuous?: boolean;
@@ -46,7 +49,7 @@ export async function backUpContinuously(
     terminal,
     { access, interrupted: "interrupted" },
     ({ env, destination, signal }) =>
-      withCluster(env, terminal, options, async (cluster) => {
+      withClusterOnceUp(env, terminal, { ...options, signal }, async (cluster) => {
         const source = await openLogSource(
           env,
           cluster,
@@ -78,6 +81,26 @@ export async function backUpContinuously(
   );
 }
 
+/** A service may start before its cluster does, so this waits until the signal is aborted. */
+async function withClusterOnceUp<Value>(
+  env: Env,
+  terminal: Terminal,
+  { signal, ...options }: ContinuousOptions & { readonly signal: AbortSignal },
+  body: (cluster: ClusterAccess) => Promise<Value>,
+): Promise<Value> {
+  for (let attempt = 0, reported = ""; ; attempt++) {
+    try {
+      return await withCluster(env, terminal, options, body);
+    } catch (error) {
+      if (!(error instanceof CommandFailure) || error.exitCode !== unreachableExitCode) throw error;
+      const problem = error.message.replace(/; run the command again.*/, "");
+      if (problem !== reported) terminal.err(`sampan: ${problem}; retrying\n`);
+      reported = problem;
+      await env.clock.sleep(backoffMs(retries, attempt), signal);
+    }
+  }
+}
+
 function printNotice(terminal: Terminal, notice: Notice): void {
   switch (notice.type) {
     case "committed":
@@ -97,6 +120,13 @@ function printNotice(terminal: Terminal, notice: Notice): void {
     case "broken":
       terminal.err(`sampan: the log has a gap until the next full backup: ${notice.cause}\n`);
       break;
+    case "gap": {
+      const times = `from ${formatTimestamp(notice.from)} to ${formatTimestamp(notice.to)}`;
+      terminal.err(
+        `sampan: the log has a gap ${times}: a range was deleted before its commits were read\n`,
+      );
+      break;
+    }
     case "failing":
       terminal.err(`sampan: cannot write the ${notice.activity}: ${notice.problem}; retrying\n`);
       break;

@@ -23,10 +23,10 @@ before(async () => {
   await startNode();
 });
 
-async function startNode(): Promise<void> {
+async function startNode(pdListen = "127.0.0.1:0"): Promise<void> {
   const environment = {
     SAMPAN_DATA: join(root, "data"),
-    SAMPAN_PD_LISTEN: "127.0.0.1:0",
+    SAMPAN_PD_LISTEN: pdListen,
     SAMPAN_STORE_LISTEN: "127.0.0.1:0",
     SAMPAN_STATUS_LISTEN: "off",
     SAMPAN_DRAIN_TIMEOUT: "0s",
@@ -188,6 +188,24 @@ test("kv backup: a continuous backup stays encrypted, and ends only by its own n
   const { err } = await kv("backup", join(root, "other"), "--end-continuous");
   assert.ok(err.includes(`only to ${directory}`), err);
   assert.equal((await kv("backup", directory, "--end-continuous")).code, 0);
+});
+
+test("kv backup: a continuous backup waits for a PD that is not up yet", async () => {
+  node.terminal.stop();
+  await node.ended;
+  const directory = join(root, "early");
+  const terminal = createTestTerminal();
+  let starting: Promise<void> | undefined;
+  const err = (text: string): void => {
+    terminal.err(text);
+    starting ??= startNode(pd);
+  };
+  const ended = main(["kv", "backup", directory, "--continuous", "--pd", pd], { ...terminal, err });
+  await Promise.race([terminal.printed("created backup"), ended]);
+  await starting;
+  terminal.stop();
+  assert.equal(await ended, 0, terminal.errors());
+  assert.match(terminal.errors(), /cannot reach the cluster.*; retrying/);
 });
 
 test("kv: with a stray raw key, commands use the cluster's own kind, and a backup has both", async () => {

@@ -4,10 +4,10 @@
 import type { Env } from "@sampan/env";
 import { Backoffer } from "../client/routing/backoffer.ts";
 import type { Leader } from "../client/routing/placement.ts";
+import { logMarksFolder as folder } from "../core/backup-progress.ts";
 import type { Timestamp } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 
-const folder = "/sampan/backup-logs";
 const keyOf = (id: bigint): Buffer => Buffer.from(`${folder}/${id}`);
 
 export interface LogMark {

@@ -7,6 +7,7 @@ import { createMemoryDestination } from "@sampan/backup/testing";
 import { IoError } from "@sampan/env";
 import { Backoffer } from "../client/routing/backoffer.ts";
 import { Tikv } from "../proto/tikvpb.ts";
+import { deletionRecordsOf } from "./feed/follow-deletions.ts";
 import { LogMarks } from "./log-marks.ts";
 import { endLog, openLogSource } from "./log-source.ts";
 import { asFullBackup, type Point, pointToResume } from "./point-restore.ts";
@@ -22,6 +23,11 @@ import {
 } from "./testing/backup-world.ts";
 
 const sourceOptions = { destination: "memory", version: "test" };
+
+function destroy({ access }: TestCluster, start: string, end: string) {
+  const store = access.transport.connect("store.test:1").client(Tikv);
+  return store.UnsafeDestroyRange({ startKey: Buffer.from(start), endKey: Buffer.from(end) });
+}
 
 function continuous({ env, pass }: World, { access, run }: TestCluster) {
   const destination: Destination = createMemoryDestination();
@@ -107,31 +113,50 @@ scenario(
   },
 );
 
-scenario(
-  "a range deletion, or a cluster that went back in time, starts a new log",
-  async (world) => {
-    const source = await world.start();
-    await put(await source.connect(), { a: "1", c: "1" });
-    const { catchUp, destination, restore } = continuous(world, source);
-    await catchUp();
-    const store = source.access.transport.connect("store.test:1").client(Tikv);
-    await store.UnsafeDestroyRange({ startKey: Buffer.from("a"), endKey: Buffer.from("b") });
-    const to = await source.access.txn.timestamps.next();
-    assert.match(await catchUp(), /range deletion/);
+scenario("a log has range deletions, and ends if the cluster went back in time", async (world) => {
+  const source = await world.start();
+  const client = await source.connect();
+  await put(client, { a: "1", b: "1", c: "1" });
+  const { catchUp, destination, restore } = continuous(world, source);
+  const version = async () => (await listLogs(destination))?.spans.at(-1)?.log.head.version;
+  await catchUp();
+  assert.equal(await version(), 1);
+  const states = new Map<bigint, object>();
+  const note = async () => states.set(await client.timestamp(), await dump(client));
+  for (const [start, end] of ["ab", "bc", "ad"]) {
+    await put(client, { a1: `${start}`.repeat(300), z: `${end}` });
+    await note();
+    await destroy(source, `${start}`, `${end}`);
+    await note();
+  }
+  await put(client, { big: "x".repeat(600 * 1024) });
+  const lost = await client.timestamp();
+  await destroy(source, "b", "c");
+  await put(client, { b: "again" });
+  await note();
+  assert.equal(await catchUp(), "");
+  assert.equal(await version(), 2, "Sampan 0.5.0 must refuse the log");
+  await assert.rejects(restore(await world.start(), { to: lost }), /outside the log/);
+  for (const [to, state] of states) {
     const target = await world.start();
-    await assert.rejects(restore(target, { to }), /outside the log/);
-    await restore(target, { to: "latest" });
-    assert.deepEqual(await dump(await target.connect()), { c: "1" });
+    await restore(target, { to });
+    assert.deepEqual(await dump(await target.connect()), state);
+  }
+  const { done } = await deletionRecordsOf(world.env, source.access).list(0n);
+  assert.deepEqual(
+    done.map(({ bytes }) => bytes),
+    [0],
+    "the records are pruned",
+  );
 
-    const id = (await listLogIds(destination)).at(-1) ?? assert.fail();
-    await new LogMarks(world.env, source.access).put(id, {
-      destination: "memory",
-      run: id,
-      checkpoint: id,
-    });
-    assert.match(await catchUp(), /put back to an earlier state/);
-  },
-);
+  const id = (await listLogIds(destination)).at(-1) ?? assert.fail();
+  await new LogMarks(world.env, source.access).put(id, {
+    destination: "memory",
+    run: id,
+    checkpoint: id,
+  });
+  assert.match(await catchUp(), /put back to an earlier state/);
+});
 
 scenario("a cluster of raw keys cannot have a continuous backup", async ({ env, start }) => {
   const raw = await start();

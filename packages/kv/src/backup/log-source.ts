@@ -5,7 +5,8 @@ import { type Env, IoError } from "@sampan/env";
 import { readKeyKinds } from "../client/key-kinds.ts";
 import { composeTimestamp, physicalMs, type Timestamp } from "../core/index.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
-import { checkFeed, followCluster } from "./feed/follow-cluster.ts";
+import { checkFeed } from "./feed/follow-cluster.ts";
+import { deletionRecordsOf, followWithDeletions } from "./feed/follow-deletions.ts";
 import { endProgress, holdMsDefault, reportProgress } from "./feed/progress.ts";
 import { RestartDetector } from "./feed/restarts.ts";
 import { LogMarks } from "./log-marks.ts";
@@ -18,8 +19,8 @@ const clockLeadMsMax = 30_000;
 const causes = {
   collected: "garbage collection has passed the end of the log",
   bypassed:
-    "keys were changed outside of transactions, by a range deletion, an import or a forced recovery " +
-    "(for TiDB, use `br log`)",
+    "keys were changed outside of transactions, by an import, a forced recovery or a range deletion " +
+    "that could not be recorded (for TiDB, use `br log`)",
   unknown: "the backup was ended, or the cluster was put back to an earlier state",
 };
 
@@ -78,6 +79,7 @@ export async function openLogSource(
       // A process that is cut off from the destination does not notice that it was replaced or ended.
       if ((await marks.get(id))?.run !== run) return;
       await reportProgress(env, access, { destination, checkpoint, holdMs, error });
+      await deletionRecordsOf(env, access).prune(await now());
     },
   };
 }
@@ -89,7 +91,9 @@ export async function endLog(
   destination: string,
 ): Promise<boolean> {
   await new LogMarks(env, access).deleteAll(destination);
-  return await endProgress(env, access, destination);
+  const wasKnown = await endProgress(env, access, destination);
+  if (wasKnown) await deletionRecordsOf(env, access).prune(await access.txn.timestamps.next());
+  return wasKnown;
 }
 
 async function* follow(
@@ -98,10 +102,15 @@ async function* follow(
   checkpoint: Timestamp,
   signal: AbortSignal,
 ): AsyncGenerator<LogEvent> {
-  for await (const event of followCluster(env, access, { checkpoint }, signal)) {
-    if (event.type === "resolved") yield event;
+  for await (const event of followWithDeletions(env, access, checkpoint, signal)) {
+    if (event.type === "resolved" || event.type === "gap") yield event;
     else if (event.type === "collected") yield broken(event.isBypass ? "bypassed" : "collected");
-    else {
+    else if (event.type === "deletion") {
+      const { startKey, endKey, ...rest } = event;
+      // The records of raw keys come after all transactional ones.
+      const end = recordKey(endKey.length === 0 ? "default" : "transactional", endKey);
+      yield { ...rest, start: recordKey("transactional", startKey), end };
+    } else {
       const changes = event.changes.map(({ key, commitTs, value }) => ({
         key: recordKey("transactional", key),
         timestamp: commitTs,

@@ -36,7 +36,9 @@ test("replicated stores: ingested rows survive the loss of the leader", () =>
     const leader = (await cluster.leader()) ?? assert.fail("no leader");
     const follower = cluster.stores.find((store) => store !== leader) ?? assert.fail();
     assert.ok((await importInto(follower))?.notLeader);
+    const before = await client.timestamp();
     assert.equal(await importInto(leader), null);
+    const after = await client.timestamp();
     const away = cluster.losePower(leader, 60_000);
     assert.equal(String(await read()), "1");
     await away;
@@ -48,5 +50,16 @@ test("replicated stores: ingested rows survive the loss of the leader", () =>
     consumer.endsAtBypass = true;
     await consumer.follow(store);
     assert.equal(consumer.end?.isBypass, true);
+
+    const log = new Consumer(cluster.world.env.clock, checkpoint);
+    Object.assign(log, { endsAtBypass: true, readsDeletions: true });
+    log.onEvent = () => {
+      if (log.resolvedTs > log.checkpoint) log.checkpoint = log.resolvedTs;
+    };
+    await log.follow(store);
+    assert.ok(
+      before < log.checkpoint && log.checkpoint < after,
+      "a log reaches the start of the import",
+    );
     await client.close();
   }));

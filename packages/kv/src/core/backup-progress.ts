@@ -4,6 +4,10 @@ import type { Timestamp } from "./timestamp.ts";
 
 /** The rest of a record's key is the ID of the backup's service safe point. */
 export const progressPrefix = "/sampan/continuous-backup/";
+/** See backup/log-marks.ts. */
+export const logMarksFolder = "/sampan/backup-logs";
+/** See store/feed/deletion-records.ts. */
+export const deletionsPrefix = "/sampan/range-deletions/";
 
 export interface ProgressRecord {
   readonly destination: string;

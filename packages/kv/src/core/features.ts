@@ -11,6 +11,7 @@ export const supportedFeatures = [
   "schedule-settings",
   "flashback",
   "table-files",
+  "range-deletions",
 ] as const;
 
 /**

@@ -8,6 +8,8 @@ const followRequest = {
   clusterId: uint64(1),
   /** The client has every commit of the cluster up to this timestamp. */
   checkpoint: uint64(2),
+  /** See `FeedRequest.readsDeletions`. */
+  readsDeletions: bool(3),
 };
 export interface FollowRequest extends Values<typeof followRequest> {}
 export const FollowRequest = message<FollowRequest>("sampan.FollowRequest", followRequest);
@@ -21,6 +23,23 @@ const change = {
 };
 export interface Change extends Values<typeof change> {}
 export const Change = message<Change>("sampan.Change", change);
+
+/** A record in PD. The keys are user keys, and an empty `endKey` is the end of all keys. */
+const rangeDeletion = {
+  startKey: bytes(1),
+  endKey: bytes(2),
+  /** The deletion came after this timestamp, and removed the commits up to it. */
+  timestamp: uint64(3),
+  /** Each removed commit above this timestamp is in `saved`, or between `lostFromTs` and `lostToTs`. */
+  aboveTs: uint64(4),
+  saved: many(5, Change),
+  lostFromTs: uint64(6),
+  lostToTs: uint64(7),
+  /** If false, any part of the range may have been deleted, or none. */
+  isCertain: bool(8),
+};
+export interface RangeDeletion extends Values<typeof rangeDeletion> {}
+export const RangeDeletion = message<RangeDeletion>("sampan.RangeDeletion", rangeDeletion);
 
 /** The keys are region keys. An empty `endKey` is the end of all keys. */
 const span = { startKey: bytes(1), endKey: bytes(2), fromTs: uint64(3), resolvedTs: uint64(4) };

@@ -2,6 +2,7 @@
 // included without a change here, except those that a rebuild derives from the stores.
 
 import { createHash } from "node:crypto";
+import { deletionsPrefix, logMarksFolder } from "../core/backup-progress.ts";
 import type { Engine } from "../engine/engine.ts";
 import {
   clockHistoryKey,
@@ -22,6 +23,8 @@ import { PdCopy, type PdRecord } from "../proto/pdpb/recovery.ts";
 const etcdBytesMax = 4 * 2 ** 20;
 /** TiDB's keys come first, so that the keys of other programs cannot displace them. */
 const tidbPrefixes = ["/tidb/", "tidb/", "resource_group/"].map((text) => Buffer.from(text));
+/** A copy may lack the last range deletions. Without its mark, a continuous backup starts a new log. */
+const logPrefixes = [deletionsPrefix, `${logMarksFolder}/`].map((text) => Buffer.from(text));
 
 /** These are large, change all the time or must not be stale. The list is in key order. */
 const notCopied = [
@@ -38,9 +41,9 @@ export async function encodePdCopy(engine: Engine, etcd: readonly KeyValue[]): P
   const tidbs: KeyValue[] = [];
   const others: KeyValue[] = [];
   for (const kv of etcd) {
-    if (kv.lease !== 0n) continue;
-    const isTidbs = tidbPrefixes.some((prefix) => prefix.equals(kv.key.subarray(0, prefix.length)));
-    (isTidbs ? tidbs : others).push(kv);
+    const isUnder = (prefix: Buffer) => prefix.equals(kv.key.subarray(0, prefix.length));
+    if (kv.lease !== 0n || logPrefixes.some(isUnder)) continue;
+    (tidbPrefixes.some(isUnder) ? tidbs : others).push(kv);
   }
   const lasting = tidbs.concat(others);
   let bytes = 0;

@@ -8,11 +8,11 @@ import type { Engine, Table, WriteBatch } from "../engine/engine.ts";
 import { boundsOf, isTableKey, tablesIn } from "../engine/tables/tables.ts";
 import { withWrites } from "../engine/with-writes.ts";
 import { eachKey } from "../engine/write-batch.ts";
+import { isMarkKey } from "./feed/bypass-marks.ts";
 import { Bypasses } from "./feed/bypasses.ts";
 import { awaitEarlierWrites, GarbageIndex } from "./garbage-index.ts";
 import { PastWrites } from "./past-writes.ts";
 import { ExpiredRows } from "./raw/expired-rows.ts";
-import { isBypassKey } from "./store-records.ts";
 import { CommitBound } from "./transactional/commit-bound.ts";
 import { HeldLocks } from "./transactional/held-locks.ts";
 import { HotRows } from "./transactional/hot-rows.ts";
@@ -49,7 +49,9 @@ export class Applier {
   /** Where raw values will expire. */
   readonly expiry: ExpiredRows;
   readonly bypasses: Bypasses;
-  /** The consumers of the change feed. */
+  /** The range deletions that are recorded in PD. */
+  readonly deletions: Bypasses;
+  /** The consumers of the change feed, and the range deletions in progress. */
   readonly observers = new Set<WriteObserver>();
   readonly #clock: Clock;
   readonly #disk: Engine;
@@ -60,7 +62,8 @@ export class Applier {
     this.#clock = clock;
     this.#disk = disk;
     this.expiry = new ExpiredRows(clock, apiVersion);
-    this.bypasses = new Bypasses(clock, disk);
+    this.bypasses = new Bypasses(clock, disk, "bypass");
+    this.deletions = new Bypasses(clock, disk, "recorded");
     this.engine = withWrites(disk, (batch, options) => this.write(batch, options));
   }
 
@@ -68,6 +71,8 @@ export class Applier {
   async open(): Promise<void> {
     const bound = await this.#bound.read(this.#disk);
     await this.locks.read(this.#disk);
+    await this.bypasses.open();
+    await this.deletions.open();
     this.newest.begin(bound);
     this.hot.begin(bound);
   }
@@ -82,6 +87,14 @@ export class Applier {
       });
     const times = { intervalMs: recoverIntervalMs, delayMs: recoverIntervalMs };
     return runPeriodically(this.#clock, { ...times, run }, signal);
+  }
+
+  /** Dates the marks of both kinds until the signal is aborted. */
+  async dateMarks(fetchTime: () => Promise<Timestamp>, signal: AbortSignal): Promise<void> {
+    await Promise.all([
+      this.bypasses.run(fetchTime, signal),
+      this.deletions.run(fetchTime, signal),
+    ]);
   }
 
   // hot path
@@ -111,7 +124,8 @@ export class Applier {
         if (timestamp > last) last = timestamp;
         isPast ||= this.past.includes(timestamp);
       } else if (family === "write") hot.note(key, 0n);
-      else if (family === "raft" && isBypassKey(key)) this.bypasses.note();
+      else if (family === "raft" && isMarkKey(key, "bypass")) this.bypasses.note(type, key);
+      else if (family === "raft" && isMarkKey(key, "recorded")) this.deletions.note(type, key);
       else if (family === "raft") hasTables ||= isTableKey(key);
     });
     for (const table of hasTables ? tablesIn(batch.encoded()) : noTables) {

@@ -112,7 +112,6 @@ const transactionalCommands = {
   scanLock: { ...resolving, method: "KvScanLock", queuesAs: "other", mayBeLarge: true },
   resolveLock: { ...resolving, method: "KvResolveLock" },
   gc: { ...txn, method: "KvGC" },
-  deleteRange: { ...txn, method: "KvDeleteRange", reject: (error) => ({ error }) },
 } satisfies { readonly [Name in CommandName]?: Checks };
 
 export type TransactionalCommand = Extract<
@@ -165,7 +164,6 @@ export const commandTimes: {
   txnHeartBeat: noRead,
   pessimisticRollback: noRead,
   gc: noRead,
-  deleteRange: noRead,
 };
 
 export function checksAbsence({ op }: { readonly op: number }): boolean {
@@ -179,6 +177,7 @@ export function currentTsOf({ currentTs }: RequestOf<"checkTxnStatus">): Timesta
 
 export const commandTable: { readonly [Name in CommandName]: Checks } = {
   ...transactionalCommands,
+  deleteRange: { ...txn, method: "KvDeleteRange", reject: (error) => ({ error }) },
   coprocessor: { ...read, method: "Coprocessor", reject: (otherError) => ({ otherError }) },
 
   rawGet: { ...raw, method: "RawGet" },

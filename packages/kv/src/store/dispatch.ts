@@ -25,10 +25,10 @@ import {
   type ResponseOf,
 } from "./commands.ts";
 import { runWithTasks } from "./coprocessor/tasks.ts";
+import type { RangeDeletions } from "./feed/range-deletions.ts";
 import type { Flashback } from "./flashback/flashback.ts";
 import { checkFlashback, type RegionRequest } from "./flashback/flashback-errors.ts";
 import type { FloodDeps } from "./flood-filter.ts";
-import type { MixedRows } from "./key-mode/mixed-rows.ts";
 import { type QueuedRequest, releasesNoLock, skippedRollback, workOf } from "./queued-work.ts";
 import type { createRawReads } from "./raw/raw-reads.ts";
 import type { createRawWrites } from "./raw/raw-writes.ts";
@@ -51,7 +51,7 @@ export interface DispatcherDeps {
   readonly flashback: Flashback;
   readonly admission: Admission;
   readonly scheduler: TxnScheduler;
-  readonly mixed: MixedRows;
+  readonly deletions: RangeDeletions;
   readonly raw: ReturnType<typeof createRawReads> & ReturnType<typeof createRawWrites>;
   readonly coprocessor: Command<"coprocessor">;
   readonly healthFeedback: Command<"getHealthFeedback">;
@@ -176,7 +176,7 @@ export class Dispatcher {
   }
 
   #execute(command: CommandRequest, call: Call): Maybe<object> {
-    const { raw, coprocessor, healthFeedback, mixed } = this.#deps;
+    const { raw, coprocessor, healthFeedback, deletions } = this.#deps;
     switch (command.type) {
       case "rawGet":
         return raw.rawGet(command.value);
@@ -197,8 +197,7 @@ export class Dispatcher {
       case "rawDeleteRange":
         return raw.rawDeleteRange(command.value);
       case "deleteRange":
-        if (mixed.arePossible) return mixed.deleteRange(command.value);
-        return runTransactional(this.#deps.scheduler, command, call);
+        return deletions.deleteRange(command.value);
       case "coprocessor":
         return coprocessor(command.value, call);
       case "getHealthFeedback":

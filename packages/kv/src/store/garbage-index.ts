@@ -4,7 +4,7 @@
 // sweep after a start reads everything.
 
 import { type DataRange, timestampMax } from "../core/index.ts";
-import type { Engine } from "../engine/engine.ts";
+import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 
 /** The time of a segment in which no row will become garbage. */
@@ -122,7 +122,12 @@ export class GarbageIndex {
 
 /** The engine applies batches in order, so a write that changes nothing completes after the rest. */
 export function awaitEarlierWrites(engine: Engine): Promise<void> {
+  return engine.write(barrier(), { sync: false });
+}
+
+/** Returns a batch that changes nothing. */
+export function barrier(): WriteBatch {
   const nothing = createWriteBatch();
   nothing.delete("lock", Buffer.of(0));
-  return engine.write(nothing, { sync: false });
+  return nothing;
 }

@@ -1,8 +1,7 @@
 // The SplitRegion and UnsafeDestroyRange calls. The latter deletes data regardless of regions.
 
-import { dataRange, encodeRegionKey } from "../core/index.ts";
-import { type Engine, families } from "../engine/engine.ts";
-import { createWriteBatch } from "../engine/write-batch.ts";
+import { encodeRegionKey } from "../core/index.ts";
+import type { Engine } from "../engine/engine.ts";
 import type { Draft } from "../proto/codec.ts";
 import {
   APIVersion,
@@ -16,13 +15,13 @@ import type { Handlers } from "../rpc/handlers.ts";
 import type { Admission } from "./admission.ts";
 import { type Checks, defaultChecks } from "./commands.ts";
 import type { Dispatcher } from "./dispatch.ts";
+import { putMark } from "./feed/bypass-marks.ts";
+import { deletionOf, type RangeDeletions } from "./feed/range-deletions.ts";
 import type { MixedRows } from "./key-mode/mixed-rows.ts";
 import type { StoreMode } from "./key-mode/store-mode.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import { regionToWire } from "./regions/region-message.ts";
-import { putBypass } from "./store-records.ts";
 import type { StoreRegions } from "./store-regions.ts";
-import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
 
 export interface RangeCallDeps {
   readonly engine: Engine;
@@ -32,7 +31,7 @@ export interface RangeCallDeps {
   readonly keyMode: StoreMode;
   readonly mixed: MixedRows;
   readonly dispatcher: Dispatcher;
-  readonly scheduler: Pick<TxnScheduler, "memoryLocks">;
+  readonly deletions: RangeDeletions;
 }
 
 type Destroyed = Draft<UnsafeDestroyRangeResponse>;
@@ -60,22 +59,17 @@ export function createRangeCalls(deps: RangeCallDeps) {
       return { error: "a range to destroy must not end before its start" };
     const mode = await keyMode.current();
     // The request names no kind. It is TiDB that sends it, so raw rows stay wherever TiDB is served.
-    if (deps.mixed.arePossible) {
-      if (!keyMode.isMixed && mode === "raw") {
-        return { error: "the store is still checking which kinds of keys it has: try again later" };
-      }
-      await deps.mixed.destroy(dataRange(startKey, endKey));
+    if (deps.mixed.arePossible && !keyMode.isMixed && mode === "raw") {
+      return { error: "the store is still checking which kinds of keys it has: try again later" };
+    }
+    if (deps.mixed.arePossible || regions.coding(mode) !== "plain") {
+      await deps.deletions.destroy({ start: startKey, end: endKey });
       return {};
     }
-    const coding = regions.coding(mode);
-    const bound = (key: Uint8Array) => Buffer.concat([dataPrefix, encodeRegionKey(coding, key)]);
-    const batch = createWriteBatch();
-    for (const family of families) {
-      if (family !== "raft") batch.deleteRange(family, bound(startKey), bound(endKey));
-    }
-    putBypass(batch);
+    const bound = (key: Uint8Array) => Buffer.concat([dataPrefix, key]);
+    const batch = deletionOf({ lower: bound(startKey), upper: bound(endKey) });
+    putMark(batch, "bypass");
     await engine.write(batch, { sync: true });
-    deps.scheduler.memoryLocks.deleteRange({ lower: bound(startKey), upper: bound(endKey) });
     return {};
   }
 

@@ -10,7 +10,7 @@
 //   01 64 | region id (u64)        the version (u64) of a frozen region whose merge is in doubt
 //   01 66 | timestamp (u64)        a safe point that GC has used; the highest one counts
 //   01 69 | file | chunk           rows that wait to be ingested (import/staged-files.ts)
-//   01 6e | timestamp (u64)        a change without a transaction (feed/bypasses.ts)
+//   01 6d, 01 6e                   changes without a transaction (feed/bypass-marks.ts)
 //   01 74, 01 75                   reserved by the engine (engine/tables)
 //
 // The first two keys are those that TiKV's components/keys uses for the same purpose.
@@ -73,8 +73,6 @@ const doubtsStart = Buffer.of(0x01, 0x64);
 const doubtsEnd = Buffer.of(0x01, 0x65);
 const safePointsStart = Buffer.of(0x01, 0x66);
 const safePointsEnd = Buffer.of(0x01, 0x67);
-const bypassesStart = Buffer.of(0x01, 0x6e);
-const bypassesEnd = Buffer.of(0x01, 0x6f);
 
 /** Returns null if the store is not initialized. */
 export async function readStoreRecord(engine: Engine): Promise<StoreRecord | null> {
@@ -169,43 +167,6 @@ export function deleteSafePoint(batch: WriteBatch, safePoint: Timestamp): void {
 
 function safePointKey(safePoint: Timestamp): Buffer {
   return Buffer.concat([safePointsStart, encodeTimestamp(safePoint)]);
-}
-
-/** The timestamp of a bypass that the store has yet to date. */
-export const undated = timestampMax;
-
-/** Returns the marks of bypasses in ascending order. */
-export function readBypasses(
-  engine: Engine,
-  snapshot: EngineSnapshot | null,
-): Promise<Timestamp[]> {
-  return readTimestampKeys(engine, { lower: bypassesStart, upper: bypassesEnd, snapshot });
-}
-
-/** Every batch that changes what transactional reads see, other than by a commit, must have this mark. */
-export function putBypass(batch: WriteBatch, timestamp: Timestamp = undated): void {
-  batch.put("raft", bypassKey(timestamp), Buffer.alloc(0));
-}
-
-export function deleteBypass(batch: WriteBatch, timestamp: Timestamp): void {
-  batch.delete("raft", bypassKey(timestamp));
-}
-
-/** In an encoded batch, the length of the empty value follows the key. */
-const bypassTail = Buffer.concat([bypassKey(undated), Buffer.of(0)]);
-
-/** True for the encoded batch of an import or a restore, and rarely for another. */
-export function endsWithBypass(encoded: Uint8Array): boolean {
-  const start = encoded.length - bypassTail.length;
-  return encoded[start] === bypassTail[0] && bypassTail.compare(encoded, start) === 0;
-}
-
-export function isBypassKey(key: Buffer): boolean {
-  return key[0] === bypassesStart[0] && key[1] === bypassesStart[1];
-}
-
-function bypassKey(timestamp: Timestamp): Buffer {
-  return Buffer.concat([bypassesStart, encodeTimestamp(timestamp)]);
 }
 
 /** Builds the initial state of a store: one region for all keys, and no commits. */

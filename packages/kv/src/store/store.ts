@@ -22,6 +22,7 @@ import { Dispatcher } from "./dispatch.ts";
 import type { ChangeFeed } from "./feed/change-feed.ts";
 import type { FeedLimits } from "./feed/consumer-feed.ts";
 import { createFeedHandlers, type FeedHandlers } from "./feed/feed-service.ts";
+import { RangeDeletions } from "./feed/range-deletions.ts";
 import { createChangeFeed } from "./feed/store-feed.ts";
 import { Flashback } from "./flashback/flashback.ts";
 import { collectGarbage } from "./garbage.ts";
@@ -213,7 +214,8 @@ export async function createStore(
     writeBytesMax: writeBytesMaxDefault,
     fullStore: (id) => fullDisks.blocking(backend.held.byId(id)),
   });
-  const keys = await openKeys(env, { backend, engine, placement, regions }, record);
+  const shared = { backend, engine, placement, regions };
+  const keys = await openKeys(env, shared, record);
   const { admission, changes, keyMode, kind, mixed } = keys;
   const timeSync = await openTimeSync(env.clock, parts, record);
   const rows = new RawRows(timeSync.time, engine, apiVersion);
@@ -236,6 +238,7 @@ export async function createStore(
   const leader = backend.lead({ syncMaxTs, times: scheduler.times });
   const stale = new StaleReads(env, { storeId: record.id, backend, placement, scheduler });
   const feed = createChangeFeed(env, { backend, keyMode, scheduler, stale }, options.feedLimits);
+  const deletions = new RangeDeletions(env, { backend, mixed, placement, scheduler });
   const stop = new AbortController();
   const sampler = new LoadSampler(env.random, apiVersion);
   const dispatcher = new Dispatcher(env, {
@@ -247,7 +250,7 @@ export async function createStore(
     flashback: new Flashback({ backend, regions, changes, scheduler }),
     admission,
     scheduler,
-    mixed,
+    deletions,
     raw: withSchemaPuts(raw.commands, scheduler, keys),
     coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
@@ -262,11 +265,11 @@ export async function createStore(
   const backups = { ...files, apiVersion, raw, regions, scheduler, serveRegion };
   const backup = new BackupService(env, { ...backups, keyMode, placement });
   const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);
-  const tableIngest = new TableIngest({ admission, backend, engine, regions }, options.importBytes);
+  const tableIngest = new TableIngest({ ...shared, admission }, options.importBytes);
   const restores = { ...backups, dispatcher, placement, isDiskFull, tableIngest };
   const restorer = new Restorer(env, restores);
   const importer = new Importer(env, { ...restores, restorer, engine, backend });
-  const service = { ...keys, dispatcher, engine, regions, scheduler, stale };
+  const service = { ...keys, deletions, dispatcher, engine, regions, scheduler, stale };
   return {
     id: record.id,
     run: async (signal, resolveLocks, lockGraceMs) => {
@@ -289,7 +292,7 @@ export async function createStore(
         keyMode.run(signal),
         timeSync.run(signal),
         applier.run(signal),
-        applier.bypasses.run(() => placement.timestamp(), signal),
+        applier.dateMarks(() => placement.timestamp(), signal),
         importer.run(signal),
         logBackup.run(signal),
         backend.run(signal),

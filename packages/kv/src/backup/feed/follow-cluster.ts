@@ -39,6 +39,7 @@ interface Delivery {
 interface Following {
   readonly access: FeedAccess;
   readonly checkpoint: Timestamp;
+  readonly readsDeletions: boolean;
   readonly frontier: Frontier;
   readonly deliveries: Channel<Delivery>;
 }
@@ -50,7 +51,10 @@ interface Following {
 export async function* followCluster(
   env: Env,
   access: FeedAccess,
-  { checkpoint }: { readonly checkpoint: Timestamp },
+  {
+    checkpoint,
+    readsDeletions = false,
+  }: { readonly checkpoint: Timestamp; readonly readsDeletions?: boolean },
   signal: AbortSignal,
 ): AsyncGenerator<ClusterEvent> {
   if (signal.aborted) return;
@@ -59,7 +63,8 @@ export async function* followCluster(
   const stop = new AbortController();
   const abort = () => stop.abort();
   signal.addEventListener("abort", abort);
-  const running = followStores(env, { access, checkpoint, deliveries, frontier }, stop.signal).then(
+  const following = { access, checkpoint, deliveries, frontier, readsDeletions };
+  const running = followStores(env, following, stop.signal).then(
     () => deliveries.end(),
     (error: unknown) => deliveries.end(error),
   );
@@ -129,12 +134,12 @@ async function followStores(env: Env, following: Following, signal: AbortSignal)
 /** Calls the store again whenever its stream ends. It never fails. */
 async function followStore(
   env: Env,
-  { access, checkpoint, deliveries, frontier }: Following,
+  { access, checkpoint, deliveries, frontier, readsDeletions }: Following,
   address: string,
   signal: AbortSignal,
 ): Promise<void> {
   const { clusterId, transport } = access;
-  const request = () => ({ clusterId, checkpoint: frontier.timestamp });
+  const request = () => ({ clusterId, checkpoint: frontier.timestamp, readsDeletions });
   let loggedStatus: number | null | undefined;
   do {
     try {
@@ -173,7 +178,7 @@ export async function listStores(
   return stores.map(({ address }) => address).filter((address) => address !== "");
 }
 
-function changeOf({ commitTs, isDeletion, key, startTs, value }: feedpb.Change): Change {
+export function changeOf({ commitTs, isDeletion, key, startTs, value }: feedpb.Change): Change {
   return { key, startTs, commitTs, value: isDeletion ? null : value };
 }
 

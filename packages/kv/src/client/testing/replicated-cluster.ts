@@ -29,7 +29,7 @@ import type { Transport } from "../transport.ts";
 import { createHandlerTransport } from "./handler-transport.ts";
 
 const storeIds = [1, 2, 3];
-const pdAddress = "pd.test:2379";
+export const pdAddress = "pd.test:2379";
 const addressOf = (id: StoreId): string => `store-${id}.test:20160`;
 
 /** An address that accepts commands and never responds, like a host that drops packets. */

@@ -287,7 +287,8 @@ export class BackupService {
       );
       if (locks.length > 0) return { locks };
       const includesRestored =
-        startVersion > 0n && (await applier.bypasses.last(async () => timestampMax)) > startVersion;
+        startVersion > 0n &&
+        (await applier.bypasses.since(startVersion, async () => timestampMax)) !== null;
       const selection = {
         ...range,
         startVersion,

@@ -1,46 +1,83 @@
 // Remembers when transactional keys last changed without a transaction: by an import, the deletion of a
-// range, or a forced recovery. The feed cannot show such a change, so a log of the feed must end there.
+// range, or a forced recovery. The feed cannot show such a change, so a log of the feed must end there,
+// unless it is a deletion that the log reads from PD (range-deletions.ts).
 //
 // The write carries a mark without a time, because only a timestamp from after the write tells which
 // full backups have it. Each store then dates its own copy of the mark. Raft snapshots carry it too.
 
 import { type Clock, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import type { Timestamp } from "../../core/index.ts";
+import { earliest, type Timestamp, timestampMax } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { awaitEarlierWrites } from "../garbage-index.ts";
-import { deleteBypass, putBypass, readBypasses, undated } from "../store-records.ts";
+import {
+  deleteMark,
+  type Mark,
+  type MarkKind,
+  putMark,
+  readMarks,
+  timestampOfMark,
+  undated,
+} from "./bypass-marks.ts";
 
 type FetchTime = () => Promise<Timestamp>;
 
 /** The pause between two attempts to date the mark. */
 const pauseMs = 200;
+/** Beyond this many marks, the two that are closest in time become one. */
+const marksMax = 16;
 
 export class Bypasses {
   readonly #clock: Clock;
   readonly #engine: Engine;
+  readonly #kind: MarkKind;
+  /** The `afterTs` of the undated mark, and of the one that comes next in the batch being noted. */
+  #afterTs = timestampMax;
+  #nextAfterTs = 0n;
   #isDue = false;
   #wake: () => void = () => undefined;
 
-  constructor(clock: Clock, engine: Engine) {
+  constructor(clock: Clock, engine: Engine, kind: MarkKind) {
+    this.#kind = kind;
     this.#clock = clock;
     this.#engine = engine;
   }
 
-  /** Call it in the tick in which a mark is submitted to the engine. */
-  note(): void {
+  /** Must be awaited before the first write. */
+  async open(): Promise<void> {
+    if ((await readMarks(this.#engine, this.#kind, null)).at(-1)?.timestamp !== undated) return;
+    // The store has restarted before it dated the mark.
+    this.#afterTs = 0n;
+    this.#isDue = true;
+  }
+
+  /** Call it in the tick in which a change of a mark's key is submitted to the engine. */
+  note(type: "put" | "delete", key: Buffer): void {
+    const timestamp = timestampOfMark(key);
+    if (timestamp === undated) this.#afterTs = earliest(this.#afterTs, this.#nextAfterTs);
+    this.#nextAfterTs = type === "delete" ? timestamp : 0n;
     this.#isDue = true;
     this.#wake();
   }
 
-  /** Returns a timestamp from after the last bypass that the engine shows, or 0 if there was none. */
-  async last(fetchTime: FetchTime): Promise<Timestamp> {
-    const last = (await readBypasses(this.#engine, null)).at(-1) ?? 0n;
-    if (last !== undated) return last;
-    // The store may have restarted before it dated the mark.
-    this.#wake();
-    return fetchTime();
+  /** Returns one mark for all that the engine shows and that may be later than `aboveTs`, or null. */
+  async since(aboveTs: Timestamp, fetchTime: FetchTime): Promise<Mark | null> {
+    const marks = (await this.#read(fetchTime)).filter(({ timestamp }) => timestamp > aboveTs);
+    return marks.length === 0 ? null : marks.reduce(join);
+  }
+
+  /** Returns the marks in ascending order, with the current time in place of an undated one. */
+  async #read(fetchTime: FetchTime): Promise<Mark[]> {
+    const before = this.#afterTs;
+    const marks = await readMarks(this.#engine, this.#kind, null);
+    if (marks.at(-1)?.timestamp !== undated) return marks;
+    // During the read, the mark may have been dated, or another may have come.
+    const known = earliest(before, this.#afterTs);
+    return marks.with(-1, {
+      afterTs: known === timestampMax ? 0n : known,
+      timestamp: await fetchTime(),
+    });
   }
 
   /** Dates new marks until the signal is aborted. */
@@ -60,18 +97,30 @@ export class Bypasses {
     }
   }
 
-  /** Leaves only the latest mark. */
   async #date(fetchTime: FetchTime): Promise<void> {
     this.#isDue = false;
     await awaitEarlierWrites(this.#engine);
-    const marks = await readBypasses(this.#engine, null);
-    const last = marks.at(-1);
-    const timestamp = last === undated ? await fetchTime() : last;
+    const marks = await this.#read(fetchTime);
     // A mark that came meanwhile needs a later timestamp.
-    if (this.#isDue || timestamp === undefined) return;
+    if (this.#isDue) return;
     const batch = createWriteBatch();
-    for (const mark of marks) deleteBypass(batch, mark);
-    putBypass(batch, timestamp);
+    for (const { timestamp } of marks) deleteMark(batch, this.#kind, timestamp);
+    deleteMark(batch, this.#kind, undated);
+    for (const mark of thinOut(marks)) putMark(batch, this.#kind, mark);
     await this.#engine.write(batch, { sync: false });
+    if (!this.#isDue) this.#afterTs = timestampMax;
   }
+}
+
+function join(earlier: Mark, later: Mark): Mark {
+  return { afterTs: earliest(earlier.afterTs, later.afterTs), timestamp: later.timestamp };
+}
+
+function thinOut(marks: readonly Mark[]): readonly Mark[] {
+  if (marks.length <= marksMax) return marks;
+  const distances = marks
+    .slice(1)
+    .map(({ afterTs }, at) => Number(afterTs - (marks[at]?.timestamp ?? 0n)));
+  const at = distances.indexOf(Math.min(...distances));
+  return thinOut(marks.toSpliced(at, 2, marks.slice(at, at + 2).reduce(join)));
 }

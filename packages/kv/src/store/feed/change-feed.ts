@@ -39,6 +39,11 @@ export interface FeedRequest {
    * is true, one that may be later than the checkpoint ends the feed with `collected`.
    */
   readonly endsAtBypass?: boolean;
+  /**
+   * The consumer reads the range deletions that are recorded in PD, so those do not end its feed. An import
+   * ends it only once the checkpoint has reached the import's start.
+   */
+  readonly readsDeletions?: boolean;
 }
 
 export interface ChangeFeed {

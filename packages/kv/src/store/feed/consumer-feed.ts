@@ -11,7 +11,7 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import { latest, readInvertedTimestamp, type Timestamp, timestampBytes } from "../../core/index.ts";
+import { earliest, latest, type Timestamp, timestampMax } from "../../core/index.ts";
 import { eachPut } from "../../engine/write-batch.ts";
 import type { WriteObserver } from "../apply.ts";
 import { awaitEarlierWrites } from "../garbage-index.ts";
@@ -21,7 +21,7 @@ import type { StaleReads } from "../stale/stale-reads.ts";
 import { walkRows } from "../transactional/row-walk.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { FeedEvent, FeedRequest, ResolvedSpan } from "./change-feed.ts";
-import { readChanges } from "./read-changes.ts";
+import { commitTsOf, readChanges } from "./read-changes.ts";
 import { contains, miss, type RegionFeed, RegionFeeds, type Scan } from "./region-feeds.ts";
 import { RowQueue } from "./row-queue.ts";
 
@@ -53,6 +53,8 @@ export class ConsumerFeed implements WriteObserver {
   readonly #feeds = new RegionFeeds();
   readonly #queue = new RowQueue();
   #checkpoint: Timestamp = 0n;
+  /** An import began after this timestamp, so no later one is resolved. */
+  #endTs = timestampMax;
   /** Resolves once all observed writes have ended. */
   #written: Promise<void> = Promise.resolve();
   #failure: unknown = null;
@@ -214,8 +216,15 @@ export class ConsumerFeed implements WriteObserver {
   async #findLoss(): Promise<FeedEvent | null> {
     const { backend, scheduler } = this.#deps;
     if (this.#request.endsAtBypass === true) {
-      const safePoint = await scheduler.applier.bypasses.last(() => scheduler.fetchTime());
-      if (safePoint > this.#checkpoint) return { type: "collected", safePoint, isBypass: true };
+      const { bypasses, deletions } = scheduler.applier;
+      const { readsDeletions = false } = this.#request;
+      for (const marks of readsDeletions ? [bypasses] : [bypasses, deletions]) {
+        const mark = await marks.since(this.#checkpoint, () => scheduler.fetchTime());
+        if (mark === null) continue;
+        this.#endTs = readsDeletions ? mark.afterTs : 0n;
+        if (this.#endTs <= this.#checkpoint)
+          return { type: "collected", safePoint: mark.timestamp, isBypass: true };
+      }
     }
     // The consumer may have moved its checkpoint, and the safe point with it, while it took the changes.
     this.#checkpoint = this.#request.checkpoint();
@@ -231,16 +240,11 @@ export class ConsumerFeed implements WriteObserver {
     const fromTs = this.#checkpoint;
     const spans: ResolvedSpan[] = [];
     for (const feed of this.#feeds.all) {
-      if (feed.queuedTs <= latest(feed.resolvedTs, fromTs)) continue;
-      feed.resolvedTs = feed.queuedTs;
-      spans.push({ region: feed.region, fromTs, resolvedTs: feed.resolvedTs });
+      const resolvedTs = earliest(feed.queuedTs, this.#endTs);
+      if (resolvedTs <= latest(feed.resolvedTs, fromTs)) continue;
+      feed.resolvedTs = resolvedTs;
+      spans.push({ region: feed.region, fromTs, resolvedTs });
     }
     while (spans.length > 0) yield { type: "resolved", spans: spans.splice(0, spansPerEventMax) };
   }
-}
-
-/** Returns 0 for a raw key that is too short to have one. */
-function commitTsOf(recordKey: Buffer): Timestamp {
-  const end = recordKey.length - timestampBytes;
-  return end > 0 ? readInvertedTimestamp(recordKey, end) : 0n;
 }

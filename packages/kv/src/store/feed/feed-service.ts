@@ -7,7 +7,8 @@ import type { Draft } from "../../proto/codec.ts";
 import type { Feed, FollowRequest, FollowResponse } from "../../proto/feedpb.ts";
 import { CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import type { RestoreGate } from "../restore-gate.ts";
-import type { ChangeFeed, FeedEvent } from "./change-feed.ts";
+import type { ChangeFeed, FeedEvent, FeedRequest } from "./change-feed.ts";
+import { changeToWire } from "./read-changes.ts";
 
 export type FeedHandlers = Handlers<typeof Feed.methods>;
 
@@ -48,7 +49,8 @@ async function* serve(
 ): AsyncGenerator<Response> {
   let checkpoint: Timestamp = 0n;
   const ended = new AbortController();
-  const responses = readFeed(deps.feed, () => checkpoint, ended.signal);
+  const wanted = { checkpoint: () => checkpoint, endsAtBypass: true, readsDeletions: false };
+  const responses = readFeed(deps.feed, wanted, ended.signal);
   const end = (): void => {
     idle.cancel();
     ended.abort();
@@ -63,6 +65,7 @@ async function* serve(
       idle = env.clock.timer(idleMsMax, end);
       await admit(deps, request);
       checkpoint = latest(checkpoint, request.checkpoint);
+      wanted.readsDeletions = request.readsDeletions;
       const next = await nextResponse();
       if (next.done === true) return;
       yield next.value;
@@ -107,19 +110,17 @@ async function admit({ clusterId, gate }: FeedServiceDeps, request: FollowReques
 
 async function* readFeed(
   feed: ChangeFeed,
-  checkpoint: () => Timestamp,
+  request: FeedRequest,
   signal: AbortSignal,
 ): AsyncGenerator<Response> {
-  const events = feed.follow({ checkpoint, endsAtBypass: true }, signal);
+  const events = feed.follow(request, signal);
   for await (const event of events) yield* responsesOf(event);
 }
 
 function responsesOf(event: FeedEvent): Response[] {
   switch (event.type) {
     case "changes": {
-      const all = event.changes.map(({ commitTs, key, startTs, value }) => {
-        return { key, startTs, commitTs, value: value ?? noBytes, isDeletion: value === null };
-      });
+      const all = event.changes.map(changeToWire);
       return divide(all, ({ key, value }) => key.length + value.length).map((changes) => ({
         changes,
       }));

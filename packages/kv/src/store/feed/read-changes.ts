@@ -1,8 +1,17 @@
 // Turns rows of the write CF into changes, and reads their long values.
 
-import { decodeVersionKey, decodeWrite, isRawRow, versionKey } from "../../core/index.ts";
+import {
+  decodeVersionKey,
+  decodeWrite,
+  isRawRow,
+  readInvertedTimestamp,
+  type Timestamp,
+  timestampBytes,
+  versionKey,
+} from "../../core/index.ts";
 import type { EngineReader, WriteBatch } from "../../engine/engine.ts";
 import { decodeWriteBatch } from "../../engine/write-batch.ts";
+import type * as feedpb from "../../proto/feedpb.ts";
 import { malformed, missingValue } from "../transactional/stored-rows.ts";
 import type { Change } from "./change-feed.ts";
 
@@ -24,6 +33,7 @@ interface LongPut {
 const listBytesMax = 1024 * 1024;
 /** A value's size is unknown until it is read, so this limits the memory of one read. */
 const valuesPerReadMax = 16;
+const noBytes = new Uint8Array();
 
 /** Yields lists that are not empty. Fails with the `IoError` `corrupt` at a damaged version. */
 export async function* readChanges(
@@ -92,4 +102,14 @@ async function readAgain(
   } finally {
     snapshot.release();
   }
+}
+
+/** Returns 0 for a raw key that is too short to have one. */
+export function commitTsOf(recordKey: Buffer): Timestamp {
+  const end = recordKey.length - timestampBytes;
+  return end > 0 ? readInvertedTimestamp(recordKey, end) : 0n;
+}
+
+export function changeToWire({ commitTs, key, startTs, value }: Change): feedpb.Change {
+  return { key, startTs, commitTs, value: value ?? noBytes, isDeletion: value === null };
 }

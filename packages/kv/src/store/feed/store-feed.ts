@@ -17,7 +17,7 @@ export function createChangeFeed(
   return {
     async *follow(request, signal) {
       if (signal.aborted) return;
-      if (observers.size >= consumersMax) {
+      if ([...observers].filter((each) => each instanceof ConsumerFeed).length >= consumersMax) {
         throw new IoError("busy", `the change feed already has ${consumersMax} consumers`);
       }
       const feed = new ConsumerFeed(env, { ...deps, limits }, request);

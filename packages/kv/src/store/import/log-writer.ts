@@ -84,7 +84,7 @@ function decide(
     }
     previous = entry;
   }
-  return { modifies, isImported: true, isHidden: false };
+  return { modifies, isImported: true, now: times.now, isHidden: false };
 }
 
 /** Index entries do not count, because BR builds some indexes again after each log restore. */

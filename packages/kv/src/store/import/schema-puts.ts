@@ -44,6 +44,7 @@ export async function putSchemaRecords(
       decide(reader, entry, values[at] ?? null, { now, safePoint: scheduler.safePoint.value }),
     ),
     isImported: true,
+    now,
   }));
   return written.ok ? {} : { regionError: written.error };
 }

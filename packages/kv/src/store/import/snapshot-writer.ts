@@ -58,7 +58,7 @@ export async function writeSnapshotRows(
       const times = { safePoint: scheduler.safePoint.value, now };
       if (now <= times.safePoint) return { modifies: [], isOvertaken: true };
       const modifies = rows.flatMap((row) => writeRow(reader, row, plan, times));
-      return { modifies, isImported: true, isOvertaken: false };
+      return { modifies, isImported: true, now, isOvertaken: false };
     });
     if (!written.ok) return { regionError: written.error };
     return written.value.isOvertaken

@@ -12,16 +12,18 @@ import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Admission } from "../admission.ts";
 import { Refusal } from "../backup/own-requests.ts";
 import type { Rejected } from "../commands.ts";
+import { putImportMark } from "../feed/bypass-marks.ts";
 import { inProgressError } from "../flashback/flashback-errors.ts";
+import type { PlacementDriver } from "../placement.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
 import { regionErrorToWire } from "../regions/region-message.ts";
-import { putBypass } from "../store-records.ts";
 import type { StoreRegions } from "../store-regions.ts";
 
 export interface TableIngestDeps {
   readonly admission: Admission;
   readonly backend: Pick<RegionBackend, "isEnabled" | "proposer">;
   readonly engine: Pick<Engine, "tables">;
+  readonly placement: Pick<PlacementDriver, "timestamp">;
   readonly regions: StoreRegions;
 }
 
@@ -107,7 +109,7 @@ export class TableIngest {
       for await (const chunk of files.read(table.file)) chunks.push(chunk);
       putTable(batch, { ...table, file: Buffer.concat(chunks) });
     }
-    if (mode === "transactional") putBypass(batch);
+    if (mode === "transactional") putImportMark(batch, await this.#deps.placement.timestamp());
     return batch;
   }
 

@@ -97,7 +97,7 @@ async function writeChunk(
       const at = rowTimestamp(reader, key, times);
       return at === null ? [] : putCommitted(key, at, op === PairOp.delete ? null : value);
     });
-    return { modifies, isImported: true, isOvertaken: false };
+    return { modifies, isImported: true, now, isOvertaken: false };
   });
   if (!written.ok) return written.error;
   if (!written.value.isOvertaken) return null;

@@ -5,7 +5,6 @@ import type { Clock } from "@sampan/env";
 import {
   type DataRange,
   dataKey,
-  dataRange,
   decodeDataKey,
   decodeLock,
   decodeVersionKey,
@@ -18,11 +17,10 @@ import {
 } from "../../core/index.ts";
 import type { Engine, Family, WriteBatch } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
-import type { Context, DeleteRangeRequest } from "../../proto/kvrpcpb.ts";
+import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Rejected } from "../commands.ts";
 import type { RegionBackend } from "../regions/region-backend.ts";
-import { clipRange, type RegionGuard } from "../regions/region-guard.ts";
-import { putBypass } from "../store-records.ts";
+import type { RegionGuard } from "../regions/region-guard.ts";
 import type { StoreMode } from "./store-mode.ts";
 
 interface MixedRowsDeps {
@@ -30,7 +28,7 @@ interface MixedRowsDeps {
   readonly engine: Engine;
   readonly keyMode: StoreMode;
   readonly regions: RegionGuard;
-  readonly backend: Pick<RegionBackend, "memoryLocks" | "proposer">;
+  readonly backend: Pick<RegionBackend, "proposer">;
 }
 
 interface Row {
@@ -41,7 +39,7 @@ interface Row {
 }
 
 type Outcome = Promise<Rejected | null>;
-type Writer = (batch: WriteBatch) => Outcome;
+export type Writer = (batch: WriteBatch) => Outcome;
 
 /** With keys of the largest size, the deletes of a slice still fit into one Raft entry. */
 const sliceRows = 256;
@@ -87,41 +85,17 @@ export class MixedRows {
 
   /** Deletes the raw rows of a range within the request's region. */
   deleteRaw(context: Context | null, family: Family, range: DataRange): Outcome {
-    return this.#deleteRows(family, range, this.#proposer(context, "raw"), async (batch, row) => {
+    return this.#deleteRows(family, range, this.proposer(context, "raw"), async (batch, row) => {
       if (!(await this.#isTransactional(row))) batch.delete(family, row.key);
     });
   }
 
-  /** Serves the DeleteRange command of transactional clients. */
-  async deleteRange(request: DeleteRangeRequest): Promise<Partial<Rejected>> {
-    const { context, endKey, notifyOnly, startKey } = request;
-    const region = this.#deps.regions.range(context, "transactional", startKey);
-    if (!("start" in region)) return { regionError: region };
-    const range = clipRange(region, [startKey, endKey]);
-    if (range === null || notifyOnly) return {};
-    const write = this.#proposer(context, "transactional");
-    return (await this.#deleteVersions(dataRange(range.start, range.end), write)) ?? {};
-  }
-
-  /** Deletes the transactions' rows on this store only, regardless of regions. */
-  async destroy(range: DataRange): Promise<void> {
-    const { engine } = this.#deps;
-    await this.#deleteVersions(range, async (batch) => {
-      if (batch.count > 0) await engine.write(batch, { sync: true });
-      return null;
-    });
-  }
-
-  async #deleteVersions(range: DataRange, write: Writer): Outcome {
-    const writeMarked: Writer = (batch) => {
-      if (batch.count > 0) putBypass(batch);
-      return write(batch);
-    };
+  /** Deletes the transactions' rows of a range. */
+  async deleteVersions(range: DataRange, write: Writer): Outcome {
     for (const family of ["lock", "write"] as const) {
-      const rejected = await this.#deleteRows(family, range, writeMarked, deleteRecord);
+      const rejected = await this.#deleteRows(family, range, write, deleteRecord);
       if (rejected !== null) return rejected;
     }
-    this.#deps.backend.memoryLocks.deleteRange(range);
     return null;
   }
 
@@ -153,7 +127,8 @@ export class MixedRows {
     return null;
   }
 
-  #proposer(context: Context | null, mode: KeyMode): Writer {
+  /** Its writes are rejected once the region has changed or has had another leader. */
+  proposer(context: Context | null, mode: KeyMode): Writer {
     const { backend, regions } = this.#deps;
     const othersWrote = regions.watch(context);
     return async (batch) => {

@@ -10,7 +10,8 @@ import {
 } from "../../core/index.ts";
 import type { Group } from "../../multiraft/group.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
-import { decodeRegion, putBypass } from "../store-records.ts";
+import { putMark } from "../feed/bypass-marks.ts";
+import { decodeRegion } from "../store-records.ts";
 import { noRegion } from "./neighbours.ts";
 import type { Replicas } from "./replicas.ts";
 
@@ -87,12 +88,12 @@ export class ForcedRecovery {
       const isTaken = (part: Region) =>
         tombstones.has(part.id) || held.isInTheWayOf({ ...part, id });
       if (parts.some(isTaken)) return null;
-      if (replica === null) return putBypass;
+      if (replica === null) return (batch) => putMark(batch, "bypass");
       const local = held.byId(id);
       if (local === null || replicas.group(id) === null || sources.isPinned(local)) return null;
       if (!isSameEpoch(local.epoch, replica.epoch)) return null;
       return (batch) => {
-        putBypass(batch);
+        putMark(batch, "bypass");
         for (const range of rangesOutside(local, parts)) deleteRows(batch, regionRange(range));
       };
     });

@@ -19,14 +19,12 @@ import {
   type GroupRange,
   type StateMachine,
 } from "../../multiraft/state-machine.ts";
+import { endsWithBypass, markKinds, putMark, readMarks } from "../feed/bypass-marks.ts";
 import { regionFromWire } from "../regions/region-message.ts";
 import {
   decodeRegion,
-  endsWithBypass,
-  putBypass,
   putRegion,
   putSafePoint,
-  readBypasses,
   readRegion,
   readSafePoints,
 } from "../store-records.ts";
@@ -129,8 +127,9 @@ export class RegionReplica implements StateMachine {
     // The rows may have been collected at a safe point that the receiver cannot get from PD.
     const safePoint = (await readSafePoints(this.#parts.data, view)).at(-1);
     if (safePoint !== undefined) putSafePoint(batch, safePoint);
-    const bypass = (await readBypasses(this.#parts.data, view)).at(-1);
-    if (bypass !== undefined) putBypass(batch, bypass);
+    for (const kind of markKinds) {
+      for (const mark of await readMarks(this.#parts.data, kind, view)) putMark(batch, kind, mark);
+    }
     return regionRange(region);
   }
 

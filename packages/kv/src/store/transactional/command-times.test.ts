@@ -62,7 +62,6 @@ const table: {
   txnHeartBeat: [["no read", { primaryLock: key, startVersion: ts }]],
   pessimisticRollback: [["no read", { keys, startVersion: ts, forUpdateTs: ts }]],
   gc: [["no read", { safePoint: 5n }]],
-  deleteRange: [["no read", { startKey: key, endKey: Buffer.from("b") }]],
 };
 
 function withStore(body: (call: Caller) => Promise<void>): Promise<void> {

@@ -6,7 +6,7 @@ import { type CommandTimes, commandTimes, type TransactionalCommand } from "../c
 import { resolveLocks, scanLock } from "./lock-commands.ts";
 import { pessimisticLock, rollbackLocks } from "./pessimistic-commands.ts";
 import { bufferBatchGet, flushKeys } from "./pipelined-commands.ts";
-import { deleteRange, gc } from "./range-commands.ts";
+import { gc } from "./range-commands.ts";
 import { batchGet, get, scan } from "./read-commands.ts";
 import { checkSecondaries, checkStatus, cleanup } from "./resolve-commands.ts";
 import type { TxnScheduler } from "./txn-scheduler.ts";
@@ -68,7 +68,5 @@ function runHandler(
       return resolveLocks(scheduler, value, call);
     case "gc":
       return gc(scheduler, value, call);
-    case "deleteRange":
-      return deleteRange(scheduler, value, call);
   }
 }

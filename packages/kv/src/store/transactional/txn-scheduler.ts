@@ -18,6 +18,7 @@ import type { RegionError } from "../../proto/errorpb.ts";
 import type { Context } from "../../proto/kvrpcpb.ts";
 import type { Applier } from "../apply.ts";
 import type { Command, CommandName } from "../commands.ts";
+import { putImportMark } from "../feed/bypass-marks.ts";
 import { GcSafePoint } from "../gc-safe-point.ts";
 import { type Mixing, unmixed, withoutRawRows } from "../key-mode/without-raw-rows.ts";
 import { Latches } from "../latches.ts";
@@ -25,12 +26,12 @@ import type { PlacementDriver } from "../placement.ts";
 import { type Proposer, regionIdOf } from "../regions/propose.ts";
 import type { RegionGuard } from "../regions/region-guard.ts";
 import { type ResponseLimits, responseLimitsDefault } from "../response-limits.ts";
-import { putBypass } from "../store-records.ts";
 import type { LocalRows } from "./collect-versions.ts";
 import type { WaitWatcher } from "./deadlocks.ts";
 import type { HeldLocks } from "./held-locks.ts";
 import { LockWaits } from "./lock-waits.ts";
 import type { MemoryLocks } from "./memory-locks.ts";
+import { RangeFences } from "./range-fences.ts";
 import { type KeyLock, ReadTimes } from "./read-times.ts";
 import { RecordReader } from "./record-reader.ts";
 
@@ -66,6 +67,8 @@ export interface Decision {
   readonly isPipelined?: boolean;
   /** True for the rows of an import or a restore, which are written as already committed. */
   readonly isImported?: boolean;
+  /** For imported rows, a recent timestamp from PD. The log of a continuous backup ends there. */
+  readonly now?: Timestamp;
   /** True if it only puts pessimistic locks, and the transaction can detect their loss. */
   readonly mayStayInMemory?: boolean;
 }
@@ -92,6 +95,7 @@ export class TxnScheduler {
   readonly proposer: Proposer;
   readonly regions: RegionGuard;
   readonly local: LocalRows;
+  readonly fences = new RangeFences();
   readonly times = new ReadTimes();
   readonly applier: Applier;
   readonly limits: ResponseLimits;
@@ -182,6 +186,17 @@ export class TxnScheduler {
     decide: (reader: RecordReader) => Decided,
     onDecided?: (decided: Decided) => void,
   ): Maybe<Result<Decided, Draft<RegionError>>> {
+    // New values wait without their latches, which the commits of earlier transactions may need.
+    const fenced = this.fences.blocking(keys, hasValues);
+    if (fenced !== null) {
+      const othersWrote = this.regions.watch(context);
+      return fenced.then(() => {
+        const rejection = othersWrote();
+        return rejection === null
+          ? this.write({ context, keys, hasValues }, decide, onDecided)
+          : err(rejection);
+      });
+    }
     if (this.#latches.count >= commandsMax)
       throw new IoError("busy", "too many commands are waiting for key latches");
     return this.#latches.hold(keys, () => {
@@ -190,6 +205,9 @@ export class TxnScheduler {
       const attempt = (): Maybe<Result<Decided, Draft<RegionError>>> => {
         const rejection = this.regions.check(context, "transactional", keys) ?? othersWrote();
         if (rejection !== null) return err(rejection);
+        // What the command has read so far may be about to be deleted.
+        if (this.fences.blocking(keys, false) !== null)
+          throw new IoError("stale-region", "a range of the region is being deleted");
         const decided = decide(reader);
         const fetches = reader.takeFetches();
         if (fetches !== null) return fetches.then(attempt);
@@ -251,7 +269,7 @@ export class TxnScheduler {
       if (modify.type === "put") batch.put(modify.family, modify.key, modify.value);
       else batch.delete(modify.family, modify.key);
     }
-    if (decided.isImported === true) putBypass(batch);
+    if (decided.isImported === true) putImportMark(batch, decided.now ?? 0n);
     const written = this.proposer.propose(context, batch);
     this.times.announce(computed, written);
     return written.then(succeed, (error: unknown) => {

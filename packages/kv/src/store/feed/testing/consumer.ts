@@ -10,6 +10,7 @@ import type { Change, FeedEvent, ResolvedSpan } from "../change-feed.ts";
 export class Consumer {
   checkpoint: Timestamp;
   endsAtBypass = false;
+  readsDeletions = false;
   /** Awaited after each event. */
   onEvent: (event: FeedEvent) => Promise<void> | void = () => undefined;
   /** By `key@commitTs`. */
@@ -27,7 +28,8 @@ export class Consumer {
 
   async follow({ feed }: Store): Promise<void> {
     assert.ok(feed !== undefined);
-    const request = { checkpoint: () => this.checkpoint, endsAtBypass: this.endsAtBypass };
+    const { endsAtBypass, readsDeletions } = this;
+    const request = { checkpoint: () => this.checkpoint, endsAtBypass, readsDeletions };
     for await (const event of feed.follow(request, this.#stop.signal)) {
       if (event.type === "collected") this.end = event;
       else if (event.type === "changes") for (const change of event.changes) this.#add(change);
