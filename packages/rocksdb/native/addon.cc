@@ -76,6 +76,7 @@ NAPI_MODULE_INIT() {
   // RocksDB's per-read perf counters are not used here and take a seventh of a scan's time.
   rocksdb_set_perf_level(rocksdb_disable);
   Export(env, exports, sampan::database_calls);
+  Export(env, exports, sampan::size_calls);
   Export(env, exports, sampan::table_calls);
   napi_value borrower = nullptr;
   napi_create_object(env, &borrower);

@@ -136,6 +136,7 @@ extern const std::vector<Call> database_calls;
 extern const std::vector<Call> read_calls;
 extern const std::vector<Call> cursor_calls;
 extern const std::vector<Call> sharing_calls;
+extern const std::vector<Call> size_calls;
 extern const std::vector<Call> table_calls;
 
 }  // namespace sampan

@@ -15,6 +15,7 @@ import {
 import { packedBytes, packInto, unpack } from "./packed.ts";
 import { PagePool } from "./pages.ts";
 import { PendingReads } from "./pending-reads.ts";
+import type { MeasuredPage, RowsSize } from "./sizes.ts";
 import { Snapshot } from "./snapshot.ts";
 import { packRewrite, type TableRewrite, type TableSummary } from "./tables.ts";
 import { packRead, readBytes, unpackPage, type VisiblePage, type VisibleRead } from "./visible.ts";
@@ -356,6 +357,18 @@ export class Database {
   /** Returns the first and the last key of each run of small files that `compact` can join. */
   async findSmallFiles(family: string): Promise<Bounds[]> {
     return pairUp(await this.#native.smallFiles(this.#handle, this.#familyIndex(family)));
+  }
+
+  /**
+   * Measures the first rows of the range on a read thread, in spans of at most `spanMax` or one row. An
+   * estimate covers the whole range, from its memtables and samples of its files.
+   */
+  measure(family: string, bounds: Bounds, spanMax: RowsSize | "estimate"): Promise<MeasuredPage> {
+    this.#checkBounds(bounds);
+    const limit = (name: keyof RowsSize) =>
+      spanMax === "estimate" ? 0 : Math.min(Math.max(1, Math.floor(spanMax[name])), 2 ** 30);
+    const range = [this.#handle, this.#familyIndex(family), bounds.lower, bounds.upper] as const;
+    return this.#native.measure(...range, limit("bytes"), limit("rows"));
   }
 
   /** Estimates the bytes that the range takes in SST files, including deleted rows. */

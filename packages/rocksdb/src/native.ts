@@ -2,6 +2,7 @@
 // function.
 
 import { type CreateError, RocksError } from "./error.ts";
+import type { MeasuredPage } from "./sizes.ts";
 import type { TableSummary } from "./tables.ts";
 
 export type DatabaseHandle = { readonly brand: "database" };
@@ -44,6 +45,7 @@ export interface Native {
   compact(...args: [...FamilyRange, rewrite: boolean]): Promise<void>;
   rangeSerial(database: DatabaseHandle): number;
   refreshDeleted(database: DatabaseHandle, family: number, serial: number): Promise<Buffer[]>;
+  measure(...args: [...FamilyRange, spanBytes: number, spanRows: number]): Promise<MeasuredPage>;
   approximateSize(...args: FamilyRange): Promise<number>;
   checkpoint(database: DatabaseHandle, directory: string): Promise<void>;
   writeSst(

@@ -71,6 +71,19 @@ test("a region's size, keys and flow reach PD, and an operator splits it in the 
     );
   }));
 
+test("deleted ranges and keys reach PD's sizes within seconds", () =>
+  withData(async ({ ask, raw, sleep }) => {
+    const keysSoon = async () => {
+      await sleep(4_000);
+      return (await ask("GET regions")).regions[0].approximate_keys;
+    };
+    await sleep(loadWindowMs);
+    await raw.deleteRange({ start: keyOf(0), end: keyOf(40) });
+    assert.equal(await keysSoon(), 60);
+    await raw.batchDelete(Array.from({ length: 20 }, (_, at) => keyOf(40 + at)));
+    assert.equal(await keysSoon(), 40);
+  }));
+
 test("a hot region is split where its requests divide, and the halves get different leaders", () =>
   withData(async ({ ask, load, raw }) => {
     let left = null;

@@ -81,6 +81,15 @@ export interface Engine {
   bulkReader?(): RowReader;
   /** Estimates the bytes that a range takes on disk. It omits recent writes that are only in memory. */
   approximateSize?(family: Family, bounds: EngineBounds): Promise<number>;
+  /**
+   * Measures the first rows within the bounds on another thread, in spans of at most `spanMax` or one row.
+   * An estimate reads only samples of the files. Use `measureRange` (measure.ts), which suits any engine.
+   */
+  measure?(
+    family: Family,
+    bounds: EngineBounds,
+    spanMax: SpanSize | "estimate",
+  ): Promise<MeasuredPage>;
   /** Returns a token for the read that has waited longest for the disk, or null if none waits. */
   oldestRead?(): object | null;
   /** Makes `oldestRead` include another thread's read of a shared snapshot, until the promise settles. */
@@ -126,6 +135,23 @@ export type RowReader = Pick<Engine, "get" | "getMany" | "iterate" | "iterateVis
 export interface EngineBounds {
   readonly lower: Uint8Array;
   readonly upper: Uint8Array;
+}
+
+export interface SpanSize {
+  /** The uncompressed size of the keys and values. */
+  readonly bytes: number;
+  readonly rows: number;
+}
+
+/** Consecutive rows, and the first of their keys. */
+export interface RowSpan extends SpanSize {
+  readonly first: Buffer;
+}
+
+export interface MeasuredPage {
+  readonly spans: readonly RowSpan[];
+  /** The first key that the spans do not cover, or null. */
+  readonly rest: Buffer | null;
 }
 
 export interface EngineRow {

@@ -25,6 +25,7 @@ import {
   families,
   type IterateOptions,
   type RowReader,
+  type SpanSize,
   type VisibleIterator,
   type VisibleOptions,
   type VisibleRead,
@@ -290,6 +291,10 @@ class RocksEngine extends RocksReader implements DiskEngine {
 
   approximateSize(family: Family, bounds: EngineBounds): Promise<number> {
     return this.#database.approximateSize(family, bounds);
+  }
+
+  measure(family: Family, bounds: EngineBounds, spanMax: SpanSize | "estimate") {
+    return this.#database.measure(family, bounds, spanMax);
   }
 
   trackRead(read: Promise<void>): void {

@@ -15,6 +15,7 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     ...(engine.shareSnapshot && { shareSnapshot: engine.shareSnapshot.bind(engine) }),
     ...(engine.bulkReader && { bulkReader: engine.bulkReader.bind(engine) }),
     ...(engine.approximateSize && { approximateSize: engine.approximateSize.bind(engine) }),
+    ...(engine.measure && { measure: engine.measure.bind(engine) }),
     ...(engine.oldestRead && { oldestRead: engine.oldestRead.bind(engine) }),
     ...(engine.trackRead && { trackRead: engine.trackRead.bind(engine) }),
     ...(engine.tables && { tables: engine.tables }),

@@ -115,7 +115,7 @@ export class Scheduler {
     this.#options = options;
     this.#planner = new Planner(deps.rules);
     this.scatters = new Scatters(env.clock);
-    this.operators = new Operators(env);
+    this.operators = new Operators(env, (region) => deps.regions.statsOf(region).mebibytes);
     this.#limits = new StoreLimits(env.clock, deps.settings);
     this.#startedAt = env.clock.monotonic();
   }

@@ -7,7 +7,7 @@ import { type ApiVersion, latest, type Timestamp } from "../core/index.ts";
 import type { Engine, Table, WriteBatch } from "../engine/engine.ts";
 import { boundsOf, isTableKey, tablesIn } from "../engine/tables/tables.ts";
 import { withWrites } from "../engine/with-writes.ts";
-import { eachKey } from "../engine/write-batch.ts";
+import { eachKey, type KeyChange } from "../engine/write-batch.ts";
 import { isMarkKey } from "./feed/bypass-marks.ts";
 import { Bypasses } from "./feed/bypasses.ts";
 import { awaitEarlierWrites, GarbageIndex } from "./garbage-index.ts";
@@ -28,9 +28,24 @@ type LockChange =
   | { readonly type: "put" | "delete"; readonly name: string }
   | { readonly type: "delete-range"; readonly from: string; readonly to: string };
 
+/** Copies the keys, because the batch may be reused before it is written. */
+function addDeletion(unsized: UnsizedChange[], change: KeyChange): void {
+  if (change.family === "raft") return;
+  if (change.type === "delete-range") {
+    unsized.push({ lower: Buffer.from(change.from), upper: Buffer.from(change.to) });
+  } else if (change.family !== "lock")
+    unsized.push({ lower: Buffer.from(change.key), upper: null });
+}
+
 export interface WriteObserver {
   /** Called in the tick in which an encoded batch is submitted. It is valid only during the call. */
   observe(batch: Buffer, written: Promise<void>): void;
+}
+
+/** A deletion or a table, whose effect on a region's size is unknown. One deleted key has no `upper`. */
+export interface UnsizedChange {
+  readonly lower: Buffer;
+  readonly upper: Buffer | null;
 }
 
 export class Applier {
@@ -53,6 +68,8 @@ export class Applier {
   readonly deletions: Bypasses;
   /** The consumers of the change feed, and the range deletions in progress. */
   readonly observers = new Set<WriteObserver>();
+  /** Called once such a change is visible to reads. */
+  onUnsized: ((change: UnsizedChange) => void) | null = null;
   readonly #clock: Clock;
   readonly #disk: Engine;
   readonly #bound = new CommitBound();
@@ -102,10 +119,12 @@ export class Applier {
     const { hot, locks, newest } = this;
     const write = hot.startWrite();
     const lockChanges: LockChange[] = [];
+    const unsized: UnsizedChange[] = [];
     let last: Timestamp = 0n;
     let isPast = false;
     let hasTables = false;
     eachKey(batch.encoded(), (change) => {
+      if (change.type !== "put") addDeletion(unsized, change);
       if (change.type === "delete-range") {
         if (change.family === "write") hot.clear();
         if (change.family !== "lock") return;
@@ -130,6 +149,7 @@ export class Applier {
     });
     for (const table of hasTables ? tablesIn(batch.encoded()) : noTables) {
       this.#noteTable(table);
+      unsized.push(boundsOf(table));
       last = latest(last, table.newestTs);
       isPast = true;
     }
@@ -139,6 +159,7 @@ export class Applier {
     for (const observer of this.observers) observer.observe(batch.encoded(), written);
     await (isPast ? this.past.track(written) : written);
     hot.finishWrite(write);
+    for (const change of unsized) this.onUnsized?.(change);
     if (bound !== null) this.#bound.keep(bound);
     // Apply in order: one batch may delete a key's lock and then put another.
     for (const change of lockChanges) {

@@ -134,7 +134,7 @@ test("GC reads only the rows near a version that the safe point has newly passed
       world.moveSafePoint(safePoint);
       await world.world.env.clock.sleep(30_000);
       // The store also scans the region to measure it.
-      const own = iterate.mock.calls.filter((each) => !each.stack.stack?.includes("region-count"));
+      const own = iterate.mock.calls.filter((each) => !each.stack.stack?.includes("measureRange"));
       const reads = own.filter((each) => each.arguments[0] === "write");
       return { slices: reads.length, rows: await rowsOf(world, "write") };
     };

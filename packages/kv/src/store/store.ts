@@ -283,8 +283,9 @@ export async function createStore(
         limitToLocks: (safePoint: bigint) => limitToLocks(scheduler, safePoint),
       };
       const splits =
-        limits && splitRegions(env, { engine, regions, changes, kind }, { limits, signal });
-      const measured = { backend, engine, kind, limits, placement, storeId: record.id };
+        limits &&
+        splitRegions(env, { backend, engine, regions, changes, kind }, { limits, signal });
+      const measured = { applier, backend, engine, kind, limits, placement, storeId: record.id };
       await Promise.all([
         collectGarbage(env, garbage, signal),
         splits,
@@ -305,7 +306,7 @@ export async function createStore(
     recovery: backend.recovery,
     merge: backend.merge ?? ((source, target) => changes.merge(source, target)),
     split: (region, keys) => splitAt(env, service, region, keys),
-    halve: createHalver(env, { ...service, kind, signal: stop.signal }),
+    halve: createHalver({ ...service, kind, signal: stop.signal }),
     hasFailed: () => admission.hasFailed || backend.hasFailed(),
     slowScore: backend.slowScore,
     isCutFromPd: backend.isCutFromPd,

@@ -20,6 +20,8 @@ import {
 import { logSettings } from "./log-settings.ts";
 import { type ConfigOf, optional, setting } from "./table.ts";
 
+export const standaloneRegionBytesMax = 384 * 1024 * 1024;
+
 export const kvSettings = {
   data: optional(directory, {
     absent:
@@ -150,15 +152,17 @@ export const kvSettings = {
       "Version of the TiKV API. It determines the key encoding and whether raw values can have " +
       "a TTL. Fixed at the first start.",
   }),
-  regionMaxSize: setting(size({ min: "1KiB", max: "1TiB" }), {
-    default: "384MiB",
+  regionMaxSize: optional(size({ min: "1KiB", max: "1TiB" }), {
+    absent: "384MiB, or 96MiB in a replicated cluster",
     description:
-      "Split a region when it reaches this size. In a replicated cluster the limit is at most " +
-      "96 MiB.",
+      "Split a region when it reaches this size. While a replicated cluster has a node of release " +
+      "0.5.0 or earlier, the limit is at most 96 MiB.",
   }),
   regionSplitSize: setting(size({ min: "1KiB", max: "1TiB" }), {
     default: "256MiB",
-    description: "Target size of a region after a split.",
+    description:
+      "Target size of a region after a split. In a replicated cluster it is at most 64 MiB or two " +
+      "thirds of the size limit, whichever is more.",
   }),
   regionMaxKeys: setting(count({ min: 2, max: 1_000_000_000 }), {
     default: "3840000",

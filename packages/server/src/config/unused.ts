@@ -2,7 +2,7 @@
 // roles may share one configuration file or environment.
 
 import { isDeepStrictEqual } from "node:util";
-import { type KvConfig, kvSettings } from "./kv-settings.ts";
+import { type KvConfig, kvSettings, standaloneRegionBytesMax } from "./kv-settings.ts";
 import { type Config, type SettingName, settingNames, settings } from "./settings.ts";
 import type { ConfigOf, SettingsTable } from "./table.ts";
 
@@ -112,7 +112,7 @@ export function unusedByStore(config: KvConfig): string[] {
       "this store uses the PD given by --pd; set it there",
     ),
     ...unused(
-      regionSplitSize > regionMaxSize ? ["regionSplitSize"] : [],
+      regionSplitSize > (regionMaxSize ?? standaloneRegionBytesMax) ? ["regionSplitSize"] : [],
       "it is larger than regionMaxSize",
     ),
     ...unused(

@@ -46,6 +46,7 @@ import { GcRatio } from "./gc-ratio.ts";
 import type { HostPlace } from "./host/host-config.ts";
 import type { KvIdentity } from "./identity.ts";
 import { createSlowScoreGauge } from "./slow-score-gauge.ts";
+import { splitLimitsOf } from "./split-limits.ts";
 
 /** The dependencies for replicating regions to other stores. */
 export interface ReplicationDeps {
@@ -96,7 +97,7 @@ export async function openStore(
 ): Promise<OpenStore> {
   const { config, identity } = parts;
   const { apiVersion, storeListen, storeAddress, drainTimeout } = config;
-  const splitLimits = splitLimitsOf(parts);
+  const splitLimits = limitsOf(parts);
   const queryThreads = Math.min(Math.ceil(availableParallelism() / config.stores), queryThreadsMax);
   const { queryBytes } = parts.memory;
   const options = {
@@ -252,7 +253,7 @@ async function openStatusPort(
 function shownConfig(parts: StatusDeps): object {
   const { apiVersion } = parts.config;
   // BR makes regions of the split size, so these are the limits in effect.
-  const limits = splitLimitsOf(parts);
+  const limits = limitsOf(parts);
   return {
     storage: { "api-version": apiVersion === "v2" ? 2 : 1, "enable-ttl": apiVersion !== "v1" },
     coprocessor: {
@@ -269,25 +270,6 @@ function shownConfig(parts: StatusDeps): object {
   };
 }
 
-/** The limit on split keys in one split. The remainder is split again immediately. */
-const splitKeysMax = 10;
-
-/**
- * The size limit of a replicated region. A snapshot is one message, which both sides hold in
- * memory.
- */
-const replicatedRegionBytesMax = 96 * 1024 * 1024;
-
-/** Caps the split size at the region limit, so that lowering only the limit works. */
-function splitLimitsOf({ config, others }: OpenStoreDeps): SplitLimits {
-  const bytesMax = others === null ? Infinity : replicatedRegionBytesMax;
-  const { regionMaxKeys: regionRowsMax } = config;
-  const regionBytesMax = Math.min(config.regionMaxSize, bytesMax);
-  return {
-    regionBytesMax,
-    partBytes: Math.min(config.regionSplitSize, regionBytesMax, Math.ceil(bytesMax / 1.5)),
-    regionRowsMax,
-    partRows: Math.min(config.regionSplitKeys, regionRowsMax),
-    splitKeysMax,
-  };
+function limitsOf({ config, others }: OpenStoreDeps): SplitLimits {
+  return splitLimitsOf(config, others && (() => others.placement.isEnabled("table-files")));
 }

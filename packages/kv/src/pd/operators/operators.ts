@@ -32,7 +32,9 @@ export interface OperatorRequest {
 
 export interface RunningOperator extends OperatorRequest {
   /** On the monotonic clock. */
-  readonly endMs: number;
+  readonly startMs: number;
+  /** It only grows, because a new leader reports no size at first. */
+  limitMs: number;
 }
 
 export interface EndedOperator extends OperatorRequest {
@@ -50,17 +52,21 @@ const endedMax = 1_024;
 /** An operator is given up after this long. Only one that copies or scans a region needs minutes. */
 const quickMsMax = 30_000;
 const slowMsMax = 10 * 60_000;
+/** A large region has this long instead, which suffices at the lowest snapshot rate. */
+const slowMsPerMebibyte = 6_000;
 /** Balancing leaves the result alone for this long, and then for as long as the region is hot. */
 const pinMs = 30_000;
 
 export class Operators {
   readonly #env: Env;
+  readonly #mebibytesOf: (region: Region) => number;
   readonly #running = new Map<RegionId, RunningOperator>();
   /** When each region's last operator was done, on the monotonic clock. */
   readonly #doneMs = new Map<RegionId, number>();
   readonly #ended: EndedOperator[] = [];
 
-  constructor(env: Env) {
+  constructor(env: Env, mebibytesOf: (region: Region) => number) {
+    this.#mebibytesOf = mebibytesOf;
     this.#env = env;
   }
 
@@ -83,12 +89,10 @@ export class Operators {
 
   /** Returns the reason if the operator is refused. */
   add(request: OperatorRequest): string | null {
-    const { goal, region } = request;
+    const { region } = request;
     if (this.has(region.id)) return `region ${region.id} already has an operator`;
     if (this.#running.size >= operatorsMax) return `${operatorsMax} operators are already running`;
-    const isQuick = "keys" in goal ? goal.keys.length > 0 : newStores(region, goal).length === 0;
-    const endMs = this.#env.clock.monotonic() + (isQuick ? quickMsMax : slowMsMax);
-    this.#running.set(region.id, { ...request, endMs });
+    this.#running.set(region.id, { ...request, startMs: this.#env.clock.monotonic(), limitMs: 0 });
     return null;
   }
 
@@ -103,12 +107,21 @@ export class Operators {
   prune(exists: (id: RegionId) => boolean, isHot: (id: RegionId) => boolean): void {
     const now = this.#env.clock.monotonic();
     for (const [id, operator] of this.#running) {
+      operator.limitMs = Math.max(operator.limitMs, this.#limitMs(operator));
       if (!exists(id)) this.cancel(id);
-      else if (now > operator.endMs) this.#end(operator, "TIMEOUT", "it timed out");
+      else if (now > operator.startMs + operator.limitMs)
+        this.#end(operator, "TIMEOUT", "it timed out");
     }
     for (const [id, doneMs] of this.#doneMs) {
       if (now > doneMs + pinMs && !isHot(id)) this.#doneMs.delete(id);
     }
+  }
+
+  #limitMs({ goal, region }: OperatorRequest): number {
+    const isQuick = "keys" in goal ? goal.keys.length > 0 : newStores(region, goal).length === 0;
+    return isQuick
+      ? quickMsMax
+      : Math.max(slowMsMax, this.#mebibytesOf(region) * slowMsPerMebibyte);
   }
 
   /** Returns the next step of the region's operator, or null if it must wait or has ended. */

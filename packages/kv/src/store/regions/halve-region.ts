@@ -1,15 +1,16 @@
 // Splits a region in the middle of its data, for an operator that names no split key.
 
-import type { Env } from "@sampan/env";
 import type { Region, RegionId } from "../../core/index.ts";
+import type { Engine } from "../../engine/engine.ts";
 import type { StoreRegions } from "../store-regions.ts";
 import type { RegionChanges } from "./region-changes.ts";
-import { type CountDeps, type CountedKeys, countRegion } from "./region-count.ts";
+import { type CountedKeys, countRegion, measureRegion, type RegionWalk } from "./region-count.ts";
 
-/** The scan remembers at most this many keys, evenly spaced by size. */
-const marksMax = 128;
+/** The middle is chosen from about this many keys, evenly spaced by size. */
+const marks = 1024;
 
-interface HalverDeps extends Pick<CountDeps, "engine"> {
+interface HalverDeps {
+  readonly engine: Engine;
   readonly regions: StoreRegions;
   readonly changes: RegionChanges;
   readonly kind: () => Promise<CountedKeys>;
@@ -17,10 +18,13 @@ interface HalverDeps extends Pick<CountDeps, "engine"> {
 }
 
 /** PD repeats the request until the region has changed, so it may arrive during the scan. */
-export function createHalver(
-  { clock }: Env,
-  { changes, engine, kind, regions, signal }: HalverDeps,
-): (region: Region) => Promise<void> {
+export function createHalver({
+  changes,
+  engine,
+  kind,
+  regions,
+  signal,
+}: HalverDeps): (region: Region) => Promise<void> {
   const scanning = new Set<RegionId>();
   return async (region) => {
     const { epoch, id } = region;
@@ -32,7 +36,7 @@ export function createHalver(
     if (scanning.has(id) || "code" in locate()) return;
     scanning.add(id);
     try {
-      const key = await middleKey({ engine, clock }, { region, kind: await kind(), signal });
+      const key = await middleKey({ engine, region, kind: await kind(), signal });
       if (key !== null) await changes.split(locate, [key]);
     } finally {
       scanning.delete(id);
@@ -41,27 +45,16 @@ export function createHalver(
 }
 
 /** Returns null if the region has fewer than two keys. */
-async function middleKey(
-  deps: CountDeps,
-  walk: { region: Region; kind: CountedKeys; signal: AbortSignal },
-): Promise<Uint8Array | null> {
-  let marks: Uint8Array[] = [];
-  let spacingBytes = 1;
-  let sinceMarkBytes = 0;
-  let totalBytes = 0;
+async function middleKey(walk: RegionWalk): Promise<Uint8Array | null> {
+  const estimate = await measureRegion(walk, 0);
+  const keys: { key: Uint8Array; bytesBefore: number }[] = [];
+  let total = 0;
   const add = (key: Uint8Array, { bytes }: { readonly bytes: number }): boolean => {
-    if (sinceMarkBytes >= spacingBytes) {
-      marks.push(key);
-      sinceMarkBytes = 0;
-    }
-    sinceMarkBytes += bytes;
-    totalBytes += bytes;
-    if (marks.length === marksMax) {
-      marks = marks.filter((_, at) => at % 2 === 1);
-      spacingBytes = totalBytes / marks.length;
-    }
+    if (total > 0) keys.push({ key, bytesBefore: total });
+    total += bytes;
     return true;
   };
-  await countRegion(deps, walk, { add });
-  return walk.signal.aborted ? null : (marks[(marks.length - 1) >> 1] ?? null);
+  await countRegion(walk, { bytes: estimate.bytes / marks, rows: Infinity }, { add });
+  keys.sort((a, b) => Math.abs(a.bytesBefore - total / 2) - Math.abs(b.bytesBefore - total / 2));
+  return walk.signal.aborted ? null : (keys[0]?.key ?? null);
 }

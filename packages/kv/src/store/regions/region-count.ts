@@ -1,7 +1,8 @@
-// Scans a region to measure it and find its split keys. All versions of a key, and its long values
-// in the default CF, count as one unit. Of the locks, only those of pipelined transactions count.
+// Measures a region and finds keys to split it at. The engine reads the rows on its own threads, and
+// returns only the sizes of spans of them. All versions of a key, and its long values in the default CF,
+// count as one unit. Of the locks, only those of pipelined transactions count.
 
-import { type Clock, IoError } from "@sampan/env";
+import { IoError } from "@sampan/env";
 import {
   type ApiVersion,
   decodeLock,
@@ -10,27 +11,17 @@ import {
   regionRange,
   type SplitCheck,
 } from "../../core/index.ts";
-import type { Engine, EngineIterator, Family } from "../../engine/engine.ts";
+import type { Engine, Family, RowSpan, SpanSize } from "../../engine/engine.ts";
+import { measureRange } from "../../engine/measure.ts";
 import type { RegionSize } from "./region-growth.ts";
 
-/** About 1 ms of work, after which the scan yields to the event loop. */
-const rowsPerTick = 500;
-/**
- * Milliseconds of pause per millisecond of work. Clients notice no delay, and a region of 100 MB is
- * scanned in a minute.
- */
-const pauseShare = 9;
-const pauseMsMin = 1;
-/** An iterator keeps deleted rows and files on disk, so a scan reopens it after this long. */
-const iteratorMsMax = 1_000;
-const prefix = Buffer.from("z");
+const dataFamilies: readonly Family[] = ["lock", "write", "default"];
+/** A data key is "z" and a region key. */
+const prefixBytes = 1;
 /** In API V2, raw and transactional keys share a store, and raw keys start with this byte. */
 const rawStart = "r".charCodeAt(0);
-
-export interface CountDeps {
-  readonly engine: Engine;
-  readonly clock: Clock;
-}
+/** A span's first row decides how all its rows count, so spans stay short even for a total. */
+const totalSpan: SpanSize = { bytes: 256 * 1024, rows: 4096 };
 
 export interface CountedKeys {
   readonly apiVersion: ApiVersion;
@@ -39,146 +30,97 @@ export interface CountedKeys {
   readonly isMixed?: boolean;
 }
 
+export interface RegionWalk {
+  readonly engine: Engine;
+  readonly region: Region;
+  readonly kind: CountedKeys;
+  readonly signal: AbortSignal;
+}
+
+/** Reads about `readBytesMax` of the region, and estimates the rest from its files. */
+export async function measureRegion(
+  walk: RegionWalk,
+  readBytesMax: number,
+): Promise<RegionSize & { readonly isExact: boolean }> {
+  const total = { bytes: 0, rows: 0, isExact: true };
+  const nextSpan = () => {
+    total.isExact = total.bytes < readBytesMax;
+    return total.isExact ? totalSpan : "estimate";
+  };
+  for (const family of dataFamilies) {
+    for await (const { bytes, rows } of spansOf(walk, family, nextSpan)) {
+      total.bytes += bytes;
+      total.rows += rows;
+    }
+  }
+  return total;
+}
+
 /**
- * Feeds keys to the split check until it has enough or the region ends. Returns the size scanned.
+ * Feeds keys that are about `spacing` apart to the split check, each with the size up to the next, until
+ * it has enough or the region ends. Returns the size that was read.
  */
 export async function countRegion(
-  { engine, clock }: CountDeps,
-  { region, kind, signal }: { region: Region; kind: CountedKeys; signal: AbortSignal },
+  walk: RegionWalk,
+  spacing: SpanSize,
   check: Pick<SplitCheck, "add">,
 ): Promise<RegionSize> {
-  const { lower, upper } = regionRange(region);
-  const families: readonly Family[] = ["default", "write", "lock"];
-  const cursors = families.map((family) => {
-    const open = (from: Uint8Array) =>
-      engine.iterate(family, { lower: from, upper, reverse: false, snapshot: null });
-    return new Cursor(open, { lower, family, kind });
-  });
+  const heads: { key: Buffer; span: RowSpan; rest: AsyncIterator<RowSpan> }[] = [];
+  const advance = async (rest: AsyncIterator<RowSpan>): Promise<void> => {
+    const { done, value: span } = await rest.next();
+    if (!done) heads.push({ key: regionKeyOf(span.first, walk.kind), span, rest });
+    heads.sort((a, b) => Buffer.compare(a.key, b.key));
+  };
+  for (const family of dataFamilies) await advance(spansOf(walk, family, () => spacing));
   const total = { bytes: 0, rows: 0 };
-  let current: { key: Buffer; bytes: number; rows: number } | null = null;
-  let turnBegan = clock.monotonic();
-  let openedMs = turnBegan;
-  try {
-    for (const cursor of cursors) await cursor.advance();
-    for (let count = 1; !signal.aborted; count += 1) {
-      const next = leastOf(cursors);
-      if (next === null) break;
-      if (next.isCounted) {
-        if (current === null || !current.key.equals(next.key)) {
-          if (current !== null && !check.add(current.key, current)) return total;
-          current = { key: Buffer.from(next.key), bytes: 0, rows: 0 };
-        }
-        current.bytes += next.bytes;
-        current.rows += next.rows;
-        total.bytes += next.bytes;
-        total.rows += next.rows;
-      }
-      const moved = next.advance();
-      if (moved !== undefined) await moved;
-      if (count % rowsPerTick === 0) {
-        const pauseMs = Math.max(pauseMsMin, (clock.monotonic() - turnBegan) * pauseShare);
-        const isOld = clock.monotonic() + pauseMs - openedMs > iteratorMsMax;
-        if (isOld) for (const cursor of cursors) cursor.suspend();
-        await clock.sleep(pauseMs);
-        turnBegan = clock.monotonic();
-        if (isOld) {
-          openedMs = turnBegan;
-          for (const cursor of cursors) await cursor.resume();
-        }
-      }
+  let ofKey = { bytes: 0, rows: 0 };
+  for (let head = heads.shift(); head !== undefined; head = heads.shift()) {
+    for (const size of [total, ofKey]) {
+      size.bytes += head.span.bytes;
+      size.rows += head.span.rows;
     }
-    if (current !== null) check.add(current.key, current);
-    return total;
-  } finally {
-    for (const cursor of cursors) cursor.close();
+    await advance(head.rest);
+    if (heads[0]?.key.equals(head.key)) continue;
+    if (!check.add(head.key, ofKey)) break;
+    ofKey = { bytes: 0, rows: 0 };
+  }
+  return total;
+}
+
+/** Yields the spans that count. It holds nothing of the engine between pages. */
+async function* spansOf(
+  { engine, kind, region, signal }: RegionWalk,
+  family: Family,
+  nextSpan: () => SpanSize | "estimate",
+): AsyncGenerator<RowSpan> {
+  let bounds = regionRange(region);
+  while (!signal.aborted) {
+    const { rest, spans } = await measureRange(engine, family, bounds, nextSpan());
+    for (const span of spans) {
+      if (family === "write" || isRaw(span.first, kind)) yield span;
+      // A long value belongs to the version that references it, so it is not counted as a row.
+      else if (family === "default") yield { ...span, rows: 0 };
+      else if (isPipelined(await engine.get("lock", span.first, null))) yield span;
+    }
+    if (rest === null) return;
+    bounds = { ...bounds, lower: rest };
   }
 }
 
-function leastOf(cursors: readonly Cursor[]): Cursor | null {
-  let least: Cursor | null = null;
-  for (const cursor of cursors) {
-    if (cursor.isAtEnd) continue;
-    if (least === null || Buffer.compare(cursor.key, least.key) < 0) least = cursor;
-  }
-  return least;
+function isPipelined(value: Buffer | null): boolean {
+  const lock = value === null ? null : decodeLock(value);
+  return lock?.ok === true && lock.value.generation > 0n;
 }
 
-/** Iterates over one column family and gives each row's region key, without its timestamp. */
-class Cursor {
-  readonly #open: (from: Uint8Array) => EngineIterator;
-  #rows: EngineIterator;
-  #isOpen = true;
-  /** The row at which a suspended cursor resumes. */
-  #resumeAt: Buffer | null = null;
-  readonly #family: Family;
-  readonly #kind: CountedKeys;
-  isAtEnd = false;
-  /** A view that is valid until the next `advance`. */
-  key: Buffer = prefix;
+function isRaw(dataKey: Buffer, { apiVersion, mode }: CountedKeys): boolean {
+  return apiVersion === "v2" ? dataKey[prefixBytes] === rawStart : mode === "raw";
+}
 
-  constructor(
-    open: (from: Uint8Array) => EngineIterator,
-    { lower, family, kind }: { lower: Uint8Array; family: Family; kind: CountedKeys },
-  ) {
-    this.#open = open;
-    this.#rows = open(lower);
-    this.#family = family;
-    this.#kind = kind;
-  }
-
-  get isCounted(): boolean {
-    if (this.#family !== "lock" || this.#isRaw()) return true;
-    const lock = decodeLock(this.#rows.value);
-    return lock.ok && lock.value.generation > 0n;
-  }
-
-  get bytes(): number {
-    return this.#rows.key.length + this.#rows.value.length;
-  }
-
-  /** A long value belongs to the version that references it, so it is not counted as a row. */
-  get rows(): number {
-    return this.#family !== "default" || this.#isRaw() ? 1 : 0;
-  }
-
-  advance(): Promise<void> | undefined {
-    const next = this.#rows.next();
-    if (next instanceof Promise) return next.then((isRow) => this.#take(isRow));
-    this.#take(next);
-    return undefined;
-  }
-
-  suspend(): void {
-    this.#resumeAt = this.isAtEnd ? null : Buffer.from(this.#rows.key);
-    this.close();
-  }
-
-  /** Moves to the row at which the cursor was suspended, or the next one if that is gone. */
-  async resume(): Promise<void> {
-    if (this.#resumeAt === null) return;
-    this.#rows = this.#open(this.#resumeAt);
-    this.#isOpen = true;
-    await this.advance();
-  }
-
-  close(): void {
-    if (this.#isOpen) this.#rows.close();
-    this.#isOpen = false;
-  }
-
-  #take(isRow: boolean): void {
-    this.isAtEnd = !isRow;
-    if (!isRow) return;
-    const key = this.#rows.key.subarray(prefix.length);
-    const { apiVersion, isMixed, mode } = this.#kind;
-    const isPlain = apiVersion !== "v2" && mode === "raw";
-    const end = isPlain ? key.length : (encodedEnd(key, 0) ?? (isMixed ? key.length : null));
-    if (end === null) throw new IoError("corrupt", `the key ${key.toString("hex")} is truncated`);
-    this.key = key.subarray(0, end);
-  }
-
-  #isRaw(): boolean {
-    const { apiVersion, mode } = this.#kind;
-    return apiVersion === "v2" ? this.key[0] === rawStart : mode === "raw";
-  }
+/** Removes the prefix and the timestamp. */
+function regionKeyOf(dataKey: Buffer, { apiVersion, isMixed, mode }: CountedKeys): Buffer {
+  const key = dataKey.subarray(prefixBytes);
+  const isPlain = apiVersion !== "v2" && mode === "raw";
+  const end = isPlain ? key.length : (encodedEnd(key, 0) ?? (isMixed ? key.length : null));
+  if (end === null) throw new IoError("corrupt", `the key ${key.toString("hex")} is truncated`);
+  return key.subarray(0, end);
 }

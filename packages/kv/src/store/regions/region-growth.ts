@@ -1,7 +1,7 @@
 // Approximate region sizes: the size at the last scan plus the writes since. Overwrites count
 // twice, so while the store is running an estimate is never too small.
 
-import type { RegionId } from "../../core/index.ts";
+import type { RegionId, SplitLimits } from "../../core/index.ts";
 
 export interface RegionSize {
   readonly bytes: number;
@@ -13,7 +13,7 @@ interface Growth {
   counted: RegionSize | null;
   bytes: number;
   rows: number;
-  /** The last scan failed. */
+  /** The last scan failed, or a split or a measurement has outdated it. */
   isUncounted: boolean;
   /** The writes before the last scan began. */
   readonly earlier: RegionSize;
@@ -23,7 +23,8 @@ const nothing: RegionSize = { bytes: 0, rows: 0 };
 
 /**
  * A region is rescanned only after writes of this fraction of a limit. Otherwise overwrites in a
- * region just below the limit would trigger constant scans.
+ * region just below the limit would trigger constant scans. For a region that is above the limit and
+ * cannot split, it is a fraction of its size.
  */
 const worthCounting = 1 / 8;
 
@@ -69,9 +70,27 @@ export class RegionGrowth {
     else growth.counted = counted;
   }
 
+  /** Takes a size that also reflects imports, deletions and the writes of earlier leaders. */
+  measured(id: RegionId, size: RegionSize, limits: SplitLimits): void {
+    const isOver = ({ bytes, rows }: RegionSize) =>
+      bytes >= limits.regionBytesMax || rows >= limits.regionRowsMax;
+    if (isOver(size)) this.add(id, 0, 0);
+    const growth = this.#byId.get(id);
+    if (growth === undefined) return;
+    const counted = growth.counted ?? nothing;
+    if (isOver(size)) {
+      const isKnown =
+        isOver(counted) && Math.abs(size.bytes - counted.bytes) < counted.bytes * worthCounting;
+      growth.isUncounted ||= !isKnown;
+    } else if (isOver(counted)) growth.counted = null;
+  }
+
   /** Returns the regions that may have reached a limit. */
-  due(limits: RegionSize): readonly RegionId[] {
-    return [...this.#byId].filter(([, growth]) => isDue(growth, limits)).map(([id]) => id);
+  due({ regionBytesMax: bytes, regionRowsMax: rows }: SplitLimits): readonly RegionId[] {
+    const limits = { bytes, rows };
+    const ids: RegionId[] = [];
+    for (const [id, growth] of this.#byId) if (isDue(growth, limits)) ids.push(id);
+    return ids;
   }
 
   forget(id: RegionId): void {
@@ -81,7 +100,7 @@ export class RegionGrowth {
 
 function isDue({ counted, isUncounted, bytes, rows }: Growth, limits: RegionSize): boolean {
   const isFull = (limit: number, before: number | null, since: number): boolean => {
-    if (since < Math.max(1, Math.floor(limit * worthCounting))) return false;
+    if (since < Math.max(1, Math.floor(Math.max(limit, before ?? 0) * worthCounting))) return false;
     return before === null || before + since >= limit;
   };
   return (

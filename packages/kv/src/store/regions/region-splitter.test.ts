@@ -43,6 +43,33 @@ for (const apiVersion of ["v1", "v1ttl", "v2"] as const) {
     }));
 }
 
+test("a region that is too large splits after a restart, without further writes", () =>
+  withStore({ splitLimits }, async (world) => {
+    await new RawClient(world).put(Object.fromEntries(keys(50).map((key) => [key, "1"])));
+    const after = await world.restart((engine) => engine.crash(world.world.env.random));
+    await withBackgroundWork(after, () => world.world.env.clock.sleep(5_000));
+    assert.equal(after.regions().length, 7);
+  }));
+
+test("a region that cannot split is not read again until it grows", (t) =>
+  withStore({ splitLimits }, (world) =>
+    withBackgroundWork(world, async () => {
+      const client = new RawClient(world);
+      const { clock } = world.world.env;
+      await client.put({ a: "x".repeat(300_000) });
+      await clock.sleep(60_000);
+      const iterate = t.mock.method(world.engine, "iterate");
+      const reads = () =>
+        iterate.mock.calls.filter(({ stack }) => stack.stack?.includes("measureRange")).length;
+      await clock.sleep(120_000);
+      assert.equal(reads(), 0);
+      await client.put({ b: "x".repeat(100_000) });
+      await clock.sleep(2_000);
+      assert.ok(reads() > 0);
+      assert.equal(world.regions().length, 2);
+    }),
+  ));
+
 const startOf = ({ startKey }: Region) => Buffer.from(startKey).toString("hex");
 
 test("a region is split by bytes too, and one large value is no reason", () =>

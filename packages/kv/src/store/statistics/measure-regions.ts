@@ -7,7 +7,7 @@ import type { RegionBackend } from "../regions/region-backend.ts";
 import type { StatisticsDeps } from "./region-statistics.ts";
 
 interface MeasuringStore
-  extends Pick<StatisticsDeps, "engine" | "growth" | "kind" | "limits" | "sampler"> {
+  extends Pick<StatisticsDeps, "applier" | "engine" | "growth" | "kind" | "limits" | "sampler"> {
   readonly backend: RegionBackend;
   readonly placement: PlacementDriver;
   readonly storeId: StoreId;

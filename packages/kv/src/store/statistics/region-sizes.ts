@@ -1,19 +1,14 @@
-// Measures the regions that the store leads. A scan stops as soon as its region is too large to merge,
-// and the engine estimates the rest. A region that does not change is scanned ever less.
+// Measures the regions that the store leads. A region that is new to this leader, or has changed much, is
+// measured promptly: it is read as far as the store's allowance goes, and the rest is estimated from its
+// files. Spare allowance replaces estimates with exact sizes, and follows small changes.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
-import {
-  type HeldRegions,
-  type Region,
-  type RegionId,
-  regionRange,
-  type SmallSize,
-  type SplitLimits,
-} from "../../core/index.ts";
+import type { HeldRegions, Region, RegionId, SmallSize, SplitLimits } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { type CountedKeys, countRegion } from "../regions/region-count.ts";
+import type { Applier, UnsizedChange } from "../apply.ts";
+import { type CountedKeys, measureRegion } from "../regions/region-count.ts";
 import type { RegionGrowth, RegionSize } from "../regions/region-growth.ts";
 
 const mebibyte = 1024 * 1024;
@@ -22,19 +17,25 @@ const smallMax: RegionSize = { bytes: 20 * mebibyte, rows: 200_000 };
 /** A region is small up to this share of the split limits, so a merged one is far from a split. */
 const splitShare = 1 / 4;
 const intervalMs = 200;
+/** The allowance for reading regions grows by 4 MiB a second, up to this limit. */
+const allowanceBytesMax = 512 * mebibyte;
+const allowanceBytesPerMs = (4 * mebibyte) / 1_000;
+/** A region has changed much once this share of it was written or deleted. */
+const changedShare = 1 / 8;
+/** The pause after a measurement, which grows while the region does not change. */
 const pauses: BackoffPolicy = { firstMs: 2_000, maxMs: 10 * 60_000 };
-/** A scan delays the region's next one by this much, which bounds the CPU time spent on scans. */
-const pauseMsPerRow = 5;
+/** Unless a region changes much, its pause is also at least this. */
 const pauseMsPerMebibyte = 30_000;
-/** The limit of regions scanned per interval. */
-const scansMax = 200;
-/** Data that seems to compress better than this is partly in memory, where the engine cannot see it. */
-const compressionMax = 16;
+/** The limits per interval on regions, and on those among them that are not tiny. */
+const regionsMax = 200;
+const largeRegionsMax = 16;
+const tinyBytes = mebibyte / 4;
 
 export interface MeasureDeps {
   readonly engine: Engine;
+  readonly applier: Pick<Applier, "onUnsized">;
   readonly held: HeldRegions;
-  readonly growth: Pick<RegionGrowth, "written">;
+  readonly growth: Pick<RegionGrowth, "measured" | "written">;
   readonly kind: () => Promise<CountedKeys>;
   readonly limits: SplitLimits | undefined;
   readonly leads: (region: Region) => boolean;
@@ -46,15 +47,24 @@ interface Measured {
   readonly version: number;
   readonly size: SmallSize | undefined;
   readonly estimate: RegionSize;
-  /** The region's total writes when the scan began. */
+  /** The region's total writes when the measurement began. */
   readonly written: RegionSize;
   /** How many measurements in a row have found no change. */
   readonly repeats: number;
+  /** True if only a change is a reason to measure it again. */
+  readonly isFinal: boolean;
+  readonly atMs: number;
+  /** From when spare allowance may be spent on it. */
   readonly dueMs: number;
 }
 
 export class RegionSizes {
   readonly #byId = new Map<RegionId, Measured>();
+  /** The rows deleted since each region's measurement began. A range or a table counts as Infinity. */
+  readonly #unsized = new Map<RegionId, number>();
+  /** When each region's last measurement failed. */
+  readonly #failedMs = new Map<RegionId, number>();
+  #allowanceBytes = allowanceBytesMax;
 
   /** Returns undefined if the region is too large to merge, or this version is not measured yet. */
   of({ epoch, id }: Region): SmallSize | undefined {
@@ -63,102 +73,141 @@ export class RegionSizes {
   }
 
   /**
-   * Returns the size at the last scan plus the writes since, or null if this version is not measured
-   * yet. Overwrites count twice, but never take it above the size at which the region would split.
+   * Returns the measured size plus the writes since, or null if this version is not measured yet.
+   * Overwrites count twice until the next measurement.
    */
-  estimate({ growth, limits }: MeasureDeps, { epoch, id }: Region): RegionSize | null {
+  estimate({ growth }: MeasureDeps, { epoch, id }: Region): RegionSize | null {
     const measured = this.#byId.get(id);
     if (measured?.version !== epoch.version) return null;
     const { bytes, rows } = measured.estimate;
     const since = growth.written(id, measured.written);
-    return {
-      bytes: Math.max(bytes, Math.min(bytes + since.bytes, limits?.regionBytesMax ?? Infinity)),
-      rows: Math.max(rows, Math.min(rows + since.rows, limits?.regionRowsMax ?? Infinity)),
-    };
+    return { bytes: bytes + since.bytes, rows: rows + since.rows };
   }
 
-  /** Runs until the signal is aborted. A scan that fails is retried. */
+  /** Runs until the signal is aborted. A measurement that fails is retried. */
   async run(env: Env, deps: MeasureDeps, signal: AbortSignal): Promise<void> {
-    const { held, leads } = deps;
-    const isDue = (region: Region) => {
-      const known = this.#byId.get(region.id);
-      const isFresh =
-        known?.version === region.epoch.version && env.clock.monotonic() < known.dueMs;
-      return !isFresh && region.mergingInto === undefined && leads(region);
-    };
+    const { clock } = env;
+    deps.applier.onUnsized = (change) => this.#note(deps.held, change);
     const run = async (): Promise<void> => {
-      // A follower does not count writes, so a region is measured again when the store leads it again.
-      for (const id of this.#byId.keys()) {
-        const region = held.byId(id);
-        if (region === null || !leads(region)) this.#byId.delete(id);
-      }
-      try {
-        for (const region of held.all.filter(isDue).slice(0, scansMax)) {
-          if (!signal.aborted) await this.#measure(env, deps, { region, signal });
+      const allowed = this.#allowanceBytes + intervalMs * allowanceBytesPerMs;
+      this.#allowanceBytes = Math.min(allowed, allowanceBytesMax);
+      let large = 0;
+      for (const region of this.#due(deps, clock.monotonic())) {
+        try {
+          if ((await this.#measure(env, deps, region, signal)) > tinyBytes) large += 1;
+          this.#failedMs.delete(region.id);
+        } catch (error) {
+          if (signal.aborted) return;
+          if (!(error instanceof IoError)) throw error;
+          this.#unsized.set(region.id, Infinity);
+          this.#failedMs.set(region.id, clock.monotonic());
+          env.log.debug("cannot measure a region", { error: errorMessage(error) });
         }
-      } catch (error) {
-        if (signal.aborted) return;
-        if (!(error instanceof IoError)) throw error;
-        env.log.debug("cannot measure a region", { error: errorMessage(error) });
+        if (signal.aborted || large === largeRegionsMax) return;
       }
     };
-    await runPeriodically(env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
+    await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
   }
 
+  #note(held: HeldRegions, { lower, upper }: UnsizedChange): void {
+    const add = (id: RegionId, rows: number): void => {
+      const before = this.#unsized.get(id);
+      if (before !== undefined) this.#unsized.set(id, before + rows);
+    };
+    if (upper === null) add(held.byKey(lower.subarray(1))?.id ?? 0, 1);
+    else for (const { id } of regionsWithin(held, lower, upper)) add(id, Infinity);
+  }
+
+  /** Returns the regions to measure now, those that have waited longest first. */
+  #due({ growth, held, leads }: MeasureDeps, nowMs: number): Region[] {
+    // A follower does not count writes, so a region is measured again when the store leads it again.
+    for (const id of this.#unsized.keys()) {
+      const region = held.byId(id);
+      if (region !== null && leads(region)) continue;
+      for (const map of [this.#byId, this.#unsized, this.#failedMs]) map.delete(id);
+    }
+    const urgent: { region: Region; sinceMs: number }[] = [];
+    const others: { region: Region; sinceMs: number }[] = [];
+    const isSpare = this.#allowanceBytes === allowanceBytesMax;
+    for (const region of held.all) {
+      const { epoch, id, mergingInto } = region;
+      if (mergingInto !== undefined || !leads(region)) continue;
+      if (nowMs < (this.#failedMs.get(id) ?? -Infinity) + pauses.firstMs) continue;
+      const known = this.#byId.get(id);
+      if (known?.version !== epoch.version) {
+        urgent.push({ region, sinceMs: 0 });
+        continue;
+      }
+      const share = shareChanged(
+        known.estimate,
+        growth.written(id, known.written),
+        this.#unsized.get(id),
+      );
+      const isDue = nowMs >= known.dueMs && (share > 0 || !known.isFinal);
+      const hasChanged = share >= changedShare && nowMs >= known.atMs + pauses.firstMs;
+      if (hasChanged || (isDue && known.estimate.bytes <= tinyBytes))
+        urgent.push({ region, sinceMs: known.atMs });
+      else if (isDue && isSpare) others.push({ region, sinceMs: known.dueMs });
+    }
+    const oldest = (some: typeof urgent, count: number) =>
+      some.sort((a, b) => a.sinceMs - b.sinceMs).slice(0, count);
+    return [...oldest(others, 1), ...oldest(urgent, regionsMax)].map(({ region }) => region);
+  }
+
+  /** Returns the region's bytes. */
   async #measure(
     { clock }: Env,
-    { changed, engine, growth, kind, limits }: MeasureDeps,
-    { region, signal }: { readonly region: Region; readonly signal: AbortSignal },
-  ): Promise<void> {
-    const bytesMax = Math.min(smallMax.bytes, (limits?.regionBytesMax ?? Infinity) * splitShare);
-    const rowsMax = Math.min(smallMax.rows, (limits?.regionRowsMax ?? Infinity) * splitShare);
-    let bytes = 0;
-    let rows = 0;
-    const isSmall = () => bytes <= bytesMax && rows <= rowsMax;
-    const written = growth.written(region.id);
-    let lastKey = region.startKey;
-    const add = (key: Uint8Array, added: RegionSize): boolean => {
-      bytes += added.bytes;
-      rows += added.rows;
-      lastKey = key;
-      return isSmall() || engine.approximateSize === undefined;
-    };
-    await countRegion({ engine, clock }, { region, kind: await kind(), signal }, { add });
-    if (signal.aborted) return;
-    const factor = isSmall() ? 1 : await wholeFactor(engine, region, { lastKey, bytes });
-    const estimate = { bytes: Math.round(bytes * factor), rows: Math.round(rows * factor) };
-    const mebibytes = Math.max(1, Math.ceil(bytes / mebibyte));
-    const size = isSmall() ? { mebibytes, keys: roundUp(rows) } : undefined;
-    const { version } = region.epoch;
-    const before = this.#byId.get(region.id);
-    const isSame =
-      before?.version === version &&
-      before.size?.mebibytes === size?.mebibytes &&
-      before.size?.keys === size?.keys;
+    { changed, engine, growth, held, kind, limits }: MeasureDeps,
+    region: Region,
+    signal: AbortSignal,
+  ): Promise<number> {
+    const { id, epoch } = region;
+    const { version } = epoch;
+    const written = growth.written(id);
+    this.#unsized.set(id, 0);
+    const allowance = Math.max(0, this.#allowanceBytes);
+    const walk = { engine, region, kind: await kind(), signal };
+    // The engine reads several MiB at a time, so a small allowance is saved up.
+    const estimate = await measureRegion(walk, allowance < smallMax.bytes ? 0 : allowance);
+    const { bytes } = estimate;
+    if (allowance >= smallMax.bytes) this.#allowanceBytes -= Math.min(bytes, allowance);
+    if (signal.aborted || held.byId(id)?.epoch.version !== version) return bytes;
+    if (limits !== undefined) growth.measured(id, estimate, limits);
+    const before = this.#byId.get(id);
+    const isSame = before?.version === version && before.estimate.bytes === bytes;
     const repeats = isSame ? before.repeats + 1 : 0;
-    const costMs = Math.max(rows * pauseMsPerRow, (bytes / mebibyte) * pauseMsPerMebibyte);
-    const dueMs = clock.monotonic() + Math.max(backoffMs(pauses, repeats), costMs);
-    this.#byId.set(region.id, { version, size, estimate, written, repeats, dueMs });
+    const isBest = estimate.isExact || allowance === allowanceBytesMax;
+    // A write is counted before it is applied, so a measurement may have missed the latest ones.
+    const isFinal = isBest && bytes > tinyBytes && written.bytes === (before?.written.bytes ?? 0);
+    const atMs = clock.monotonic();
+    const costMs = isBest ? (bytes / mebibyte) * pauseMsPerMebibyte : 0;
+    const dueMs = atMs + Math.max(backoffMs(pauses, repeats), costMs);
+    const size = smallSizeOf(estimate, limits);
+    this.#byId.set(id, { version, size, estimate, written, repeats, isFinal, atMs, dueMs });
     await changed(region);
+    return bytes;
   }
 }
 
-/** Returns how many times larger the region is than its scanned start, judging by their files. */
-async function wholeFactor(
-  engine: Engine,
-  region: Region,
-  { bytes, lastKey }: { readonly bytes: number; readonly lastKey: Uint8Array },
-): Promise<number> {
-  const onDisk = async (startKey: Uint8Array, endKey: Uint8Array | null) => {
-    const bounds = regionRange({ startKey, endKey });
-    const sizes = (["default", "write"] as const).map(
-      (cf) => engine.approximateSize?.(cf, bounds) ?? 0,
-    );
-    return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
-  };
-  const scanned = await onDisk(region.startKey, lastKey);
-  const rest = await onDisk(lastKey, region.endKey);
-  return 1 + rest / (scanned * compressionMax < bytes ? bytes : scanned);
+function shareChanged(size: RegionSize, written: RegionSize, unsizedRows = 0): number {
+  return Math.max(written.bytes / (size.bytes + 1), (written.rows + unsizedRows) / (size.rows + 1));
+}
+
+/** Yields the regions that overlap a range of data keys. The end of all data lacks their prefix. */
+function* regionsWithin(held: HeldRegions, lower: Buffer, upper: Buffer): Generator<Region> {
+  const start = lower.subarray(1);
+  let region = upper[0] === lower[0] ? held.previous(upper.subarray(1)) : (held.all.at(-1) ?? null);
+  while (region !== null && (region.endKey === null || Buffer.compare(start, region.endKey) < 0)) {
+    yield region;
+    region = held.previous(region.startKey);
+  }
+}
+
+function smallSizeOf({ bytes, rows }: RegionSize, limits?: SplitLimits): SmallSize | undefined {
+  const bytesMax = Math.min(smallMax.bytes, (limits?.regionBytesMax ?? Infinity) * splitShare);
+  const rowsMax = Math.min(smallMax.rows, (limits?.regionRowsMax ?? Infinity) * splitShare);
+  if (bytes > bytesMax || rows > rowsMax) return undefined;
+  return { mebibytes: Math.max(1, Math.ceil(bytes / mebibyte)), keys: roundUp(rows) };
 }
 
 /** Rounds up to one significant digit, so that few writes cause a new report to PD. */
