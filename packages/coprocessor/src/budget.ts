@@ -12,6 +12,8 @@ export interface Limits {
   readonly heldBytesMax: number;
   /** The bytes of one row of the result, which can repeat a column many times. */
   readonly outputRowBytesMax: number;
+  /** The bytes that an aggregation or a top N holds before it passes its rows on. The default is 32 MiB. */
+  readonly stageBytesMax?: number;
   /** The bytes of the whole result. */
   readonly responseBytesMax: number;
   /** The bytes of all values that pass through expressions, for one row and for all rows. */

@@ -7,7 +7,7 @@ import type { Aggregation } from "../request.ts";
 import type { Row, Value } from "../types/value.ts";
 import { type Accumulator, type BatchSource, compileAggregate } from "./aggregates.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
-import { detached, heldBytesMax, type Input, type Sink, type Stage, sizeOf } from "./stage.ts";
+import { detached, heldBytesMaxOf, type Input, type Sink, type Stage, sizeOf } from "./stage.ts";
 
 /** Estimates of the memory that an empty group and each of its accumulators take. */
 const groupBytes = 160;
@@ -70,7 +70,7 @@ export function aggregation(executor: Aggregation, input: Input, isStreamed: boo
         lastKey = key;
       }
       for (const accumulator of lastGroup.accumulators) bytes += accumulator.add(row);
-      return bytes <= heldBytesMax || flush();
+      return bytes <= heldBytesMaxOf(input) || flush();
     }
 
     /** Takes the rows of groups that exist, while the stage cannot become too large. */
@@ -87,7 +87,7 @@ export function aggregation(executor: Aggregation, input: Input, isStreamed: boo
       }
 
       const hasRoom = (count: number): boolean =>
-        bytes + count * columns.length * batchedGrowthMax <= heldBytesMax;
+        bytes + count * columns.length * batchedGrowthMax <= heldBytesMaxOf(input);
       if (keyColumns.length === 0) {
         return (from, to) => {
           if (lastGroup === undefined || !hasRoom(to - from)) return from;

@@ -110,6 +110,10 @@ export function invalidRequest(problem: string): SqlError {
  */
 export const heldBytesMax = 32 * 1024 * 1024;
 
+export function heldBytesMaxOf({ context }: Input): number {
+  return context.budget.limits.stageBytesMax ?? heldBytesMax;
+}
+
 /** Estimates the memory that a value takes. */
 export function sizeOf(value: Value): number {
   if (value === null || typeof value === "number") return 16;

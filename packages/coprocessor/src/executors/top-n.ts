@@ -11,7 +11,7 @@ import type { Row, Value } from "../types/value.ts";
 import { Grouping, type GroupKey } from "./group-key.ts";
 import {
   detached,
-  heldBytesMax,
+  heldBytesMaxOf,
   type Input,
   type Sink,
   type Stage,
@@ -110,7 +110,7 @@ export function topN(executor: TopN, input: Input): Stage {
       candidates.push(candidate);
       bytes += candidate.bytes;
       if (candidates.length >= Math.max(2 * rowsMax, batchMin)) prune();
-      return (bytes <= heldBytesMax && candidates.length < heldRowsMax) || flush();
+      return (bytes <= heldBytesMaxOf(input) && candidates.length < heldRowsMax) || flush();
     }
 
     /** Takes the rows whose first key alone shows that they are no candidates. */

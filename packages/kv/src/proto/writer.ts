@@ -34,6 +34,11 @@ export class WireWriter {
     return Buffer.from(written);
   }
 
+  /** Makes room at once for a long message, which would otherwise be copied at each doubling. */
+  expect(bytes: number): void {
+    this.#reserve(bytes);
+  }
+
   varint32(value: number): void {
     this.#reserve(5);
     if (value >= 0 && value < 0x80) {

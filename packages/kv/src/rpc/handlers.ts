@@ -8,6 +8,15 @@ export interface Call {
   readonly signal: AbortSignal;
   /** The `user-agent` header of a unary call. */
   readonly userAgent?: string | undefined;
+  /** It is absent in in-memory transports. */
+  readonly outbox?: Outbox | undefined;
+}
+
+/** The responses of a call that are still in the server's memory. */
+export interface Outbox {
+  unsentBytes(): number;
+  /** Breaks the call off, and drops them. */
+  reset(): void;
 }
 
 /** The gRPC statuses that a handler may fail with, and their numbers. */

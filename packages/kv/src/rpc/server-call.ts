@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { Env, Timer } from "@sampan/env";
 import { drained } from "./drained.ts";
 import { acceptedEncodings, encodeFramed, IncomingMessages } from "./framing.ts";
-import { type Call, CallRefused, statusCodes } from "./handlers.ts";
+import { type Call, CallRefused, type Outbox, statusCodes } from "./handlers.ts";
 import type { Route } from "./routes.ts";
 
 interface Status {
@@ -54,7 +54,7 @@ export function serveCall(
   } else void new ServerCall(env, route, stream, headers).run();
 }
 
-class ServerCall {
+class ServerCall implements Outbox {
   readonly #env: Env;
   readonly #route: Route;
   readonly #stream: ServerHttp2Stream;
@@ -86,7 +86,8 @@ class ServerCall {
         this.#deadline = this.#env.clock.timer(parseTimeoutMs(this.#timeout), expire);
       }
       if (route.streams) {
-        for await (const response of route.answer(this.#requests, { signal: this.#signal() })) {
+        const call = { signal: this.#signal(), outbox: this };
+        for await (const response of route.answer(this.#requests, call)) {
           if (!this.#send(response) && !this.#isOver) await drained(this.#stream);
           if (this.#isOver) return;
         }
@@ -95,6 +96,7 @@ class ServerCall {
         const signal = () => this.#signal();
         const call: Call = {
           userAgent: this.#userAgent,
+          outbox: this,
           get signal() {
             return signal();
           },
@@ -105,6 +107,16 @@ class ServerCall {
     } catch (error) {
       if (!this.#isOver) this.#end(this.#statusOf(error));
     }
+  }
+
+  unsentBytes(): number {
+    return this.#stream.destroyed ? 0 : this.#stream.writableLength;
+  }
+
+  reset(): void {
+    const reason = "the client has stopped reading its responses";
+    this.#env.log.warn("reset a gRPC call", { path: this.#route.path, reason });
+    this.#stream.once("error", () => undefined).destroy(new Error(reason));
   }
 
   async #onlyRequest(): Promise<unknown> {

@@ -66,7 +66,9 @@ class BatchStream {
 
   constructor(dispatcher: Target, call: Call) {
     this.#dispatcher = dispatcher;
-    this.#call = call;
+    const { outbox, signal } = call;
+    const unsentBytes = () => (signal.aborted ? 0 : this.#unsentBytes);
+    this.#call = { ...call, outbox: outbox && { unsentBytes, reset: () => outbox.reset() } };
     this.#filter = new FloodFilter(dispatcher.flood, {
       serve: (requests, from) => this.#serveBundle(requests, from),
       respond: (id, response) => this.#respond(id, response),

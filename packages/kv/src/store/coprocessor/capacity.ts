@@ -17,6 +17,12 @@ export interface Capacity {
   readonly heapMbMax: number;
   /** The number of large requests at once. */
   readonly largeMax: number;
+  /** How many of those places a huge request takes. */
+  readonly hugePlaces: number;
+  /** Requests wait while clients have more than this to read. */
+  readonly unsentBytesMax: number;
+  /** True if there is no room for the garbage that V8 would let pile up. */
+  readonly isTight: boolean;
   readonly large: Size;
   readonly huge: Size;
 }
@@ -26,6 +32,11 @@ const MiB = 1024 * 1024;
 const threadBytes = 112 * MiB;
 /** The groups of an aggregation, its response and its garbage. */
 const largeBytes = 72 * MiB;
+/** A large request holds its groups, and its response in several forms on the way to the client. */
+const partsOfLarge = 5;
+/** A full page must fit. */
+const largePartBytesMin = 10 * MiB;
+const largePartBytesMax = 32 * MiB;
 /** With this much memory, a huge request has its full limits. */
 const hugeBytes = 768 * MiB;
 /** V8 ends the whole process if one value does not fit in a heap, and a function may return 64 MiB. */
@@ -47,14 +58,25 @@ export function capacityOf({
   const scaled = (
     limit: "heldBytesMax" | "outputRowBytesMax" | "responseBytesMax" | "valueBytesMax",
   ) => fitting(hugeBytes / huge.limits[limit], large.limits[limit], huge.limits[limit]);
+  // With two places, one slow request does not hold up all others.
+  const largeMax = fitting(largeBytes, 2, runningMax.large);
+  const besideHuge = Math.max(0, Math.floor((memoryBytes - hugeBytes) / largeBytes));
+  const largePartBytes = fitting(partsOfLarge * largeMax, largePartBytesMin, largePartBytesMax);
   return {
     threads,
     heapMbMax: fitting(Math.max(threads, 1) * MiB, heapMb.min, heapMb.max),
-    // With two places, one slow request does not hold up all others.
-    largeMax: fitting(largeBytes, 2, runningMax.large),
+    largeMax,
+    hugePlaces: Math.max(0, largeMax - besideHuge),
+    unsentBytesMax: memoryBytes / 8,
+    isTight: memoryBytes < hugeBytes,
     large: {
       ...large,
-      limits: { ...large.limits, externalBytesMax: externalOf(large, Math.max(threads, 1)) },
+      limits: {
+        ...large.limits,
+        stageBytesMax: largePartBytes,
+        responseBytesMax: Math.min(large.limits.responseBytesMax, largePartBytes),
+        externalBytesMax: externalOf(large, Math.max(threads, 1)),
+      },
     },
     huge: {
       ...huge,

@@ -9,6 +9,7 @@ import type { Maybe } from "../../engine/engine.ts";
 import { andFinally, andThen } from "../../engine/maybe.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { Request, Response } from "../../proto/coprocessor.ts";
+import type { Call } from "../../rpc/handlers.ts";
 import type { Command } from "../commands.ts";
 import { checkLeaderAfter, type KeyRange } from "../regions/region-guard.ts";
 import { checksNewer, findNewer } from "../transactional/check-newer.ts";
@@ -33,7 +34,7 @@ export function createCoprocessorCommand(
     return queries;
   }
 
-  function run(request: Request, ranges: KeyRange[], signal: AbortSignal): Maybe<Draft<Response>> {
+  function run(request: Request, ranges: KeyRange[], call: Call): Maybe<Draft<Response>> {
     const { context, startTs: readTs } = request;
     // The safe point is raised before anything is collected, so the snapshot below is complete.
     if (readTs < safePoint.value) {
@@ -49,7 +50,8 @@ export function createCoprocessorCommand(
         newer === null ? response : { otherError: newer.retryable },
       );
     };
-    const evaluate = (loaded: Queries) => andThen(loaded.run(request, source, signal), respond);
+    const evaluate = (loaded: Queries) =>
+      andThen(loaded.run(request, source, call.signal, call.outbox), respond);
     queries ??= load();
     const loading = queries;
     return andFinally(
@@ -58,7 +60,7 @@ export function createCoprocessorCommand(
     );
   }
 
-  return (request, { signal }) => {
+  return (request, call) => {
     const { context, startTs: readTs } = request;
     const region = regions.range(context, "transactional", noKey);
     if (!("start" in region)) return { regionError: region };
@@ -74,9 +76,9 @@ export function createCoprocessorCommand(
       if (ranges.length > 0) span ??= spanOf(ranges);
       return span !== null && contains(span, key);
     });
-    if (ready === null) return run(request, ranges, signal);
+    if (ready === null) return run(request, ranges, call);
     return checkLeaderAfter(regions, context, ready).then((regionError) =>
-      regionError === null ? run(request, ranges, signal) : { regionError },
+      regionError === null ? run(request, ranges, call) : { regionError },
     );
   };
 }

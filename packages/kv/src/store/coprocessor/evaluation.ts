@@ -43,13 +43,14 @@ export type Outcome =
 /** The evaluations of a thread share it, because each empties it before it returns. */
 const pairs = new Pairs();
 
-const externalBytes = (): number => getHeapStatistics().external_memory;
-
 class TooSlow extends Error {
   override readonly message = "it takes too long";
 }
 
-export type EvaluationEnv = Pick<Env, "clock" | "random">;
+export interface EvaluationEnv extends Pick<Env, "clock" | "random"> {
+  /** Called whenever expressions have handled many bytes. */
+  readonly limitGarbage?: (() => void) | null;
+}
 
 /** No request or row makes it throw: an exception would end the client's whole stream of commands. */
 export class Evaluation {
@@ -77,7 +78,10 @@ export class Evaluation {
         uuid: createTimeUuids(env),
         random: () => random.fraction(),
         limits: job.size.limits,
-        externalBytes,
+        externalBytes: () => {
+          env.limitGarbage?.();
+          return getHeapStatistics().external_memory;
+        },
         checkTime: () => this.#checkTime(),
       };
       this.#operation = operationOf(job, host, plans);

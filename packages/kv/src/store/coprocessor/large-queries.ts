@@ -4,6 +4,7 @@
 
 import type { Env } from "@sampan/env";
 import { Semaphore, unlessAborted } from "@sampan/env/async";
+import { createGarbageLimit } from "@sampan/env/garbage";
 import { dataRange, decodeVersionKey, type Key } from "../../core/index.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { type Capacity, capacityOf, type Resources } from "./capacity.ts";
@@ -20,6 +21,7 @@ import {
 import { runningMax, type Size, waitingMax } from "./sizes.ts";
 import type { Slices } from "./slices.ts";
 import { QueryThreads } from "./threads.ts";
+import { UnsentResponses } from "./unsent-responses.ts";
 
 export interface QueryOptions extends Resources {
   /** Aborts when the store stops. */
@@ -46,6 +48,8 @@ export class LargeQueries {
   readonly #large: Semaphore;
   readonly #huge = new Semaphore(runningMax.huge);
   readonly #threads: QueryThreads;
+  readonly #unsent: UnsentResponses;
+  readonly #limitGarbage: (() => void) | null;
   /** The number of places in use, of both sizes. */
   #running = 0;
 
@@ -54,8 +58,16 @@ export class LargeQueries {
     this.#slices = slices;
     this.#capacity = capacityOf(options);
     const { heapMbMax, largeMax, threads: countMax } = this.#capacity;
+    const { isTight, unsentBytesMax } = this.#capacity;
+    this.#unsent = new UnsentResponses(env.clock, unsentBytesMax);
+    this.#limitGarbage = isTight ? createGarbageLimit("full", 2 * unsentBytesMax) : null;
     this.#large = new Semaphore(largeMax);
-    this.#threads = new QueryThreads(env, { countMax, heapMbMax, stopped: options.stopped });
+    this.#threads = new QueryThreads(env, {
+      countMax,
+      heapMbMax,
+      isTight,
+      stopped: options.stopped,
+    });
   }
 
   /** Ends at the query's deadline or when it is cancelled, even if a read hangs. */
@@ -111,7 +123,13 @@ export class LargeQueries {
     this.#running += 1;
     try {
       await acquired;
+      let borrowed = 0;
       try {
+        const wanted = places === this.#huge ? this.#capacity.hugePlaces : 0;
+        if (wanted > 0) await this.#large.acquire(wanted, { signal });
+        borrowed = wanted;
+        await this.#unsent.untilRoom(signal);
+        this.#limitGarbage?.();
         for (let [ranges, last] = [all, knownLast]; ; ) {
           const run =
             interruptionOf(this.#env.clock, attempt) ?? (await this.#runPiece(attempt, ranges));
@@ -131,13 +149,31 @@ export class LargeQueries {
           [ranges, last] = [rangesBelow(ranges, middle), null];
         }
       } finally {
-        places.release();
+        this.#afterResponse(attempt, runs, () => {
+          if (borrowed > 0) this.#large.release(borrowed);
+          places.release();
+        });
       }
     } finally {
       this.#running -= 1;
     }
     for (const part of givenAway) if (runs.every(isWhole)) runs.push(...(await part));
     return runs;
+  }
+
+  /** A long response keeps its place until it counts as unsent, which is in the next turn of the loop. */
+  #afterResponse({ outbox }: Attempt, runs: readonly Run[], release: () => void): void {
+    const isLong = runs.some(
+      ({ ending }) => ending.type === "result" && ending.data.length > pieceBytesMax,
+    );
+    if (outbox === undefined || !isLong) {
+      release();
+      return;
+    }
+    this.#env.clock.timer(0, () => {
+      this.#unsent.watch(outbox);
+      release();
+    });
   }
 
   /** One place always stays free for a request that arrives. */

@@ -14,6 +14,7 @@ import {
 import type { Message } from "../../proto/codec.ts";
 import { RequestType } from "../../proto/coprocessor.ts";
 import * as tipb from "../../proto/tipb.ts";
+import { WireWriter } from "../../proto/writer.ts";
 import { crc64 } from "../raw/crc64.ts";
 import type { PlanCache } from "./plan-cache.ts";
 
@@ -40,6 +41,10 @@ export interface OperationRequest {
 
 /** A page also ends at this size, so that wide rows need no more memory than narrow ones. */
 const pageBytesMax = 8 * 1024 * 1024;
+
+/** About what a response needs besides its rows. */
+const chunkHeaderBytes = 12;
+const trailerBytes = 4096;
 
 /** Throws if the request is malformed or unsupported. */
 export function operationOf(
@@ -109,7 +114,13 @@ class Dag implements Operation {
 
   finish(elapsedMs: number): Uint8Array {
     const result = this.#execution.finish();
-    const data = tipb.SelectResponse.encode({
+    const writer = new WireWriter();
+    if (result.chunks.length > 1) {
+      writer.expect(
+        result.chunks.reduce((sum, { length }) => sum + length + chunkHeaderBytes, trailerBytes),
+      );
+    }
+    tipb.SelectResponse.write(writer, {
       chunks: result.chunks.map((rowsData) => ({ rowsData })),
       encodeType: result.encodeType,
       warnings: result.warnings.map(({ code, message }) => ({ code, msg: message })),
@@ -124,7 +135,7 @@ class Dag implements Operation {
     });
     // The chunks are in the plan's buffers, so no other request may have it before they are encoded.
     if (this.#key !== null) this.#plans?.put(this.#key, this.#plan);
-    return data;
+    return writer.finish();
   }
 }
 

@@ -99,6 +99,14 @@ test("a task reaches a thread unchanged, except for a very long list of locks", 
   }
 });
 
+test("a huge request takes the places of the large ones that do not fit beside it", () => {
+  const placesLeft = (mebibytes: number) => {
+    const plan = capacityOf({ memoryBytes: mebibytes * MiB, threads: 8, responseBytesMax: MiB });
+    return plan.largeMax - plan.hugePlaces;
+  };
+  assert.deepEqual([128, 256, 1024, 4096].map(placesLeft), [0, 0, 3, 8]);
+});
+
 test("less memory means fewer threads and places, and lower limits for a huge request", () => {
   const planOf = (memoryBytes: number, threads = 8) => {
     const plan = capacityOf({ memoryBytes, threads, responseBytesMax: 256 * MiB });

@@ -7,6 +7,7 @@ import type { Maybe } from "../../engine/engine.ts";
 import { andThen } from "../../engine/maybe.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { ExecDetailsV2, KeyRange, Request, Response } from "../../proto/coprocessor.ts";
+import type { Outbox } from "../../rpc/handlers.ts";
 import type { KeyRange as Range } from "../regions/region-guard.ts";
 import { lockInfo } from "../transactional/key-errors.ts";
 import type { Outcome } from "./evaluation.ts";
@@ -50,14 +51,14 @@ export class Queries {
     this.#large = new LargeQueries(env, slices, options);
   }
 
-  run(request: Request, source: QuerySource, signal: AbortSignal): Maybe<Answer> {
+  run(request: Request, source: QuerySource, signal: AbortSignal, outbox?: Outbox): Maybe<Answer> {
     const { clock } = this.#env;
     const started = clock.monotonic();
     const { context, data, pagingSize, tp } = request;
     const job = { tp, data, pageRows: Number(pagingSize), size: this.#sizes.small };
     const deadlineMs =
       started + (Number(context?.maxExecutionDurationMs ?? 0) || durationMsDefault);
-    const query = { job, source, signal, deadlineMs };
+    const query = { job, source, signal, deadlineMs, outbox };
     const answerOf = (run: Run): Answer => {
       const { ending, isDescending } = run;
       const stop = ending.type === "result" ? ending.stop : null;

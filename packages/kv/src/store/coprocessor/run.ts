@@ -4,6 +4,7 @@
 import type { Clock } from "@sampan/env";
 import type { Maybe } from "../../engine/engine.ts";
 import { PageReader } from "../../engine/row-page.ts";
+import type { Outbox } from "../../rpc/handlers.ts";
 import type { Mixing } from "../key-mode/without-raw-rows.ts";
 import type { EngineView } from "../transactional/engine-view.ts";
 import type { SnapshotView } from "../transactional/snapshot-reader.ts";
@@ -22,6 +23,7 @@ export interface Query {
   readonly signal: AbortSignal;
   /** On the monotonic clock. */
   readonly deadlineMs: number;
+  readonly outbox?: Outbox | undefined;
 }
 
 export interface Busy {

@@ -11,7 +11,7 @@ import type { Call } from "../../rpc/handlers.ts";
  * again on their own.
  */
 const tasksMax = 256;
-const responseBytesMax = 32 * 1024 * 1024;
+const responseBytesMax = 4 * 1024 * 1024;
 
 type RunTask = (task: Request) => Maybe<Draft<Response>>;
 

@@ -18,6 +18,8 @@ export interface ThreadOptions {
   readonly countMax: number;
   /** A thread that exceeds this ends. The store is not affected. */
   readonly heapMbMax: number;
+  /** See `Capacity.isTight`. */
+  readonly isTight?: boolean;
   /** Aborts when the store stops. */
   readonly stopped: AbortSignal;
 }
@@ -86,11 +88,11 @@ class QueryThread {
   #idleTimer: Timer | null = null;
   hasEnded = false;
 
-  constructor(env: Env, { heapMbMax, stopped }: ThreadOptions) {
+  constructor(env: Env, { heapMbMax, isTight = false, stopped }: ThreadOptions) {
     this.#env = env;
     this.#stopped = stopped;
     this.#worker = new Worker(new URL("./worker.js", import.meta.url), {
-      workerData: { evaluating: this.#evaluating } satisfies ThreadData,
+      workerData: { evaluating: this.#evaluating, isTight } satisfies ThreadData,
       resourceLimits: {
         maxOldGenerationSizeMb: heapMbMax,
         maxYoungGenerationSizeMb: youngHeapMbMax,

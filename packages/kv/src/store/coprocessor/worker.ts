@@ -3,6 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import { type Clock, IoError } from "@sampan/env";
+import { createGarbageLimit } from "@sampan/env/garbage";
 import { createNodeClock, createNodeRandom } from "@sampan/env/node";
 import { borrowRocksSnapshot } from "../../engine/rocksdb.ts";
 import { withoutRawRows } from "../key-mode/without-raw-rows.ts";
@@ -21,15 +22,17 @@ import {
   unpackTask,
 } from "./thread-messages.ts";
 
-const { evaluating } = workerData as ThreadData;
+const { evaluating, isTight } = workerData as ThreadData;
 const real = createNodeClock();
 // A timer would leave the thread idle for a millisecond at each pause.
 const clock: Clock = {
   ...real,
   sleep: (ms, signal) => (ms === 0 ? setImmediate() : real.sleep(ms, signal)),
 };
-const env = { clock, random: createNodeRandom() };
 const slices = new Slices(clock);
+const garbageBytesMax = 24 * 1024 * 1024;
+const limitGarbage = isTight ? createGarbageLimit("full", garbageBytesMax) : null;
+const env = { clock, random: createNodeRandom(), limitGarbage };
 /** The tasks that are running and not cancelled. */
 const wanted = new Set<number>();
 
@@ -37,6 +40,7 @@ parentPort?.on("message", async (request: ThreadRequest) => {
   const { id } = request;
   if (request.type === "cancel") return void wanted.delete(id);
   wanted.add(id);
+  limitGarbage?.();
   try {
     respondWith(id, await runTask(id, unpackTask(request.task)));
   } catch (error) {
@@ -44,6 +48,7 @@ parentPort?.on("message", async (request: ThreadRequest) => {
     respond({ id, ioError: { code: error.code, message: error.message } }, []);
   } finally {
     wanted.delete(id);
+    limitGarbage?.();
   }
 });
 
@@ -89,8 +94,10 @@ const transferBytesMin = 1024 * 1024;
 function respondWith(id: number, run: Run): void {
   const { ending } = run;
   if (ending.type === "result") {
-    // A view may share its memory with others, all of which would be copied or transferred.
-    const isOwn = ending.data.buffer.byteLength === ending.data.length;
+    // A view may share its memory with others, all of which would be copied. A long one never does.
+    const isOwn =
+      ending.data.length >= transferBytesMin ||
+      ending.data.buffer.byteLength === ending.data.length;
     const data = isOwn ? (ending.data as Uint8Array<ArrayBuffer>) : new Uint8Array(ending.data);
     const moved = data.length < transferBytesMin ? [] : [data.buffer];
     respond({ id, run: { ...run, ending: { ...ending, data } } }, moved);
