@@ -121,6 +121,8 @@ export class RawClient {
       const answer = await call(this.#world.store, name, draft);
       const { regionError } = answer as { readonly regionError: RegionError | null };
       if (regionError === null) return answer;
+      // A split is reported only after its last write, which needs simulated time.
+      await this.#world.world.env.clock.sleep(1);
       this.reload();
     }
   }
