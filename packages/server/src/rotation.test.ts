@@ -73,14 +73,16 @@ test("S3 keys follow their files, and outlast an empty one", async (t) => {
   await request();
 });
 
-test("S3 keys follow AWS's shared credentials file", async (t) => {
+test("S3 keys follow AWS's shared credentials file, even if it was empty at first", async (t) => {
   const profile = (id: string) => `[default]\naws_access_key_id=${id}\naws_secret_access_key=a\n`;
-  const secret = mountSecret(t, { credentials: profile("old"), config: "" });
+  const secret = mountSecret(t, { credentials: "", config: "" });
   for (const name of Object.keys(process.env)) if (/^AWS_/.test(name)) delete process.env[name];
   process.env["AWS_EC2_METADATA_DISABLED"] = "true";
   process.env["AWS_SHARED_CREDENTIALS_FILE"] = secret.path("credentials");
   process.env["AWS_CONFIG_FILE"] = secret.path("config");
   const request = await requestWith(t, {});
+  await rejects(request());
+  secret.update({ credentials: profile("old"), config: "" });
   await rejects(request());
   secret.update({ credentials: profile("new"), config: "" });
   await untilItWorks(request);

@@ -23,11 +23,19 @@ export function followSharedCredentials(env: Env, client: S3Client): void {
   };
   const options = { noun: "AWS credentials file", read, replace, mustSettle: true };
   let file: Promise<Reloadable<string> | null> | null = null;
+  let retryAtMs = 0;
+  // A file that is missing or half written now may have keys later, which the SDK may not have read.
+  const open = async (isRetry: boolean): Promise<Reloadable<string> | null> => {
+    retryAtMs = Infinity;
+    const first = await read();
+    if (first.ok)
+      return new Reloadable<string>(env, { ...options, first: isRetry ? "" : first.value });
+    retryAtMs = env.clock.monotonic() + keysAgeMsMax;
+    return null;
+  };
   client.middlewareStack.add(
     (next) => async (args) => {
-      file ??= read().then((first) =>
-        first.ok ? new Reloadable<string>(env, { ...options, first: first.value }) : null,
-      );
+      if (env.clock.monotonic() >= retryAtMs) file = open(file !== null);
       await (await file)?.latest(keysAgeMsMax);
       return next(args);
     },
