@@ -18963,6 +18963,8 @@ paths:
                             type: string
                           error:
                             type: string
+                          master_key:
+                            type: string
                           time:
                             format: date-time
                             type: string
@@ -18977,6 +18979,8 @@ paths:
                           destination:
                             type: string
                           error:
+                            type: string
+                          master_key:
                             type: string
                           time:
                             format: date-time
@@ -19011,6 +19015,8 @@ paths:
                             type: string
                           error:
                             type: string
+                          master_key:
+                            type: string
                           time:
                             format: date-time
                             type: string
@@ -19025,6 +19031,8 @@ paths:
                           destination:
                             type: string
                           error:
+                            type: string
+                          master_key:
                             type: string
                           time:
                             format: date-time
@@ -19104,6 +19112,9 @@ paths:
                   maxLength: 1000
                   type: string
                 error:
+                  maxLength: 1000
+                  type: string
+                master_key:
                   maxLength: 1000
                   type: string
                 warning:
@@ -19340,6 +19351,10 @@ paths:
             application/json:
               schema:
                 properties:
+                  failing:
+                    items:
+                      type: string
+                    type: array
                   has_authorization:
                     type: boolean
                   has_external_url:
