@@ -177,10 +177,12 @@ test("a certificate counts between its first and its last moment", async (contex
 test("a link ends with the certificate of the other side", async (context) => {
   let byMs = 0;
   const clock = { ...env.clock, now: () => env.clock.now() + byMs };
-  const server = await serveLinks(fast({ ...env, clock }), { identity: supernode });
+  const timers = withManualTimers({ ...env, clock });
+  const server = await serveLinks(timers.env, { identity: supernode });
   context.after(() => server.close());
   const [left] = await meet(server);
   byMs = weekMs + 60_000;
+  timers.fire();
   assert.match(await left.closed, /certificate of the other side has expired/);
 });
 
@@ -273,28 +275,55 @@ test("another protocol version is rejected with a remedy", async (context) => {
   assert.equal(refusal, "bye: incompatible protocol versions 2 and 1: upgrade the older node");
 });
 
-/** Returns an Env whose timers run 500 times as fast. */
-function fast(slow: Env): Env {
-  const { clock } = slow;
-  return { ...slow, clock: { ...clock, timer: (ms, fire) => clock.timer(ms / 500, fire) } };
+/** Returns an Env whose timers fire only when the test says so, however busy the machine is. */
+function withManualTimers(base: Env) {
+  const pending = new Set<() => void>();
+  const timer = (_ms: number, fire: () => void) => {
+    timers.started += 1;
+    pending.add(fire);
+    return { cancel: () => void pending.delete(fire) };
+  };
+  const timers = {
+    env: { ...base, clock: { ...base.clock, timer } },
+    started: 0,
+    fire() {
+      for (const fire of [...pending]) if (pending.delete(fire)) fire();
+    },
+  };
+  return timers;
 }
 
 test("a peer that does not respond to pings is disconnected", async (context) => {
-  const server = await serveLinks(fast(env), { identity: supernode });
+  const timers = withManualTimers(env);
+  const server = await serveLinks(timers.env, { identity: supernode });
   context.after(() => server.close());
   const talk = converse(server.address, [sampleMessages.hello], agent);
   const link = await server.next();
   link.receive(() => undefined);
+  for (let round = 0; round < 3; round++) await env.clock.sleep(10).then(timers.fire);
   assert.equal(await link.closed, "keepalive timeout: no response to ping");
   assert.deepEqual(await talk, ["hello", "ping"]);
-  assert.match((await converse(server.address, [], agent)).join(), /no hello received within/);
+  timers.started = 0;
+  const silent = converse(server.address, [], agent);
+  // The first timer is for the handshake, and the second for the hello.
+  while (timers.started < 2) await env.clock.sleep(1);
+  timers.fire();
+  assert.match((await silent).join(), /no hello received within/);
 });
 
 test("an idle peer that responds to pings stays connected", async (context) => {
-  const server = await serveLinks(fast(env), { identity: supernode });
+  const timers = withManualTimers(env);
+  const server = await serveLinks(timers.env, { identity: supernode });
   context.after(() => server.close());
   const [left, right] = await meet(server);
-  await env.clock.sleep(400);
+  for (let round = 0; round < 3; round++) {
+    const { lastReceivedMs } = right;
+    while (env.clock.now() === lastReceivedMs) await env.clock.sleep(1);
+    // The first check finds the last message, and the second sends a ping.
+    timers.fire();
+    timers.fire();
+    while (right.lastReceivedMs === lastReceivedMs) await env.clock.sleep(1);
+  }
   left.close("over");
   assert.equal(await right.closed, "over");
 });
