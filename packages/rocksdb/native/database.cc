@@ -207,10 +207,10 @@ void Database::FlushWal() {
   if (!closing_ && queue_.Append(empty, sizeof(empty), 0, false, nullptr)) queue_.Kick();
 }
 
-Failure Database::RunRead(std::function<std::unique_ptr<Answer>()> read) {
+Failure Database::RunRead(std::function<std::unique_ptr<Answer>()> read, Turn turn) {
   if (Failure failure = Usable()) return failure;
   Failure failure = pool_.Run(
-      [self = shared_from_this(), read = std::move(read)] { self->answers_.Post(read()); });
+      [self = shared_from_this(), read = std::move(read)] { self->answers_.Post(read()); }, turn);
   if (!failure) answers_.Expect(1);
   return failure;
 }

@@ -69,7 +69,7 @@ class Database : public std::enable_shared_from_this<Database> {
   void Kick() { queue_.Kick(); }
   // JavaScript thread. `read` runs on a read thread and returns the result that settles its
   // promise.
-  Failure RunRead(std::function<std::unique_ptr<Answer>()> read);
+  Failure RunRead(std::function<std::unique_ptr<Answer>()> read, Turn turn = Turn::kLast);
 
   void Add(Resource* resource) { core_->Add(resource); }
   void Free(Resource* resource) { core_->Free(resource); }

@@ -340,9 +340,11 @@ napi_value Ingest(napi_env env, napi_callback_info info) {
   for (size_t at = 0; at < joined.size(); at += paths.back().size() + 1) {
     paths.emplace_back(joined.c_str() + at);
   }
-  return Promised(env, database, [database, family, paths](napi_deferred deferred) {
+  const auto ingest = [database, family, paths](napi_deferred deferred) {
     return std::make_unique<Completed>(deferred, database->Rocks().Ingest(family, paths));
-  });
+  };
+  // The caller's other writes wait for this one.
+  return Promised(env, database, ingest, Turn::kFirst);
 }
 
 // property(database, family, name): Promise<string | null>

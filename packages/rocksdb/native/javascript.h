@@ -117,11 +117,12 @@ struct Promise {
 // Runs `read` on a read thread and returns a promise of its result. The promise is rejected
 // immediately if the database does not accept the work.
 template <typename Read>
-napi_value Promised(napi_env env, const std::shared_ptr<Database>& database, Read read) {
+napi_value Promised(napi_env env, const std::shared_ptr<Database>& database, Read read,
+                    Turn turn = Turn::kLast) {
   const Promise promise(env);
   const napi_deferred deferred = promise.deferred;
   const Failure failure =
-      database->RunRead([deferred, read = std::move(read)] { return read(deferred); });
+      database->RunRead([deferred, read = std::move(read)] { return read(deferred); }, turn);
   if (failure) database->AnswersOut().Reject(env, deferred, failure);
   return promise.value;
 }

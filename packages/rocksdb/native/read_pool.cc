@@ -13,9 +13,9 @@ namespace sampan {
 ReadPool::ReadPool(size_t threads_max, size_t tasks_max)
     : threads_max_(threads_max), tasks_max_(tasks_max) {}
 
-Failure ReadPool::Run(std::function<void()> task) {
+Failure ReadPool::Run(std::function<void()> task, Turn turn) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  if (tasks_.size() >= tasks_max_) {
+  if (turn == Turn::kLast && tasks_.size() >= tasks_max_) {
     return Failure(Code::kBusy, "the read queue is full: " + std::to_string(tasks_max_) + " reads");
   }
   if (tasks_.size() >= idle_ && threads_.size() < threads_max_) {
@@ -26,7 +26,7 @@ Failure ReadPool::Run(std::function<void()> task) {
       if (threads_.empty()) return Failure(Code::kIo, std::string("read thread: ") + error.what());
     }
   }
-  tasks_.push_back(std::move(task));
+  tasks_.insert(turn == Turn::kFirst ? tasks_.begin() : tasks_.end(), std::move(task));
   changed_.notify_one();
   return Failure();
 }

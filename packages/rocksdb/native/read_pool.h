@@ -15,6 +15,9 @@
 
 namespace sampan {
 
+// kFirst passes the waiting tasks, even if the queue is full.
+enum class Turn { kLast, kFirst };
+
 class ReadPool {
  public:
   ReadPool(size_t threads_max, size_t tasks_max);
@@ -22,7 +25,7 @@ class ReadPool {
   ReadPool& operator=(const ReadPool&) = delete;
 
   // JavaScript thread. After a failure the task will not run.
-  Failure Run(std::function<void()> task);
+  Failure Run(std::function<void()> task, Turn turn);
 
   // Finishes the queued tasks and joins the threads. Call once, after the last Run, from a thread
   // outside the pool.

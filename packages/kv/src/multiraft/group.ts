@@ -279,6 +279,7 @@ export class Group {
 
   /** Adds up the committed entries in the log that are not applied yet. */
   measureUnappliedBytes(): number {
+    if (this.storage.lastIndex <= this.visibleIndex) return 0;
     const { commit } = this.node.status;
     if (commit <= this.visibleIndex) return 0;
     return entriesBytes(this.storage.entries(this.visibleIndex + 1, commit + 1, Infinity) ?? []);

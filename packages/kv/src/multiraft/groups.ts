@@ -60,7 +60,7 @@ const heartbeatTicks = 3;
 const leaseShare = 0.8;
 /** What a peer may be sent before it acknowledges. On a slow link, it waits in memory. */
 const inflight = { messagesMax: 256, bytesMax: 16 * 1024 * 1024 };
-/** The memory limit for the entries that wait for a slow disk. */
+/** The memory limit for the entries that wait for a slow disk. A healthy one gets twice as much. */
 const backlogBytesMax = 64 * 1024 * 1024;
 /** At that limit these messages are dropped. Their senders repeat them. */
 const backlogTypes: ReadonlySet<MessageType> = new Set(["append", "snapshot", "pre-vote"]);
@@ -388,7 +388,8 @@ export class Groups {
       else this.#env.log.info("the disk is no longer slow: accepting leaders again");
     }
     if (slowScore !== this.#health.slowScore) this.#health = { ...this.#health, slowScore };
-    this.#isBacklogFull = isSlow && this.#measureBacklogBytes() > backlogBytesMax;
+    // A healthy store that catches up also appends entries faster than it applies them.
+    this.#isBacklogFull = this.#measureBacklogBytes() > (isSlow ? 1 : 2) * backlogBytesMax;
   }
 
   #checkCpu(missedTicks: number): void {

@@ -27,6 +27,8 @@ const workBytes = 4_096;
 /** Committed entries that may wait are applied after this long, or once they have this size. */
 const applyDelayMs = 25;
 const delayedBytesMax = 32 * 1024;
+/** A write takes no further operations beyond this size. The engine copies it, and refuses a huge one. */
+const batchBytesMax = 16 * 1024 * 1024;
 
 export class StorageWork {
   readonly #clock: Clock;
@@ -99,7 +101,7 @@ export class StorageWork {
     // Let the rest of the current round join the batch.
     await Promise.resolve();
     while (queue.waiting.length > 0) {
-      const works = queue.waiting.splice(0);
+      const works = takeBatch(queue);
       await this.#engines.guard(() => run(works));
     }
     queue.isBusy = false;
@@ -208,6 +210,14 @@ export class StorageWork {
 interface Queue {
   readonly waiting: Work[];
   isBusy: boolean;
+}
+
+function takeBatch({ waiting }: Queue): readonly Work[] {
+  let count = 0;
+  for (let bytes = 0; count < waiting.length && bytes < batchBytesMax; count++) {
+    bytes += entriesBytes(waiting[count]?.message.entries ?? []);
+  }
+  return waiting.splice(0, count);
 }
 
 function hardStateOf({ commit, term, vote }: Message) {
