@@ -37,7 +37,7 @@ export interface RangeDeletionDeps {
   readonly scheduler: TxnScheduler;
   readonly placement: Pick<PlacementDriver, "etcd">;
   readonly backend: Pick<RegionBackend, "isEnabled">;
-  readonly mixed: MixedRows;
+  readonly mixed: Pick<MixedRows, "arePossible" | "deleteVersions" | "proposer">;
 }
 
 /** A record saves up to this much of the stored commits, and as much of those that come meanwhile. */

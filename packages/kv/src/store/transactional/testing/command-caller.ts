@@ -3,6 +3,7 @@
 import type { Draft } from "../../../proto/codec.ts";
 import { CommandRequest, CommandResponse } from "../../../proto/tikvpb.ts";
 import type { CommandName, RequestOf, ResponseOf, TransactionalCommand } from "../../commands.ts";
+import { RangeDeletions } from "../../feed/range-deletions.ts";
 import { runTransactional } from "../transactional.ts";
 import type { TxnScheduler } from "../txn-scheduler.ts";
 
@@ -22,13 +23,27 @@ export function createCaller(scheduler: TxnScheduler): Caller {
     const request = CommandRequest.decode(encode(CommandRequest, type, draft));
     if (!request.ok || request.value === null) throw new Error(`there is no command ${type}`);
     const { signal } = new AbortController();
-    const answer = await runTransactional(scheduler, request.value as TransactionalCommand, {
-      signal,
-    });
+    const answer = await (request.value.type === "deleteRange"
+      ? createDeletions(scheduler).deleteRange(request.value.value)
+      : runTransactional(scheduler, request.value as TransactionalCommand, { signal }));
     const response = CommandResponse.decode(encode(CommandResponse, type, answer));
     if (!response.ok || response.value === null) throw new Error(`${type}: malformed response`);
     return response.value.value as ResponseOf<typeof type>;
   };
+}
+
+/** For a store that has only transactional keys, and no continuous backup. */
+function createDeletions(scheduler: TxnScheduler): RangeDeletions {
+  return new RangeDeletions(scheduler.env, {
+    scheduler,
+    placement: {},
+    backend: { isEnabled: () => false },
+    mixed: {
+      arePossible: false,
+      deleteVersions: () => Promise.reject(new Error("the store has no raw keys")),
+      proposer: (context) => (batch) => scheduler.proposer.propose(context, batch).then(() => null),
+    },
+  });
 }
 
 /** `type` and `value` match, which the compiler cannot infer through a generic name. */
