@@ -315,13 +315,7 @@ export async function createStore(
     resign: () => backend.resign().finally(() => logBackup.flushes.close()),
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),
     refreshMetrics: createMetricsRefresh(env, service),
-    receive: (envelope) => {
-      fullDisks.receive(envelope);
-      if (!fullDisks.refuses(envelope)) backend.receive(envelope);
-    },
-    receiveTables: backend.receiveTables,
-    lost: (envelope) => backend.lost(envelope),
-    answerWait: (request) => backend.waits?.answer(request) ?? null,
+    ...createPeerCalls(backend, fullDisks),
     feed,
     feedService: createFeedHandlers(env, { clusterId: placement.clusterId, feed, gate }),
     tikv: createTikvService({ ...service, raw: raw.calls, chunks: { ...restores, gate } }),
@@ -329,6 +323,22 @@ export async function createStore(
     logBackup: logBackup.flushes.handlers,
     importSst: { ...importer.handlers, ...logRestoreHandlers(env, restores) },
     health: { Check: () => ({ status: ServingStatus.serving }) },
+  };
+}
+
+/** Returns the calls for the transport between stores. */
+function createPeerCalls(
+  backend: RegionBackend,
+  fullDisks: FullDisks,
+): Pick<Store, "answerWait" | "lost" | "receive" | "receiveTables"> {
+  return {
+    receive: (envelope) => {
+      fullDisks.receive(envelope);
+      if (!fullDisks.refuses(envelope)) backend.receive(envelope);
+    },
+    receiveTables: backend.receiveTables,
+    lost: (envelope) => backend.lost(envelope),
+    answerWait: (request) => backend.waits?.answer(request) ?? null,
   };
 }
 

@@ -127,11 +127,10 @@ export async function runRegistry(
     if (!opened.ok) return opened;
     closers.add("blobs", async () => opened.value.close());
     const { blobs, watch } = opened.value;
-    const urls = role.config.supernodeUrls;
-    const token = urls.length === 0 ? ok(null) : await followPreheatToken(env, role.config);
-    if (!token.ok) return token;
+    const remote = await openRemoteSupernodes(env, role.config);
+    if (!remote.ok) return remote;
     const infrastructure = {
-      ...(token.value && { remoteSupernodes: { urls, readToken: token.value } }),
+      ...(remote.value && { remoteSupernodes: remote.value }),
       version: role.version,
       p2p: createP2pSource(() => parts.supernode),
       kv: createKvSource(local.value),
@@ -246,6 +245,13 @@ export async function runRegistry(
   } finally {
     await closers.close();
   }
+}
+
+/** The value is null if the registry calls no other supernode. */
+async function openRemoteSupernodes(env: NodeEnv, config: Config) {
+  const urls = config.supernodeUrls;
+  const token = urls.length === 0 ? ok(null) : await followPreheatToken(env, config);
+  return token.ok ? ok(token.value && { urls, readToken: token.value }) : token;
 }
 
 function warnOfLocalBlobs(env: NodeEnv, config: Config, { sharedBy }: Records): void {
