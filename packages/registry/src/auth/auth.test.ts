@@ -12,6 +12,7 @@ import type { Auth, Identity, Need } from "./auth.ts";
 import { actorOf, createAuth } from "./auth.ts";
 import { createRechecks, recheckMsDefault } from "./external/external-rechecks.ts";
 import { passwordChecksOfClientMax } from "./passwords/check-queue.ts";
+import { refusedGuessesMax, refusedWindowMs } from "./passwords/familiar-clients.ts";
 import { accountGuessesFree, clientGuessesMax, guessRefillMs } from "./passwords/login-throttle.ts";
 import { createPasswordLogin } from "./passwords/password-login.ts";
 import { createPasswords } from "./passwords/passwords.ts";
@@ -373,6 +374,21 @@ test("where all guesses are used up, a password works only if it has come from t
       await guessAll(auth, "192.0.2.1");
       assert.equal(await verdictFrom("192.0.2.1", asked), "ok");
     }
+  }));
+
+test("a client at the owner's address cannot keep guessing, and an outdated password is no guess", () =>
+  withAuth(async (world) => {
+    const { auth } = undelayed(world);
+    const send = (authorization: string) => verdictFrom("192.0.2.1", { auth, authorization });
+    assert.equal(await send(admin), "ok");
+    await guessAll(auth, "192.0.2.1");
+    for (let n = 0; n < 2 * refusedGuessesMax; n += 1) await send(basic("admin", `old ${n % 3}`));
+    assert.equal(await send(admin), "ok");
+    for (let n = 0; n < refusedGuessesMax; n += 1) await send(basic("admin", `unchecked ${n}`));
+    assert.equal(await send(admin), "too-many-requests");
+    assert.equal(await verdictFrom("192.0.2.2", { auth, authorization: admin }), "ok");
+    world.pass(refusedWindowMs);
+    assert.equal(await send(admin), "ok");
   }));
 
 test("guesses come back one by one, and after a few the account's logins are delayed", () =>

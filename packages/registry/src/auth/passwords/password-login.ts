@@ -1,12 +1,11 @@
 // Checks user names and passwords. Neither the response nor its timing reveals whether a name
 // exists. A password that was accepted before is checked with priority, and bypasses the throttle
-// at the addresses that have sent it. An attacker with a few addresses can therefore lock out only
-// users who share one of those addresses and have not logged in there since the process started.
+// at the addresses that have sent it (familiar-clients.ts). An attacker with a few addresses can
+// therefore lock out only users who share one of those addresses.
 // Filling the `guess` lane (check-queue.ts) takes several networks at once.
 
 import type { Counter, Env, Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import {
@@ -37,6 +36,7 @@ import { redactLoginName } from "../verification/login-name.ts";
 import { userIdentity } from "../verification/revalidation.ts";
 import type { RobotEnded } from "../verification/secret-login.ts";
 import type { Lane } from "./check-queue.ts";
+import { createFamiliarClients, type FamiliarClients } from "./familiar-clients.ts";
 import type { LoginThrottle } from "./login-throttle.ts";
 import { createLoginThrottle } from "./login-throttle.ts";
 import type { Passwords } from "./passwords.ts";
@@ -79,8 +79,6 @@ export interface PasswordLogin {
 
 /** The `Retry-After` when the queue is full. One check takes a fraction of a second. */
 export const busyRetryAfterS = 2;
-/** Beyond this many pairs of a name and a client, the least recently used one counts as new again. */
-const familiarMax = 50_000;
 
 export function createPasswordLogin(
   env: Env,
@@ -92,7 +90,7 @@ export function createPasswordLogin(
     directory: createDirectoryLogin(env, deps),
     throttle: createLoginThrottle(env),
     trusted: createTrustedPasswords(env),
-    familiar: new BoundedCache({ max: familiarMax }),
+    familiar: createFamiliarClients(env),
     failures: env.metrics.counter("sampan_auth_login_failures_total", {
       help: "Rejected password logins, by reason.",
       labels: ["reason"],
@@ -120,8 +118,7 @@ interface LoginState {
   readonly directory: DirectoryLogin;
   readonly throttle: LoginThrottle;
   readonly trusted: TrustedPasswords;
-  /** The clients that have sent the right password for a name. */
-  readonly familiar: BoundedCache<string, true>;
+  readonly familiar: FamiliarClients;
   readonly failures: Counter;
 }
 
@@ -167,17 +164,16 @@ async function runLogin(
   return checked;
 }
 
-const familiarKey = (name: string, client: string): string => `${client} ${name}`;
 const tooMany = (waitMs: number): TooMany => ({
   code: "too-many",
   retryAfterS: Math.ceil(waitMs / 1000),
 });
 
 function admit({ familiar, throttle }: LoginState, name: string, client: string): TooMany | null {
-  if (familiar.get(familiarKey(name, client))) return null;
+  if (familiar.isExempt(name, client)) return null;
   const waitMs = throttle.waitMs(client, throttledName(name));
   if (waitMs > 0) return tooMany(waitMs);
-  familiar.set(familiarKey(name, client), true);
+  familiar.add(name, client);
   return null;
 }
 
@@ -187,7 +183,10 @@ async function runGuess(
 ): Promise<Result<Identity, Refusal>> {
   const client = clientOf(attempt.clientAddress);
   const entered = state.throttle.enter(client, throttledName(attempt.name));
-  if (!entered.ok) return err({ reason: "throttled", failure: tooMany(entered.error.waitMs) });
+  if (!entered.ok) {
+    state.familiar.refused(attempt.name, client, attempt.password);
+    return err({ reason: "throttled", failure: tooMany(entered.error.waitMs) });
+  }
   const guess = entered.value;
   await guess.delay();
   let checked: Result<Identity, Refusal> | null = null;
@@ -200,7 +199,7 @@ async function runGuess(
   }
   if (checked.ok) {
     state.trusted.add(attempt.name, attempt.password);
-    state.familiar.set(familiarKey(attempt.name, client), true);
+    state.familiar.add(attempt.name, client);
   }
   return checked;
 }
