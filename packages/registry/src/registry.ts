@@ -381,7 +381,9 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   return {
     ...registry,
     // The store may not be installed yet, so this read must not start the check for lost commits.
-    ready: async () => void (await Promise.all([clocks.resume(deps.store), registry.ready()])),
+    // It comes first, because after that check it would fail on a restarted database.
+    ready: () => clocks.resume(deps.store).then(() => registry.ready()),
+    acceptServer: () => watch.acceptServer(),
     run: watched("run"),
     runForPulls: watched("runForPulls"),
   };

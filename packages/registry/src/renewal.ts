@@ -25,6 +25,8 @@ export interface Registry extends HttpHandler {
   runForPulls(signal: AbortSignal): Promise<void>;
   /** Returns a value that changes when the store may have lost commits. */
   epoch(): string | null;
+  /** Checks a restarted or replaced database for lost commits. Until then, the store refuses it. */
+  acceptServer?(): Promise<void>;
   /** Returns true if anonymous access is off. */
   requiresLogin?(): Promise<boolean>;
   /** Ends streaming responses. Call it before waiting for the last requests to finish. */

@@ -236,7 +236,7 @@ export const settings = {
   }),
   storeWait: setting(duration({ min: "0s", max: "24h" }), {
     default: "10s",
-    description: "How long to wait at startup for the database or cluster to respond.",
+    description: "How long to wait at startup for the database, the cluster or S3 to respond.",
   }),
   storeGcLifeTime: setting(orOff(duration({ min: "11m", max: "365d" })), {
     default: "11m",

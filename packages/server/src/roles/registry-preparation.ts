@@ -3,10 +3,11 @@
 
 import { type Env, err, IoError, ok, type Result, unreachable } from "@sampan/env";
 import { StoreError } from "@sampan/kv/txn";
-import { initialise, type MasterKeys, protectKeys } from "@sampan/registry";
+import { initialise, type MasterKeys, protectKeys, type Registry } from "@sampan/registry";
 import type { BlobStore } from "@sampan/registry/blobs";
 import type { Config } from "../config/config.ts";
 import { checkpointBeforeMigration } from "../storage/migration-checkpoint.ts";
+import { repeatStep } from "../storage/patient-store.ts";
 import type { Records } from "../storage/records.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 
@@ -14,6 +15,7 @@ export interface PreparationDeps {
   readonly records: Records;
   readonly blobs: BlobStore;
   readonly masterKeys?: MasterKeys;
+  readonly registry?: Pick<Registry, "acceptServer">;
   readonly role: {
     readonly config: Pick<Config, "adminPassword"> & Partial<Config>;
     readonly showPassword: (password: string) => void;
@@ -23,34 +25,13 @@ export interface PreparationDeps {
 /** Returns "interrupted" if the signal stopped a migration. The error is one line for the operator. */
 export async function prepareRecords(
   env: Env,
-  { records, blobs, role, masterKeys }: PreparationDeps,
+  deps: PreparationDeps,
   signal: AbortSignal,
 ): Promise<Result<"prepared" | "interrupted", string>> {
-  const { trashRetention: retentionMs = null, setsGcGrace = false } = role.config;
+  const wait = { kind: "stores", waitMs: deps.role.config.storeWait ?? 0, signal } as const;
   try {
-    const installed = await initialise(env, records.store, {
-      adminPassword: role.config.adminPassword,
-      trash: { retentionMs, setsGcGrace },
-      blobs,
-      beforeMigration: (migration) => checkpointBeforeMigration(env.log, records, migration),
-      signal,
-    });
-    if (!installed.ok) {
-      if (installed.error.code !== "format-newer") return err(explainInstall(installed.error));
-      // A restore may have begun on a shared store since this registry opened it.
-      const unfinished = await explainUnfinishedRestore(records.store);
-      return err(unfinished ?? explainInstall(installed.error));
-    }
-    const { created, generatedPassword } = installed.value;
-    if (generatedPassword !== null) role.showPassword(generatedPassword);
-    if (created) env.log.info("created the user admin and the project library");
-    else if (role.config.adminPassword !== null) {
-      env.log.info(
-        "SAMPAN_ADMIN_PASSWORD applies only to the first start; the stored password is unchanged",
-      );
-    }
-    if (masterKeys) await protectKeys(env, { store: records.store, masters: masterKeys });
-    return ok("prepared");
+    const acceptServer = () => deps.registry?.acceptServer?.();
+    return await repeatStep(env, wait, acceptServer, () => prepareOnce(env, deps, signal));
   } catch (error) {
     if (signal.aborted && error === signal.reason) {
       env.log.warn("migration interrupted; it resumes at the next start");
@@ -62,6 +43,41 @@ export async function prepareRecords(
       `cannot prepare the registry's records: ${error.message}; ${remedy} and start again`,
     );
   }
+}
+
+async function prepareOnce(
+  env: Env,
+  { records, blobs, role, masterKeys }: PreparationDeps,
+  signal: AbortSignal,
+): Promise<Result<"prepared", string>> {
+  const { trashRetention: retentionMs = null, setsGcGrace = false } = role.config;
+  const installed = await initialise(env, records.store, {
+    adminPassword: role.config.adminPassword,
+    trash: { retentionMs, setsGcGrace },
+    blobs,
+    beforeMigration: (migration) => checkpointBeforeMigration(env.log, records, migration),
+    signal,
+  });
+  if (!installed.ok) {
+    const { code } = installed.error;
+    if (records.sharedBy !== null && (code === "contended" || code === "undetermined")) {
+      throw new IoError("unavailable", "the store could not commit the installation or migration");
+    }
+    if (code !== "format-newer") return err(explainInstall(installed.error));
+    // A restore may have begun on a shared store since this registry opened it.
+    const unfinished = await explainUnfinishedRestore(records.store);
+    return err(unfinished ?? explainInstall(installed.error));
+  }
+  const { created, generatedPassword } = installed.value;
+  if (generatedPassword !== null) role.showPassword(generatedPassword);
+  if (created) env.log.info("created the user admin and the project library");
+  else if (role.config.adminPassword !== null) {
+    env.log.info(
+      "SAMPAN_ADMIN_PASSWORD applies only to the first start; the stored password is unchanged",
+    );
+  }
+  if (masterKeys) await protectKeys(env, { store: records.store, masters: masterKeys });
+  return ok("prepared");
 }
 
 function explainInstall(

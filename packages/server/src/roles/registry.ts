@@ -123,8 +123,8 @@ export async function runRegistry(
     const masterKeys = unlocked.value;
     warnOfLocalBlobs(env, role.config, local.value);
 
-    const opened = await openBlobStore(env, { records: local.value, config: role.config });
-    if (!opened.ok) return opened;
+    const opened = await openBlobStore(env, { records: local.value, config: role.config, signal });
+    if (!opened.ok) return signal.aborted ? ok(null) : opened;
     closers.add("blobs", async () => opened.value.close());
     const { blobs, watch } = opened.value;
     const remote = await openRemoteSupernodes(env, role.config);
@@ -195,7 +195,7 @@ export async function runRegistry(
     // a failed start. Until this has finished, requests get 503 and no background job runs.
     const prepared = await prepareRecords(
       env,
-      { records: local.value, blobs, role, masterKeys },
+      { records: local.value, blobs, role, masterKeys, registry },
       signal,
     );
     if (!prepared.ok) return prepared;

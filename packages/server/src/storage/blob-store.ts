@@ -30,7 +30,9 @@ import {
   previewClaim,
 } from "./blob-claims.ts";
 import { directoryClaims } from "./directory-claims.ts";
+import { patientBucket, type Retry } from "./patient-store.ts";
 import type { Records } from "./records.ts";
+import { retryUntilUp } from "./shared-store.ts";
 import { checkLinkedBlobs, isMountPoint, prepareTakeOver } from "./take-over.ts";
 import { guardVolume } from "./volume-guard.ts";
 
@@ -61,6 +63,8 @@ export interface BlobStoreOptions {
   readonly mustBeEmpty?: boolean;
   /** For a recovery: takes the blob store from its former owner, unless that is running. */
   readonly takeOver?: boolean;
+  /** If set, the opening waits for S3 for up to `storeWait`, or until this is aborted. */
+  readonly signal?: AbortSignal;
 }
 
 /** Opens the blob store for reading. It checks no owner and writes nothing. */
@@ -203,8 +207,11 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   if (!former.ok) return former;
   const owner = former.value ?? known ?? sharedBy ?? env.random.uuid();
   let claimant = await describeClaimant(start, { place, name: place, owner });
+  let isOpen = false;
+  const retry: Retry = (call) => (isOpen ? call() : waitForS3(env, start, call));
   const opened = await openBucket(env, start, {
     owner,
+    retry,
     temporaryDirectories: [tmpdir(), directory.path],
     async inspect(bucket) {
       if (start.takeOver === true) {
@@ -214,7 +221,7 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
       }
       const refused =
         (await checkEmpty(bucket.blobs, place, start)) ??
-        (await previewClaim({ store, ...bucket }, claimant));
+        (await previewClaim(patientBucket({ store, ...bucket }, retry), claimant));
       if (refused === null && !isClaimed) {
         await remember(directory, { place, owner, claimed: false });
       }
@@ -223,9 +230,8 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   });
   if (!opened.ok) return opened;
   const { blobs, claims, listsUploads, writeFailures, readClock, close } = opened.value;
-  let isOpen = false;
   try {
-    const claim = await claimBlobs(env, { store, blobs, claims }, claimant);
+    const claim = await claimBlobs(env, patientBucket({ store, blobs, claims }, retry), claimant);
     if (!claim.ok) return claim;
     if (!isClaimed) await remember(directory, { place, owner, claimed: true });
     env.log.info("storing blobs in S3", { place });
@@ -237,6 +243,21 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   } finally {
     if (!isOpen) close();
   }
+}
+
+async function waitForS3<T>(
+  env: Env,
+  { config, signal }: S3Start,
+  call: () => Promise<T>,
+): Promise<T> {
+  if (signal === undefined) return call();
+  const { readS3Failure } = await import("@sampan/oci/s3");
+  // At a start, a missing or rejected key is usually a mistake in the settings.
+  const isLasting = (error: unknown): boolean => {
+    const { name, status } = readS3Failure(error instanceof IoError ? error.cause : error);
+    return status === null ? name === "CredentialsProviderError" : status < 500 && status !== 429;
+  };
+  return retryUntilUp(env, { kind: "bucket", waitMs: config.storeWait, signal, isLasting }, call);
 }
 
 async function readBucketOwner(env: Env, start: S3Start): Promise<Result<string | null, string>> {
@@ -280,7 +301,7 @@ async function describeClaimant(
 async function openBucket(
   env: Env,
   start: Pick<S3Start, "config" | "place">,
-  writing: Pick<OpenS3Options, "owner" | "inspect" | "temporaryDirectories">,
+  writing: Pick<OpenS3Options, "owner" | "inspect" | "retry" | "temporaryDirectories">,
 ): Promise<Result<S3Blobs, string>> {
   const { config } = start;
   const keys = await followS3Keys(env, config, "blobs");

@@ -20,9 +20,17 @@ import {
 export type SharedStoreKind = "cluster" | "database";
 
 const attemptPauseMs = 250;
+const awaited = {
+  cluster: "the metadata cluster",
+  database: "the metadata database",
+  bucket: "S3",
+  stores: "the metadata store or the blob store",
+};
 
 export interface StoreWait {
-  readonly kind: SharedStoreKind;
+  readonly kind: SharedStoreKind | "bucket" | "stores";
+  /** Returns true for an `unavailable` error that waiting is unlikely to end. */
+  readonly isLasting?: (error: unknown) => boolean;
   readonly waitMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -39,11 +47,11 @@ export async function retryUntilUp<T>(
       return await call();
     } catch (error) {
       const isOver = wait.signal?.aborted === true || env.clock.monotonic() >= deadlineMs;
-      if (isOver || errorCode(error) !== "unavailable") throw error;
+      if (isOver || errorCode(error) !== "unavailable" || wait.isLasting?.(error)) throw error;
       // Only the check for lost commits can accept another server.
       if (error instanceof ServerChangedError) throw error;
       const reason = errorMessage(error);
-      if (!isLogged) env.log.warn(`waiting for the metadata ${wait.kind}`, { reason });
+      if (!isLogged) env.log.warn(`waiting for ${awaited[wait.kind]}`, { reason });
       await env.clock.sleep(attemptPauseMs);
     }
   }

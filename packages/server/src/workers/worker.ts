@@ -55,7 +55,7 @@ export async function runWorker(
     const { directory, store } = records.value;
     const masterKeys = await openMasterKeys(env, store, config);
     if (!masterKeys.ok) return masterKeys;
-    const opened = await openBlobStore(env, { records: records.value, config });
+    const opened = await openBlobStore(env, { records: records.value, config, signal });
     if (!opened.ok) return opened;
     closers.add("blobs", async () => opened.value.close());
     hasStarted = true;

@@ -36,6 +36,8 @@ export interface OpenS3Options extends S3BlobsOptions, S3RequestOptions {
   readonly owner: string | null;
   /** Runs before anything is written. Returns a message to refuse the bucket, or null. */
   readonly inspect?: (opened: Pick<S3Blobs, "blobs" | "claims">) => Promise<string | null>;
+  /** Wraps each check of the bucket, and may repeat it. */
+  readonly retry?: <T>(check: () => Promise<T>) => Promise<T>;
 }
 
 export interface S3Blobs {
@@ -139,11 +141,11 @@ async function writeMarker(objects: S3Objects, options: OpenS3Options): Promise<
 
 /** Turns a failed request into a message with the remedy. */
 async function explained(
-  { place, prefix }: OpenS3Options,
+  { place, prefix, retry = (check) => check() }: OpenS3Options,
   work: () => Promise<string | null>,
 ): Promise<string | null> {
   try {
-    return await work();
+    return await retry(work);
   } catch (error) {
     if (!(error instanceof IoError)) throw error;
     return `s3://${place.bucket}/${prefix}: ${explain(readS3Failure(error.cause ?? error), place)}`;

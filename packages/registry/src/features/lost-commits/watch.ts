@@ -77,6 +77,12 @@ export class EpochWatch implements Gate, Epochs {
     return this.#state.phase === "open";
   }
 
+  /** For a caller that got `ServerChangedError` from the store without passing the gate. */
+  async acceptServer(): Promise<void> {
+    this.#send({ type: "server-changed" });
+    await this.wait("write");
+  }
+
   isAtLimit(): boolean {
     return isAtLimit(this.#state, this.#env.clock.monotonic());
   }
@@ -179,6 +185,8 @@ export class EpochWatch implements Gate, Epochs {
   async #check(): Promise<void> {
     const { store } = this.#stores;
     if (this.#state.known === null) {
+      // A first check that failed may have pinned a server that is gone.
+      if (this.#server !== null) await this.#pinServer();
       // The first epoch of an empty store can end only after the installation.
       const installed = await isInstalled(store);
       if (!installed.ok || !installed.value) return;
