@@ -3,6 +3,7 @@
 //
 // The short run fails the first call of every kind in one round. With SAMPAN_TEST_FAIL_EACH=INCIDENT-FAULT,
 // each further round fails a single call: the first, then the second, and so on until none is left.
+// INCIDENT-FAULT:FROM:TO searches only that range of calls. Run the file with `node` to see each round.
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -14,6 +15,7 @@ import { findWeed, startSeaweedFs } from "../s3/seaweedfs.ts";
 import { startDatabase } from "./database.ts";
 import {
   type Choose,
+  callsMax,
   type Fault,
   faults,
   type Incident,
@@ -25,17 +27,15 @@ import { startRegistry } from "./registry-client.ts";
 import { newFolder } from "./registry-process.ts";
 
 const skip = process.env["SAMPAN_TEST_POSTGRES"] !== "1" && "needs npm run postgres";
-const searched = process.env["SAMPAN_TEST_FAIL_EACH"];
+const [searched, from = 0, to = callsMax] = process.env["SAMPAN_TEST_FAIL_EACH"]?.split(":") ?? [];
 const env = createNodeEnv({ service: "test", log: { level: "error", format: "json" } });
-/** On a slow machine, the background loops could add calls without end. */
-const callsMax = 250;
 /** The findings that would show a failure that was taken for a fact. */
 const verdicts = /^(store-lost-commits|store-unstable|content-damaged|blob-store-empty)$/;
 
 test("two registries settle whichever call fails", { skip }, async (t) => {
   const weed = await findWeed();
   if (weed === null) return t.skip("neither weed nor micromamba is installed");
-  const runRound = await startSite(t, weed);
+  const { runRound, database } = await startSite(t, weed);
   for (const incident of incidents) {
     for (const fault of faults) {
       if (searched !== undefined && searched !== `${incident}-${fault}`) continue;
@@ -49,15 +49,51 @@ test("two registries settle whichever call fails", { skip }, async (t) => {
           failed.some((kind) => kind.includes("sampan.epochs")),
           failed.join("\n"),
         );
-        let singles = 0;
-        while (searched !== undefined && singles < callsMax) {
-          if ((await runRound(incident, onlyCall(singles, fault))).length === 0) break;
-          singles += 1;
+        part.diagnostic(`failed ${failed.length} calls together`);
+        for (let call = Number(from); searched !== undefined && call < Number(to); call += 1) {
+          const [kind] = await runRound(incident, onlyCall(call, fault));
+          if (kind === undefined) break;
+          console.log(`settled after call ${call}: ${kind}`);
         }
-        part.diagnostic(`failed ${failed.length} calls together, and ${singles} alone`);
       });
     }
   }
+  if (searched !== undefined && searched !== "outages") return;
+
+  // The check for lost commits pins the server, and then reads the files in `sampan.epochs/`.
+  for (const [when, queries] of [
+    ["during", 1],
+    ["after", 6],
+  ] as const) {
+    await t.test(`the database restarts ${when} a start's check for lost commits`, async () => {
+      let left = Number.POSITIVE_INFINITY;
+      let restart: Promise<void> | undefined;
+      let isDown = false;
+      await runRound("start", ([kind = ""]) => {
+        if (kind.includes("sampan.epochs")) left = Math.min(left, queries);
+        if (/^[A-Z]+ \//.test(kind) || kind === "log in") return null;
+        if (--left === 0) {
+          isDown = true;
+          restart = database.restart(() => {
+            isDown = false;
+          });
+        }
+        return isDown ? "refused" : null;
+      });
+      ok(restart !== undefined, "the database was not restarted");
+      await restart;
+    });
+  }
+
+  await t.test("S3 fails during a start for longer than a request is retried", async () => {
+    const attemptsOfRequest = 7;
+    const outages = [/^GET .*sampan\.json/, /^PUT .*sampan\.claims/];
+    const left = outages.flatMap((call) => Array<RegExp>(attemptsOfRequest).fill(call));
+    await runRound("start", ([kind = ""]) =>
+      left[0]?.test(kind) && left.shift() ? "unanswered" : null,
+    );
+    deepEqual(left, []);
+  });
 });
 
 function firstOfEachKind(fault: Fault): Choose {
@@ -74,7 +110,7 @@ function onlyCall(index: number, fault: Fault): Choose {
   return () => (calls++ === index ? fault : null);
 }
 
-/** Returns the function that runs and checks one round, which returns the calls that it failed. */
+/** `runRound` runs and checks one round, and returns the calls that it failed. */
 async function startSite(t: TestContext, weed: string) {
   const database = await startDatabase(t);
   const { place, stop } = await startSeaweedFs(weed, newFolder());
@@ -129,7 +165,7 @@ async function startSite(t: TestContext, weed: string) {
   }
 
   let epoch = await storedEpoch(url);
-  return async (incident: Incident, plan: Choose): Promise<string[]> => {
+  const runRound = async (incident: Incident, plan: Choose): Promise<string[]> => {
     failed = [];
     try {
       await cause(incident, () => {
@@ -163,6 +199,7 @@ async function startSite(t: TestContext, weed: string) {
       armed = null;
     }
   };
+  return { runRound, database };
 }
 
 async function storedEpoch(url: string) {

@@ -12,6 +12,9 @@ export type Incident = (typeof incidents)[number];
 export const faults = ["refused", "unanswered"] as const;
 export type Fault = (typeof faults)[number];
 
+/** On a slow machine, the background loops could add calls to a search without end. */
+export const callsMax = 250;
+
 /** A call has several kinds if it is a batch. Returns null to let it pass. */
 export type Choose = (kinds: readonly string[]) => Fault | null;
 

@@ -4,11 +4,12 @@
 import { fileURLToPath } from "node:url";
 import { startPostgres } from "@sampan/kv/postgres/testing";
 import { tryRun } from "../harness/command.ts";
-import { faults, incidents } from "./failing-relays.ts";
+import { callsMax, faults, incidents } from "./failing-relays.ts";
 import { ensurePgBouncer, ensurePostgres } from "./install.ts";
 
 const runner = fileURLToPath(new URL("../../../tools/dist/test.js", import.meta.url));
 const runTimeoutMs = 2 * 3_600_000;
+const callsPerRun = 50;
 const score = { passed: 0, failed: 0, skipped: 0 };
 
 try {
@@ -42,13 +43,15 @@ async function runSuite(registryTests: readonly string[]): Promise<void> {
   }
 }
 
-/** One run for all searches would exceed the time limit of a test file. */
+/** A whole search could exceed the time limit of a test file. */
 async function failEachCall(): Promise<void> {
   for (const search of incidents.flatMap((each) => faults.map((fault) => `${each}-${fault}`))) {
-    await runTests(["test/postgres/failed-calls"], {
-      SAMPAN_TEST_POSTGRES: "1",
-      SAMPAN_TEST_FAIL_EACH: search,
-    });
+    for (let first = 0; first < callsMax; first += callsPerRun) {
+      await runTests(["test/postgres/failed-calls"], {
+        SAMPAN_TEST_POSTGRES: "1",
+        SAMPAN_TEST_FAIL_EACH: `${search}:${first}:${first + callsPerRun}`,
+      });
+    }
   }
 }
 
