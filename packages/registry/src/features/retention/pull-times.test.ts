@@ -299,3 +299,32 @@ for (const ending of ["is back", "is gone for good", "is gone among 1,100 others
       assert.deepEqual(await left, ["once"]);
     }));
 }
+
+for (const rule of [ruleOf("nDaysSinceLastPull", 2), pulledLast]) {
+  for (const state of ["is cut off", "has restarted without the login"]) {
+    test(`${rule.template} keeps an idle image that a node can serve if it ${state}`, () =>
+      withMeta({}, async (meta) => {
+        const { clock } = meta.env;
+        await setPolicy(meta, [rule]);
+        const counter = counterOf(meta);
+        await pullBoth(meta, counter);
+        const by = { actor: null, tag: null, agoMs: 0, cache: "192.0.2.1" };
+        const pullElsewhere = (lostMs: number[]) =>
+          counter.note(repository("library/other"), testImage("other").digest, { ...by, lostMs });
+        counter.note(app, testImage("once").digest, by);
+        await clock.sleep(2 * dayMs);
+        counter.note(app, testImage("live").digest, by);
+        // When the outage begins, the node's record of `once` has expired, but not that of `live`.
+        await clock.sleep(6 * dayMs);
+        pullElsewhere([]);
+        const outageMs = clock.now();
+        await clock.sleep(dayMs);
+        if (state !== "is cut off") pullElsewhere([outageMs]);
+        await push(meta, "newest");
+        await pull(meta, counter, "newest");
+        assert.deepEqual(await retain(meta, counter), ["live"]);
+        pullElsewhere([]);
+        assert.deepEqual(await retain(meta, counter), []);
+      }));
+  }
+}

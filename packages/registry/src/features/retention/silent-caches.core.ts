@@ -19,10 +19,17 @@ const silentAfterMs = 15 * 60_000;
 const dayMs = 24 * 3_600_000;
 /** A cache counts as gone if its silence outlasts a rule's window by this time. */
 const goneAfterMs = 30 * dayMs;
+/** The default of `--offline-max-age`: how long after the registry's last answer a node serves an image. */
+const offlineMs = 7 * dayMs;
 
 /** A rule that counts artifacts has no window of its own, so it takes one day. */
 function windowMsOf({ template, amount }: Rule): number {
   return template === "nDaysSinceLastPull" ? amount * dayMs : dayMs;
+}
+
+/** A node can also serve an image that has been idle for longer than a short window. */
+function inUseSinceMs(rule: Rule, lastSeenMs: number): number {
+  return lastSeenMs - Math.max(windowMsOf(rule), offlineMs);
 }
 
 export function isSilent({ lastSeenMs }: Pick<KnownCache, "lastSeenMs">, nowMs: number): boolean {
@@ -40,7 +47,7 @@ export function silentCachesFor(
     ({ pulledMs, lastSeenMs }) =>
       isSilent({ lastSeenMs }, clockMs) &&
       nowMs - lastSeenMs <= windowMs + goneAfterMs &&
-      pulledMs >= lastSeenMs - windowMs,
+      pulledMs >= inUseSinceMs(rule, lastSeenMs),
   );
 }
 
@@ -50,7 +57,7 @@ export function mayStillServe(
   cache: KnownCache,
   { createdMs, pulledMs }: { readonly createdMs: number; readonly pulledMs: number },
 ): boolean {
-  const wasInUse = pulledMs > 0 && pulledMs >= cache.lastSeenMs - windowMsOf(rule);
+  const wasInUse = pulledMs > 0 && pulledMs >= inUseSinceMs(rule, cache.lastSeenMs);
   return wasInUse && createdMs <= cache.pulledMs + cacheTimeStepMs;
 }
 
