@@ -2,7 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  first,
+  type ReplicatedStore,
+  withReplicatedCluster,
+} from "../client/testing/replicated-cluster.ts";
 import { encodeRegionKey } from "../core/index.ts";
+import { keysOf } from "../multiraft/testing/failing-node.ts";
 import { RawClient } from "./testing/raw-client.ts";
 import { call, contextOf, type StoreWorld, withStore } from "./testing/store-world.ts";
 
@@ -90,3 +96,33 @@ test("no region is split within a key, whatever bytes the placement driver is gi
     assert.equal(answer.regionError, null);
   });
 });
+
+test("a follower applies earlier writes before it destroys a range, or reports that it cannot", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    cluster.network.isCalm = true;
+    const { clock } = cluster.world.env;
+    await clock.sleep(5_000);
+    const leader = (await cluster.leader()) ?? assert.fail();
+    const follower = cluster.stores.find((each) => each !== leader) ?? assert.fail();
+    const storeOf = ({ running }: ReplicatedStore) => running?.store ?? assert.fail();
+    const peers = first.peers.filter(({ storeId }) => storeId === leader.id);
+    const context = contextOf({ ...first, peers }, "v1");
+    const put = (key: Buffer) => call(storeOf(leader), "RawPut", { context, key, value: key });
+    const destroy = async (store: ReplicatedStore) =>
+      (await call(storeOf(store), "UnsafeDestroyRange", { startKey: a, endKey: z })).error;
+    await put(z);
+    await clock.sleep(2_000);
+    cluster.deaf = follower.id;
+    assert.equal((await put(m)).regionError, null);
+    const errors = Promise.all(cluster.stores.map(destroy));
+    await clock.sleep(300);
+    cluster.deaf = 0;
+    assert.deepEqual(await errors, ["", "", ""]);
+    await Promise.all(cluster.stores.map((store) => cluster.losePower(store, 100)));
+    await clock.sleep(5_000);
+    for (const { node } of cluster.stores) assert.deepEqual(await keysOf(node), ["rz"]);
+
+    cluster.deaf = follower.id;
+    await clock.sleep(5_000);
+    assert.match(await destroy(follower), /region 4 has not caught up/);
+  }));

@@ -1,6 +1,6 @@
 // The SplitRegion and UnsafeDestroyRange calls. The latter deletes data regardless of regions.
 
-import { encodeRegionKey } from "../core/index.ts";
+import { dataRange, encodeRegionKey } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Draft } from "../proto/codec.ts";
 import {
@@ -19,11 +19,13 @@ import { putMark } from "./feed/bypass-marks.ts";
 import { deletionOf, type RangeDeletions } from "./feed/range-deletions.ts";
 import type { MixedRows } from "./key-mode/mixed-rows.ts";
 import type { StoreMode } from "./key-mode/store-mode.ts";
+import type { RegionBackend } from "./regions/region-backend.ts";
 import type { RegionChanges } from "./regions/region-changes.ts";
 import { regionToWire } from "./regions/region-message.ts";
 import type { StoreRegions } from "./store-regions.ts";
 
 export interface RangeCallDeps {
+  readonly backend: Pick<RegionBackend, "awaitWrites">;
   readonly engine: Engine;
   readonly regions: StoreRegions;
   readonly changes: RegionChanges;
@@ -62,15 +64,22 @@ export function createRangeCalls(deps: RangeCallDeps) {
     if (deps.mixed.arePossible && !keyMode.isMixed && mode === "raw") {
       return { error: "the store is still checking which kinds of keys it has: try again later" };
     }
-    if (deps.mixed.arePossible || regions.coding(mode) !== "plain") {
-      await deps.deletions.destroy({ start: startKey, end: endKey });
-      return {};
-    }
+    const isPlain = !deps.mixed.arePossible && regions.coding(mode) === "plain";
     const bound = (key: Uint8Array) => Buffer.concat([dataPrefix, key]);
-    const batch = deletionOf({ lower: bound(startKey), upper: bound(endKey) });
-    putMark(batch, "bypass");
-    await engine.write(batch, { sync: true });
-    return {};
+    const rows = isPlain
+      ? { lower: bound(startKey), upper: bound(endKey) }
+      : dataRange(startKey, endKey);
+    // The deletion's sync also covers the applied indexes, so a restart does not replay these writes.
+    const lagging = await deps.backend.awaitWrites(rows);
+    // The rows go in any case, because a replica may be lagging for lack of disk space.
+    if (isPlain) {
+      const batch = deletionOf(rows);
+      putMark(batch, "bypass");
+      await engine.write(batch, { sync: true });
+    } else await deps.deletions.destroy({ start: startKey, end: endKey });
+    if (lagging === null) return {};
+    const cause = `region ${lagging.id} has not caught up on this store`;
+    return { error: `some keys of the range may remain, because ${cause}: try again later` };
   }
 
   return {

@@ -269,7 +269,7 @@ export async function createStore(
   const restores = { ...backups, dispatcher, placement, isDiskFull, tableIngest };
   const restorer = new Restorer(env, restores);
   const importer = new Importer(env, { ...restores, restorer, engine, backend });
-  const service = { ...keys, deletions, dispatcher, engine, regions, scheduler, stale };
+  const service = { ...keys, backend, deletions, dispatcher, engine, regions, scheduler, stale };
   return {
     id: record.id,
     run: async (signal, resolveLocks, lockGraceMs) => {

@@ -4,6 +4,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import {
+  type DataRange,
   type Feature,
   HeldRegions,
   type Operator,
@@ -49,6 +50,7 @@ import {
 } from "../store-records.ts";
 import type { LocalRows } from "../transactional/collect-versions.ts";
 import { MemoryLocks, soleLeader } from "../transactional/memory-locks.ts";
+import { awaitWrites } from "./await-writes.ts";
 import { Proposer } from "./propose.ts";
 
 export interface RegionBackend extends Pick<LocalRows, "ingested"> {
@@ -88,6 +90,8 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   resign(): Promise<void>;
   /** See `Store.untilCaughtUp`. */
   untilCaughtUp(signal: AbortSignal): Promise<void>;
+  /** See `awaitWrites`. */
+  awaitWrites(range: DataRange): Promise<Region | null>;
   /** Runs the background work until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
   /** Handles a message from another store. */
@@ -161,6 +165,7 @@ export async function openStandaloneBackend(
     isCutFromPd: () => false,
     resign: () => memoryLocks.stop(),
     untilCaughtUp: async () => undefined,
+    awaitWrites: async () => null,
     run: (signal) => memoryLocks.run(signal),
     receive: () => undefined,
     lost: () => undefined,
@@ -280,6 +285,7 @@ export async function openReplicatedBackend(
       await Promise.all([memoryLocks.stop(), replicas.resign()]);
     },
     untilCaughtUp: (signal) => untilCaughtUp(env, replicas, signal),
+    awaitWrites: (range) => awaitWrites(env.clock, replicas, range),
     run: async (signal) => {
       await Promise.all([
         replicas.run(signal),
