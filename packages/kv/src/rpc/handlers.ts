@@ -10,10 +10,14 @@ export interface Call {
   readonly userAgent?: string | undefined;
   /** It is absent in in-memory transports. */
   readonly outbox?: Outbox | undefined;
+  /** Asks for memory for a response that has grown to this size. After false, the response is dropped. */
+  readonly mayHold?: ((bytes: number) => boolean) | undefined;
 }
 
 /** The responses of a call that are still in the server's memory. */
 export interface Outbox {
+  /** It is the same object for all calls of one connection. */
+  readonly connection?: object | undefined;
   unsentBytes(): number;
   /** Breaks the call off, and drops them. */
   reset(): void;

@@ -109,6 +109,10 @@ class ServerCall implements Outbox {
     }
   }
 
+  get connection(): object | undefined {
+    return this.#stream.session;
+  }
+
   unsentBytes(): number {
     return this.#stream.destroyed ? 0 : this.#stream.writableLength;
   }

@@ -68,7 +68,10 @@ class BatchStream {
     this.#dispatcher = dispatcher;
     const { outbox, signal } = call;
     const unsentBytes = () => (signal.aborted ? 0 : this.#unsentBytes);
-    this.#call = { signal, outbox: outbox && { unsentBytes, reset: () => outbox.reset() } };
+    this.#call = {
+      signal,
+      outbox: outbox && { connection: outbox.connection, unsentBytes, reset: () => outbox.reset() },
+    };
     this.#filter = new FloodFilter(dispatcher.flood, {
       serve: (requests, from) => this.#serveBundle(requests, from),
       respond: (id, response) => this.#respond(id, response),

@@ -2,14 +2,15 @@
 // The path of every request to its handler. The methods follow it from top to bottom, and the table in
 // commands.ts says how each check treats a command:
 //
-//   count → queue → stale read? → leader check or follower read → restore gate → flashback state →
-//   admission → handler
+//   count → queue → memory for a scan → stale read? → leader check or follower read → restore gate →
+//   flashback state → admission → handler
 //
 // A request that is served from memory passes without a promise.
 
 import type { Env } from "@sampan/env";
 import type { HeldRegions } from "../core/index.ts";
 import type { Maybe } from "../engine/engine.ts";
+import { andThen } from "../engine/maybe.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { Context } from "../proto/kvrpcpb.ts";
 import type { CommandRequest } from "../proto/tikvpb.ts";
@@ -32,18 +33,22 @@ import type { FloodDeps } from "./flood-filter.ts";
 import { type QueuedRequest, releasesNoLock, skippedRollback, workOf } from "./queued-work.ts";
 import type { createRawReads } from "./raw/raw-reads.ts";
 import type { createRawWrites } from "./raw/raw-writes.ts";
+import { ReadMemory } from "./read-memory.ts";
 import { regionIdOf } from "./regions/propose.ts";
 import type { LeaderChecks } from "./regions/region-backend.ts";
 import { readAsFollower } from "./replicas/follower-reads.ts";
+import { responseBytes } from "./response-size.ts";
 import type { GatedRequest, RestoreGate } from "./restore-gate.ts";
 import { isStaleRead, type StaleReads } from "./stale/stale-reads.ts";
 import type { LoadSampler } from "./statistics/load-sampler.ts";
 import { runTransactional } from "./transactional/transactional.ts";
 import type { TxnScheduler } from "./transactional/txn-scheduler.ts";
+import { countedBytesMin, type UnsentResponses } from "./unsent-responses.ts";
 
 export interface DispatcherDeps {
   /** It is null in a standalone store. */
   readonly leader: LeaderChecks | null;
+  readonly unsent: UnsentResponses;
   readonly sampler: LoadSampler;
   readonly stale: StaleReads;
   readonly gate: RestoreGate;
@@ -69,12 +74,14 @@ const noCoprocessor = "Sampan does not support the raw coprocessor: use gets and
 export class Dispatcher {
   readonly counts: CommandCounts;
   readonly queue: RequestQueue;
+  readonly reads: ReadMemory;
   readonly flood: FloodDeps;
   readonly #deps: DispatcherDeps;
 
   constructor(env: Env, deps: DispatcherDeps) {
     this.counts = new CommandCounts(env);
     this.queue = new RequestQueue(env);
+    this.reads = new ReadMemory(env.clock, deps.unsent, this.queue.meter);
     this.flood = { queue: this.queue, scheduler: deps.scheduler };
     this.#deps = deps;
   }
@@ -104,12 +111,27 @@ export class Dispatcher {
   }
 
   #start(command: CommandRequest, call: Call): Maybe<object> {
-    const response =
-      command.type === "coprocessor"
-        ? runWithTasks(command.value, call, (value) => this.#route({ ...command, value }, call))
-        : this.#route(command, call);
+    const response = this.#withMemory(command, call);
     this.#deps.sampler.observe(command, response);
     return response;
+  }
+
+  /** A read waits for memory before all checks, because they would be out of date afterwards. */
+  #withMemory(command: CommandRequest, call: Call): Maybe<object> {
+    if (command.type === "coprocessor") {
+      const run = runWithTasks(command.value, call, (value) =>
+        this.#route({ ...command, value }, call),
+      );
+      // Each task has counted its own bytes, but they reach the call only now.
+      return andThen(run, (response: object) => {
+        if (responseBytes(response) >= countedBytesMin) this.#deps.unsent.watch(call.outbox, 0);
+        return response;
+      });
+    }
+    if (!commandTable[command.type].mayBeLarge) return this.#route(command, call);
+    return this.reads.run(command.value as Request, call, (metered) =>
+      this.#route(command, metered),
+    );
   }
 
   /** A stale read may skip the leader check. */
@@ -181,11 +203,11 @@ export class Dispatcher {
       case "rawGet":
         return raw.rawGet(command.value);
       case "rawBatchGet":
-        return raw.rawBatchGet(command.value);
+        return raw.rawBatchGet(command.value, call);
       case "rawScan":
-        return raw.rawScan(command.value);
+        return raw.rawScan(command.value, call);
       case "rawBatchScan":
-        return raw.rawBatchScan(command.value);
+        return raw.rawBatchScan(command.value, call);
       case "rawPut":
         return raw.rawPut(command.value);
       case "rawBatchPut":

@@ -54,8 +54,10 @@ export class PairsWriter {
   /** A pair with an error counts too. */
   rows = 0;
 
-  fits({ rowsMax, bytesMax }: ResponseLimits): boolean {
-    return this.rows <= rowsMax && this.#rowBytes <= bytesMax;
+  fits({ rowsMax, bytesMax, mayHold }: ResponseLimits): boolean {
+    return (
+      this.rows <= rowsMax && this.#rowBytes <= bytesMax && mayHold?.(this.#rowBytes) !== false
+    );
   }
 
   add(key: Uint8Array, value: Uint8Array): void {

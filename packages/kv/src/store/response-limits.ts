@@ -6,6 +6,8 @@ export interface ResponseLimits {
   readonly rowsMax: number;
   /** The total size of the keys and values. */
   readonly bytesMax: number;
+  /** See `Call.mayHold`. */
+  readonly mayHold?: ((bytes: number) => boolean) | undefined;
 }
 
 export const responseLimitsDefault: ResponseLimits = {

@@ -65,6 +65,7 @@ import { StoreRegions } from "./store-regions.ts";
 import { createTikvService } from "./tikv-service.ts";
 import { openTimeSync } from "./time-sync.ts";
 import { TxnScheduler } from "./transactional/txn-scheduler.ts";
+import { UnsentResponses, unsentShare } from "./unsent-responses.ts";
 import { writeBytesMaxDefault } from "./write-limits.ts";
 
 export type { ApiVersion, SplitLimits } from "../core/index.ts";
@@ -114,7 +115,7 @@ export interface StoreOptions {
   readonly feedLimits?: FeedLimits;
   /** The most threads that evaluate large coprocessor requests. If absent, this thread does. */
   readonly queryThreads?: number;
-  /** The memory for large coprocessor requests and their threads. By default there is no limit. */
+  /** The memory for scans, coprocessor requests and their threads. By default there is no limit. */
   readonly queryBytes?: number;
   /** The memory for the table files of imports and restores that are being replicated. */
   readonly importBytes?: number;
@@ -241,7 +242,10 @@ export async function createStore(
   const deletions = new RangeDeletions(env, { backend, mixed, placement, scheduler });
   const stop = new AbortController();
   const sampler = new LoadSampler(env.random, apiVersion);
+  const { importBytes, queryBytes = Number.POSITIVE_INFINITY } = options;
+  const unsent = new UnsentResponses(env.clock, queryBytes * unsentShare);
   const dispatcher = new Dispatcher(env, {
+    unsent,
     sampler,
     leader,
     stale,
@@ -255,7 +259,8 @@ export async function createStore(
     coprocessor: createCoprocessorCommand(env, scheduler, {
       responseBytesMax: responseLimits.bytesMax,
       threads: options.queryThreads ?? 0,
-      memoryBytes: options.queryBytes ?? Number.POSITIVE_INFINITY,
+      memoryBytes: queryBytes,
+      unsent,
       stopped: stop.signal,
     }),
     healthFeedback: createHealthFeedback(env.clock, record.id, backend.slowScore),
@@ -265,10 +270,10 @@ export async function createStore(
   const backups = { ...files, apiVersion, raw, regions, scheduler, serveRegion };
   const backup = new BackupService(env, { ...backups, keyMode, placement });
   const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);
-  const tableIngest = new TableIngest({ ...shared, admission }, options.importBytes);
+  const tableIngest = new TableIngest({ ...shared, admission }, importBytes);
   const restores = { ...backups, dispatcher, placement, isDiskFull, tableIngest };
   const restorer = new Restorer(env, restores);
-  const importer = new Importer(env, { ...restores, restorer, engine, backend });
+  const importer = new Importer(env, { ...restores, restorer, engine, backend }, importBytes);
   const service = { ...keys, backend, deletions, dispatcher, engine, regions, scheduler, stale };
   return {
     id: record.id,

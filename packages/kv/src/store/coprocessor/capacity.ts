@@ -19,8 +19,6 @@ export interface Capacity {
   readonly largeMax: number;
   /** How many of those places a huge request takes. */
   readonly hugePlaces: number;
-  /** Requests wait while clients have more than this to read. */
-  readonly unsentBytesMax: number;
   /** True if there is no room for the garbage that V8 would let pile up. */
   readonly isTight: boolean;
   readonly large: Size;
@@ -67,7 +65,6 @@ export function capacityOf({
     heapMbMax: fitting(Math.max(threads, 1) * MiB, heapMb.min, heapMb.max),
     largeMax,
     hugePlaces: Math.max(0, largeMax - besideHuge),
-    unsentBytesMax: memoryBytes / 8,
     isTight: memoryBytes < hugeBytes,
     large: {
       ...large,

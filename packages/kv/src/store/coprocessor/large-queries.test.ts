@@ -10,6 +10,7 @@ import { RequestType, type Response } from "../../proto/coprocessor.ts";
 import { DAGRequest, type Executor, type Expr, SelectResponse } from "../../proto/tipb.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
 import { EngineView, noLocks } from "../transactional/engine-view.ts";
+import { UnsentResponses, unsentShare } from "../unsent-responses.ts";
 import { capacityOf } from "./capacity.ts";
 import { LargeQueries } from "./large-queries.ts";
 import { runInSlices } from "./run.ts";
@@ -279,7 +280,12 @@ test("threads read and evaluate a large table", async (t) => {
 test("a hung read delays no deadline, cancellation or other request, and keeps its place", async (t) => {
   const { engine } = await openTableStore(t);
   const resources = { responseBytesMax: MiB, threads: 0, memoryBytes: 64 * MiB };
-  const queries = new LargeQueries(env, new Slices(env.clock), { ...resources, stopped: never });
+  const unsent = new UnsentResponses(env.clock, resources.memoryBytes * unsentShare);
+  const queries = new LargeQueries(env, new Slices(env.clock), {
+    ...resources,
+    unsent,
+    stopped: never,
+  });
   const view = new EngineView(engine, env.clock, engine.snapshot());
   const hung = new EngineView(engine, env.clock, view.snapshot);
   const reads = t.mock.method(hung, "readVisible", () => new Promise<never>(() => undefined));

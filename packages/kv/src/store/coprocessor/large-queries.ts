@@ -7,6 +7,7 @@ import { Semaphore, unlessAborted } from "@sampan/env/async";
 import { createGarbageLimit } from "@sampan/env/garbage";
 import { dataRange, decodeVersionKey, type Key } from "../../core/index.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
+import type { UnsentResponses } from "../unsent-responses.ts";
 import { type Capacity, capacityOf, type Resources } from "./capacity.ts";
 import { Evaluation } from "./evaluation.ts";
 import { joinResults, keyBetween, rangesBelow, rangesFrom } from "./pieces.ts";
@@ -21,9 +22,9 @@ import {
 import { runningMax, type Size, waitingMax } from "./sizes.ts";
 import type { Slices } from "./slices.ts";
 import { QueryThreads } from "./threads.ts";
-import { UnsentResponses } from "./unsent-responses.ts";
 
 export interface QueryOptions extends Resources {
+  readonly unsent: UnsentResponses;
   /** Aborts when the store stops. */
   readonly stopped: AbortSignal;
 }
@@ -58,9 +59,9 @@ export class LargeQueries {
     this.#slices = slices;
     this.#capacity = capacityOf(options);
     const { heapMbMax, largeMax, threads: countMax } = this.#capacity;
-    const { isTight, unsentBytesMax } = this.#capacity;
-    this.#unsent = new UnsentResponses(env.clock, unsentBytesMax);
-    this.#limitGarbage = isTight ? createGarbageLimit("full", 2 * unsentBytesMax) : null;
+    const { isTight } = this.#capacity;
+    this.#unsent = options.unsent;
+    this.#limitGarbage = isTight ? createGarbageLimit("full", 2 * options.unsent.bytesMax) : null;
     this.#large = new Semaphore(largeMax);
     this.#threads = new QueryThreads(env, {
       countMax,
@@ -80,7 +81,7 @@ export class LargeQueries {
 
   async #attempt(query: Query, size: Size, places: Semaphore): Promise<Run> {
     const { clock } = this.#env;
-    if (places.waiting >= waitingMax) return busy("full");
+    if (places.waiting + this.#unsent.waitingOn(query.outbox) >= waitingMax) return busy("full");
     const interrupted = interruptionOf(this.#env.clock, query);
     if (interrupted !== null) return interrupted;
     const over = new AbortController();
@@ -118,7 +119,7 @@ export class LargeQueries {
     const { places, signal, source } = attempt;
     const runs: Run[] = [];
     const givenAway: Promise<Run[]>[] = [];
-    const acquired = places.acquire(1, { signal });
+    const acquired = this.#unsent.acquire(places, attempt.outbox, signal);
     // Counting a request that waits does no harm, because there is no place to give away then.
     this.#running += 1;
     try {
@@ -128,7 +129,6 @@ export class LargeQueries {
         const wanted = places === this.#huge ? this.#capacity.hugePlaces : 0;
         if (wanted > 0) await this.#large.acquire(wanted, { signal });
         borrowed = wanted;
-        await this.#unsent.untilRoom(signal);
         this.#limitGarbage?.();
         for (let [ranges, last] = [all, knownLast]; ; ) {
           const run =
@@ -149,31 +149,17 @@ export class LargeQueries {
           [ranges, last] = [rangesBelow(ranges, middle), null];
         }
       } finally {
-        this.#afterResponse(attempt, runs, () => {
-          if (borrowed > 0) this.#large.release(borrowed);
-          places.release();
-        });
+        for (const { ending } of runs) {
+          if (ending.type === "result") this.#unsent.watch(attempt.outbox, ending.data.length);
+        }
+        if (borrowed > 0) this.#large.release(borrowed);
+        places.release();
       }
     } finally {
       this.#running -= 1;
     }
     for (const part of givenAway) if (runs.every(isWhole)) runs.push(...(await part));
     return runs;
-  }
-
-  /** A long response keeps its place until it counts as unsent, which is in the next turn of the loop. */
-  #afterResponse({ outbox }: Attempt, runs: readonly Run[], release: () => void): void {
-    const isLong = runs.some(
-      ({ ending }) => ending.type === "result" && ending.data.length > pieceBytesMax,
-    );
-    if (outbox === undefined || !isLong) {
-      release();
-      return;
-    }
-    this.#env.clock.timer(0, () => {
-      this.#unsent.watch(outbox);
-      release();
-    });
   }
 
   /** One place always stays free for a request that arrives. */

@@ -42,9 +42,11 @@ export class Queries {
   readonly #sizes: Sizes;
   readonly #small: SmallQueries;
   readonly #large: LargeQueries;
+  readonly #unsent: QueryOptions["unsent"];
 
   constructor(env: Env, options: QueryOptions) {
     this.#env = env;
+    this.#unsent = options.unsent;
     this.#sizes = sizesOf(options.responseBytesMax);
     const slices = new Slices(env.clock);
     this.#small = new SmallQueries(env, slices);
@@ -69,10 +71,16 @@ export class Queries {
       };
     };
     return andThen(this.#small.run(query), (run) =>
-      run === null || run.ending.type === "exceeded"
+      run === null || !this.#fits(run, outbox)
         ? this.#large.run(query).then(answerOf)
         : answerOf(run),
     );
+  }
+
+  /** A small request whose response finds no room waits among the large ones, and runs again. */
+  #fits({ ending }: Run, outbox: Outbox | undefined): boolean {
+    if (ending.type === "result") return this.#unsent.admit(outbox, ending.data.length);
+    return ending.type !== "exceeded";
   }
 }
 

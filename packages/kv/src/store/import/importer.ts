@@ -32,6 +32,7 @@ import { epochError, fileId, uuidBytes } from "./sst-meta.ts";
 import { invalid, type StagedRows, stageRows } from "./stage-rows.ts";
 import { StagedFiles, stagingLimitsDefault } from "./staged-files.ts";
 import { type UploadWriterDeps, writeUpload } from "./upload-writer.ts";
+import { WriteStreams } from "./write-streams.ts";
 
 export interface ImporterDeps extends UploadWriterDeps {
   /** The local engine; its writes are not replicated. */
@@ -64,24 +65,27 @@ export class Importer {
   /** By UUID. */
   readonly #uploads = new Map<string, Upload>();
 
-  constructor(env: Env, deps: ImporterDeps) {
+  constructor(env: Env, deps: ImporterDeps, memoryBytes = Number.POSITIVE_INFINITY) {
     this.#env = env;
     this.#deps = deps;
     this.#files = new StagedFiles(env.clock, deps.engine, stagingLimitsDefault);
     const { regions, safePoint } = deps.scheduler;
     const reader = { engine: deps.scheduler.engine, clock: env.clock, regions, safePoint };
     const { dispatcher, restorer } = deps;
+    const streams = new WriteStreams(env.clock, memoryBytes);
     const write = (requests: AsyncIterable<WriteRequest>) => this.#write(requests);
     this.handlers = {
-      async *Write(requests) {
-        yield await write(requests);
+      async *Write(requests, call) {
+        yield await streams.run(requests, call, write);
       },
       async *DuplicateDetect(requests, call) {
         for await (const request of requests) {
           for (let startKey: Key | undefined = request.startKey; startKey !== undefined; ) {
             const rest: typeof request = { ...request, startKey };
             const find = (): Promise<DuplicatesPage> => findDuplicates(reader, rest);
-            const served: DuplicatesPage = await dispatcher.serve(duplicatesChecks, rest, find);
+            const served: DuplicatesPage = await dispatcher.reads.run(rest, call, () =>
+              dispatcher.serve(duplicatesChecks, rest, find),
+            );
             const { next, ...page } = served;
             yield page;
             startKey = call.signal.aborted ? undefined : next;

@@ -3,6 +3,7 @@
 import type { Draft } from "../../proto/codec.ts";
 import type { RawBatchGetResponse, RawGetResponse } from "../../proto/kvrpcpb.ts";
 import type { Commands } from "../commands.ts";
+import { refuse } from "../queued-work.ts";
 import type { ResponseLimits } from "../response-limits.ts";
 import type { RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
@@ -23,14 +24,15 @@ export function createRawReads(rows: RawRows, requests: RawRequests, limits: Res
       ),
 
     /** Keys without a value are omitted from the response. */
-    rawBatchGet: (request) => {
+    rawBatchGet: (request, call) => {
       const { keys } = request;
       return requests.onKeys<Draft<RawBatchGetResponse>>(
         request,
         keys,
         (reason) => refusePairs(request, reason),
         async (family) => {
-          const found = await rows.getMany(family, keys);
+          const found = await rows.getMany(family, keys, call.mayHold);
+          if (found === null) return refuse("memory");
           const pairs = keys.map((key, index) => ({ key, value: found[index]?.value }));
           return { pairs: pairs.filter(({ value }) => value !== undefined) };
         },

@@ -15,6 +15,8 @@ import { decodeRawValue, encodeRawValue, expiryMax, type RawValue } from "./raw-
 
 const prefix = 0x7a;
 const dataEnd = Buffer.of(prefix + 1);
+/** A batch get reads its keys in steps, which it sizes by the values that it has seen. */
+const lookup = { keysFirst: 16, keysMax: 256, bytes: 256 * 1024 };
 
 export interface RawScan {
   readonly range: KeyRange;
@@ -46,11 +48,30 @@ export class RawRows {
     return this.#aliveIn(found);
   }
 
-  /** Returns the values in the order of the keys. */
-  async getMany(family: Family, keys: readonly Uint8Array[]): Promise<(RawValue | null)[]> {
-    const rowKeys = keys.map((key) => this.#rowKey(key));
-    const rows = await this.#engine.getMany(family, rowKeys, null);
-    return rows.map((bytes) => (bytes === null ? null : this.#alive(bytes)));
+  /** Returns the values in the order of the keys, or null once `mayHold` refuses their size. */
+  async getMany(
+    family: Family,
+    keys: readonly Uint8Array[],
+    mayHold?: (bytes: number) => boolean,
+  ): Promise<(RawValue | null)[] | null> {
+    const snapshot = keys.length > lookup.keysFirst ? this.#engine.snapshot() : null;
+    try {
+      const values: (RawValue | null)[] = [];
+      for (let bytes = 0, count = lookup.keysFirst; values.length < keys.length; ) {
+        const rowKeys = keys
+          .slice(values.length, values.length + count)
+          .map((key) => this.#rowKey(key));
+        for (const row of await this.#engine.getMany(family, rowKeys, snapshot)) {
+          bytes += row?.length ?? 0;
+          values.push(this.#aliveIn(row));
+        }
+        if (mayHold?.(bytes) === false) return null;
+        count = Math.min(Math.ceil((lookup.bytes * values.length) / bytes), lookup.keysMax);
+      }
+      return values;
+    } finally {
+      snapshot?.release();
+    }
   }
 
   /** Calls `visit` with each unexpired row, until it returns false. It must copy what it keeps. */

@@ -2,6 +2,7 @@
 
 import type { Draft } from "../../proto/codec.ts";
 import type { RawScanRequest, RawScanResponse } from "../../proto/kvrpcpb.ts";
+import type { Call } from "../../rpc/handlers.ts";
 import type { Commands, Rejected } from "../commands.ts";
 import { PairsWriter } from "../encoded-pairs.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
@@ -13,9 +14,10 @@ type Response = Draft<RawScanResponse>;
 
 const noValue = Buffer.alloc(0);
 
-export function createRawScans(rows: RawRows, requests: RawRequests, limits: ResponseLimits) {
+export function createRawScans(rows: RawRows, requests: RawRequests, storeLimits: ResponseLimits) {
   /** Adds the rows of one range to `found`. Returns null, or the response if the scan fails. */
-  function scanInto(found: PairsWriter, request: RawScanRequest) {
+  function scanInto(found: PairsWriter, request: RawScanRequest, { mayHold }: Call) {
+    const limits = { ...storeLimits, mayHold };
     const { reverse, keyOnly, limit } = request;
     return requests.onRange<Response | null>(
       request,
@@ -34,20 +36,20 @@ export function createRawScans(rows: RawRows, requests: RawRequests, limits: Res
   }
 
   return {
-    async rawScan(request): Promise<Response> {
+    async rawScan(request, call): Promise<Response> {
       const found = new PairsWriter();
-      return (await scanInto(found, request)) ?? found.finish();
+      return (await scanInto(found, request, call)) ?? found.finish();
     },
 
     /** As in TiKV, a range without an end key ends where the next range starts. */
-    async rawBatchScan({ ranges, eachLimit: limit, ...options }): Promise<Response> {
+    async rawBatchScan({ ranges, eachLimit: limit, ...options }, call): Promise<Response> {
       const found = new PairsWriter();
       for (const [index, range] of ranges.entries()) {
         const { startKey } = range;
         const next = ranges[index + 1];
         const endKey =
           range.endKey.length === 0 && next !== undefined ? next.startKey : range.endKey;
-        const failure = await scanInto(found, { ...options, startKey, endKey, limit });
+        const failure = await scanInto(found, { ...options, startKey, endKey, limit }, call);
         if (failure !== null) return failure;
       }
       return found.finish();

@@ -40,6 +40,7 @@ export interface StoreWorldOptions {
   readonly apiVersion?: ApiVersion;
   readonly splitLimits?: SplitLimits;
   readonly responseLimits?: ResponseLimits;
+  readonly queryBytes?: number;
   readonly feedLimits?: FeedLimits;
   readonly inMemoryPessimisticLocks?: boolean;
   readonly backups?: BackupDeps;

@@ -81,7 +81,7 @@ function rejected(errors: readonly Draft<KeyError>[]): FlushDecision {
 }
 
 /** Returns the keys that the transaction has changed. A deleted key has an empty value. */
-export const bufferBatchGet: TxnCommand<"bufferBatchGet"> = async (scheduler, request) => {
+export const bufferBatchGet: TxnCommand<"bufferBatchGet"> = async (scheduler, request, call) => {
   const { engine, limits, locks, regions } = scheduler;
   const { context, keys, version } = request;
   const regionError = regions.check(context, "transactional", keys);
@@ -103,7 +103,8 @@ export const bufferBatchGet: TxnCommand<"bufferBatchGet"> = async (scheduler, re
           )
         : (lock.shortValue ?? noValue);
       bytes += key.length + value.length;
-      if (bytes > limits.bytesMax) return { error: { abort: tooLargeReason(limits) } };
+      if (bytes > limits.bytesMax || call.mayHold?.(bytes) === false)
+        return { error: { abort: tooLargeReason(limits) } };
       pairs.push({ key, value });
     }
     return { pairs };

@@ -101,12 +101,12 @@ function valueIn({ bytes, follows }: Batch, hasCommitTs: boolean): Draft<Respons
   return response;
 }
 
-export const batchGet: TxnCommand<"batchGet"> = (scheduler, request) => {
+export const batchGet: TxnCommand<"batchGet"> = (scheduler, request, { mayHold }) => {
   const { context, keys, needCommitTs: withCommitTs, version: readTs } = request;
   const regionError = scheduler.regions.check(context, "transactional", keys);
   if (regionError !== null) return { regionError };
   // Only a scan is limited in rows: the request has bounded the number of keys.
-  const limits = { rowsMax: keys.length, bytesMax: scheduler.limits.bytesMax };
+  const limits = { rowsMax: keys.length, bytesMax: scheduler.limits.bytesMax, mayHold };
   // Each key also takes the entry that ends a range.
   const page = { limit: keys.length, entriesPerRow: 2, withCommitTs };
   const respond = (reader: SnapshotReader) =>
@@ -121,8 +121,8 @@ export const batchGet: TxnCommand<"batchGet"> = (scheduler, request) => {
   );
 };
 
-export const scan: TxnCommand<"scan"> = (scheduler, request) => {
-  const { limits } = scheduler;
+export const scan: TxnCommand<"scan"> = (scheduler, request, { mayHold }) => {
+  const limits = { ...scheduler.limits, mayHold };
   const { context, startKey, endKey, reverse, keyOnly: keysOnly, version: readTs } = request;
   // One row past the limit of a response shows that the result does not fit.
   const limit = Math.min(request.limit, limits.rowsMax + 1);
