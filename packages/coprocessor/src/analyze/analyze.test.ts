@@ -195,3 +195,15 @@ test("a request with impossible sizes or offsets is rejected before any row", ()
   ] as const;
   for (const [request, message] of invalid) assert.throws(() => analyze(request, []), message);
 });
+
+test("the sketches of distinct values count as held, even without samples", () => {
+  const columnsInfo = [column(1n, 8, { pkHandle: true })];
+  const request = { ...colReq, columnsInfo, columnGroups: [], sampleSize: 0n, sampleRate: 0 };
+  const collector = startAnalysis(
+    { tp: analyzeTypes.fullSampling, flags: 0n, idxReq: null, colReq: request },
+    { nowMs: () => 0, uuid: () => "" },
+    () => 0.5,
+  );
+  for (const handle of [1, 2, 3, 3]) collector.push(keyOf("_r", handle), Buffer.of(0), 0, 1);
+  assert.equal(collector.sampleBytes, 30);
+});

@@ -73,7 +73,7 @@ export class ColumnCollector implements Collector<ColumnsResult> {
     tally.values += 1;
     // A datum's flag byte is not part of its size.
     tally.bytes += datum.length - 1;
-    tally.distinct.add(hash);
+    this.sampleBytes += tally.distinct.add(hash);
     tally.frequencies?.add(hash, 1);
     if (!tally.samples.wants(weight)) return;
     this.sampleBytes += datum.length;

@@ -46,7 +46,7 @@ export interface AnalyzeRequest {
 /** Collects statistics from the pairs that the caller pushes, as for an `Execution`. */
 export interface Collector<Result> {
   push(key: Buffer, value: Buffer, start: number, end: number): void;
-  /** The size of the samples that are held. */
+  /** The size of the samples that are held, and of the columns' sketches of distinct values. */
   readonly sampleBytes: number;
   finish(): Result;
 }

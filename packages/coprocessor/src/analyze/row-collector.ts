@@ -118,7 +118,7 @@ export class RowCollector implements Collector<RowsResult> {
       columns.length === 1
         ? (columns[0] as ColumnDatum).comparable
         : this.#join(columns, "comparable");
-    tally.distinct.add(murmur3(buffer, 0, length));
+    this.sampleBytes += tally.distinct.add(murmur3(buffer, 0, length));
   }
 
   #join(columns: readonly ColumnDatum[], form: "plain" | "comparable"): DatumWriter {

@@ -9,6 +9,9 @@ export interface FmSketchResult {
   readonly hashset: readonly bigint[];
 }
 
+/** The size of a hash in a response. */
+const hashBytes = 10;
+
 /** Flajolet-Martin: it holds the hashes that end in enough zeros, and requires one more when it is full. */
 export class FmSketch {
   readonly #sizeMax: number;
@@ -19,7 +22,14 @@ export class FmSketch {
     this.#sizeMax = Number(sketchSize);
   }
 
-  add([hash]: Hash): void {
+  /** Returns the change in the size of the result, in bytes. */
+  add([hash]: Hash): number {
+    const { size } = this.#hashes;
+    this.#insert(hash);
+    return (this.#hashes.size - size) * hashBytes;
+  }
+
+  #insert(hash: bigint): void {
     if ((hash & this.#mask) !== 0n) return;
     this.#hashes.add(hash);
     if (this.#hashes.size <= this.#sizeMax) return;
