@@ -216,7 +216,7 @@ test("a broken log leaves a gap, and the backups after gaps do not displace olde
     source.timeMs += 60_000;
     const to = source.bypass({ a: `imported ${round}` });
     await settle();
-    await assert.rejects(check({ to }), /outside the log/);
+    await assert.rejects(check({ to }), /has a gap/);
   }
   assert.equal((await ranges()).length, 4);
   await check({ to: before });

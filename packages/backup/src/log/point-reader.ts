@@ -133,8 +133,11 @@ function chooseSpan({ spans, problems, newer }: LogCatalog, options: PointOption
   if (options.to === "latest" && newer !== null) throw new NotRestorable(newer, spans);
   const to = options.to === "latest" ? (spans.at(-1)?.to ?? 0n) : options.to;
   const fitting = spans.filter((span) => contains(span, to));
-  if (fitting.length === 0)
-    throw new NotRestorable(["it is outside the log", ...problems].join("; "), spans);
+  if (fitting.length === 0) {
+    const isInGap = spans.some((span) => span.to < to) && spans.some((span) => span.from > to);
+    const cause = isInGap ? "the log has a gap at that time" : "it is outside the log";
+    throw new NotRestorable([cause, ...problems].join("; "), spans);
+  }
   const span = fitting.findLast(({ base }) => base.id === (options.id ?? base.id));
   if (span === undefined) {
     throw new NotRestorable(

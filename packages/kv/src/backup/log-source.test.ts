@@ -136,7 +136,7 @@ scenario("a log has range deletions, and ends if the cluster went back in time",
   await note();
   assert.equal(await catchUp(), "");
   assert.equal(await version(), 2, "Sampan 0.5.0 must refuse the log");
-  await assert.rejects(restore(await world.start(), { to: lost }), /outside the log/);
+  await assert.rejects(restore(await world.start(), { to: lost }), /has a gap/);
   for (const [to, state] of states) {
     const target = await world.start();
     await restore(target, { to });
