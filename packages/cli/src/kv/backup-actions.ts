@@ -18,6 +18,7 @@ import {
 } from "@sampan/kv/backup";
 import { confirm } from "../admin/client/results.ts";
 import { binarySize } from "../admin/client/sizes.ts";
+import { sizeHeapForChunks } from "../backup/chunk-heap.ts";
 import { describeRanges, formatTimestamp, type WantedTime } from "../backup/log-times.ts";
 import { backupJson, timeOf } from "../backup/stored.ts";
 import { createTimeLeft } from "../backup/time-left.ts";
@@ -51,6 +52,7 @@ export async function backUp(
   text: string,
   options: BackupOptions,
 ): Promise<void> {
+  sizeHeapForChunks();
   const mode = modeOf(options);
   const { access } = await readTarget(terminal, text, storageOptions(options));
   const interrupted = "the backup was interrupted; run it again to start a new one";
@@ -110,6 +112,7 @@ export async function restore(
   text: string,
   options: RestoreOptions,
 ): Promise<void> {
+  sizeHeapForChunks();
   const mode = modeOf(options);
   const { access } = await readTarget(terminal, text, storageOptions(options));
   // An age such as "10m ago" would be another time in the next run.

@@ -127,7 +127,8 @@ class EncodedWriteBatch implements WriteBatch {
   #reserve(moreBytes: number): void {
     const needed = this.#length + moreBytes;
     if (needed <= this.#buffer.length) return;
-    const grown = Buffer.allocUnsafe(Math.max(needed, 2 * this.#buffer.length));
+    // Without spare room, the small change that follows a large value would copy it again.
+    const grown = Buffer.allocUnsafe(Math.max(needed + (needed >>> 4), 2 * this.#buffer.length));
     grown.set(this.#buffer.subarray(0, this.#length));
     this.#buffer = grown;
   }

@@ -27,6 +27,7 @@ const types: readonly MessageType[] = [
 const changeTypes = ["add-voter", "add-learner", "remove", "update"] as const;
 const transitions = ["auto", "implicit", "explicit"] as const;
 const noFeatures: readonly string[] = [];
+const frameShareMin = 0.9;
 
 /** A Raft message addressed to another store. */
 export interface Envelope {
@@ -133,13 +134,14 @@ function entryToWire({ change, data, index, term }: Entry): Draft<wire.Entry> {
 }
 
 /**
- * Copies the data, which is a view of a frame and would otherwise pin it while it is in the log.
+ * The data is a view of a frame, and would pin it while it is in the log. It is therefore copied, unless
+ * it is nearly all of the frame.
  */
 function entryFromWire({ change, data, index, term }: wire.Entry): Entry {
   return {
     term: Number(term),
     index: Number(index),
-    data: Buffer.from(data),
+    data: data.length >= frameShareMin * data.buffer.byteLength ? data : Buffer.from(data),
     change: change === null ? null : changeFromWire(change),
   };
 }

@@ -25,11 +25,21 @@ test("a second limit adds no listener to the process", () => {
   equal(process.listenerCount("worker"), listeners);
 });
 
-test("only a small heap on a starved CPU may grow further than planned", () => {
+test("a small heap on a starved CPU may grow further than planned", () => {
   const plan = { heapGrowthPercent: 100, semiSpaceBytes: MiB, starvedGrowthBytes: 120 * MiB };
-  equal(growthPercent(plan, 150, 40 * MiB), 300);
-  equal(growthPercent(plan, 150, 400 * MiB), 100);
-  equal(growthPercent(plan, 5, 40 * MiB), 100);
+  const load = { collectionMs: 150, heapBytes: 40 * MiB, bufferBytes: 80 * MiB };
+  equal(growthPercent(plan, load), 300);
+  equal(growthPercent(plan, { ...load, heapBytes: 400 * MiB }), 100);
+  equal(growthPercent(plan, { ...load, collectionMs: 5 }), 100);
+});
+
+test("a small heap may grow by the size of its buffers, up to a limit", () => {
+  const plan = { heapGrowthPercent: 100, semiSpaceBytes: MiB, bufferGrowthBytes: 60 * MiB };
+  const load = { collectionMs: 5, heapBytes: 20 * MiB, bufferBytes: 40 * MiB };
+  equal(growthPercent(plan, load), 200);
+  equal(growthPercent(plan, { ...load, bufferBytes: 500 * MiB }), 300);
+  equal(growthPercent(plan, { ...load, bufferBytes: 3 * MiB }), 100);
+  equal(growthPercent(plan, { ...load, heapBytes: 400 * MiB }), 100);
 });
 
 const situations = {

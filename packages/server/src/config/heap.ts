@@ -16,6 +16,17 @@ const starvedCollectionMs = 50;
 interface HeapLimits extends Pick<MemoryPlan, "heapGrowthPercent" | "semiSpaceBytes"> {
   /** How far the heap may grow while CPU time is short. A full collection then stops work for seconds. */
   readonly starvedGrowthBytes?: number;
+  /**
+   * V8 counts new buffers as growth of the heap, so a small heap that moves much data would be collected
+   * all the time. It may therefore grow by as much as its buffers take, up to this limit.
+   */
+  readonly bufferGrowthBytes?: number;
+}
+
+interface HeapLoad {
+  readonly collectionMs: number;
+  readonly heapBytes: number;
+  readonly bufferBytes: number;
 }
 
 /** V8's flags apply to the whole process, so the latest limit replaces any earlier one. */
@@ -35,7 +46,7 @@ export function limitHeap(plan: HeapLimits): void {
   if (isWatching) return;
   afterCollections((collections) => {
     adjustGrowth();
-    adjustToCpu(collections);
+    adjustToLoad(collections);
   });
   // Node 20 resets the factor of the whole process whenever a thread starts.
   process.on("worker", (worker) => worker.once("online", adjustGrowth));
@@ -45,19 +56,22 @@ function adjustGrowth(): void {
   setGrowth(limits !== null && semiSpaceBytes() * 1.5 > limits.semiSpaceBytes ? 1 : 2);
 }
 
-function adjustToCpu(collections: readonly PerformanceEntry[]): void {
-  if (limits?.starvedGrowthBytes === undefined) return;
-  const wasStarved = meanCollectionMs > starvedCollectionMs;
+function adjustToLoad(collections: readonly PerformanceEntry[]): void {
+  if (!limits?.starvedGrowthBytes && !limits?.bufferGrowthBytes) return;
   for (const { duration } of collections) meanCollectionMs += (duration - meanCollectionMs) / 8;
-  if (!wasStarved && meanCollectionMs <= starvedCollectionMs) return;
-  const percent = growthPercent(limits, meanCollectionMs, getHeapStatistics().used_heap_size);
+  const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+  const percent = growthPercent(limits, { collectionMs: meanCollectionMs, heapBytes, bufferBytes });
   setFlagsFromString(`--heap-growing-percent=${percent}`);
 }
 
-/** Returns how far a heap of this size may grow before its next full collection. */
-export function growthPercent(plan: HeapLimits, collectionMs: number, heapBytes: number): number {
-  const growthBytes = collectionMs > starvedCollectionMs ? (plan.starvedGrowthBytes ?? 0) : 0;
-  return Math.max(plan.heapGrowthPercent, Math.floor((100 * growthBytes) / heapBytes));
+/** Returns how far the heap may grow before its next full collection. */
+export function growthPercent(plan: HeapLimits, load: HeapLoad): number {
+  const { bufferGrowthBytes = 0, heapGrowthPercent, starvedGrowthBytes = 0 } = plan;
+  const growthBytes = Math.max(
+    load.collectionMs > starvedCollectionMs ? starvedGrowthBytes : 0,
+    Math.min(load.bufferBytes, bufferGrowthBytes),
+  );
+  return Math.max(heapGrowthPercent, Math.floor((100 * growthBytes) / load.heapBytes));
 }
 
 function setGrowth(factor: number): void {

@@ -22,6 +22,7 @@ export interface StoreMemoryPlan extends Pick<MemoryPlan, "heapGrowthPercent" | 
   readonly queryBytes: number;
   /** See `HeapLimits`. */
   readonly starvedGrowthBytes?: number;
+  readonly bufferGrowthBytes?: number;
 }
 
 /** The settings are for the whole host, whose stores get equal shares. */
@@ -62,5 +63,6 @@ export function planStoreMemory(
     heapGrowthPercent: clamp(Math.round((100 * bytes) / GiB), 50, 200),
     semiSpaceBytes: share(64, 4 * MiB, 64 * MiB),
     starvedGrowthBytes: share(8, 0, 256 * MiB),
+    bufferGrowthBytes: share(16, 0, 256 * MiB),
   };
 }

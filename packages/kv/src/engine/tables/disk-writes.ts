@@ -11,6 +11,7 @@
 
 import { IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
+import { createGarbageLimit } from "@sampan/env/garbage";
 import type { Database } from "@sampan/rocksdb";
 import { families, type Table } from "../engine.ts";
 import { addChange, createWriteBatch, decodeWriteBatch } from "../write-batch.ts";
@@ -39,6 +40,8 @@ export class DiskWrites {
   #draining: Promise<void> | null = null;
   /** Held while a batch is partly written. */
   readonly #partial = new Mutex();
+  /** A replicated table leaves several dead copies, for which V8 would collect the whole heap. */
+  readonly #limitGarbage = createGarbageLimit("young");
   #failure: unknown = null;
   #isClosing = false;
 
@@ -108,6 +111,7 @@ export class DiskWrites {
       const thaw = this.#database.freezeReads();
       await this.#writeSteps(taken, "ingest");
       thaw();
+      this.#limitGarbage();
     } catch (error) {
       // Reads stay frozen, so that they never see part of the batch.
       this.#failure = error;

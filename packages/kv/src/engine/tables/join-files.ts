@@ -1,4 +1,4 @@
-// Joins the small files that imports leave. A Raft entry carries a few MiB, and RocksDB never rewrites a
+// Joins the small files that imports leave. A Raft entry carries a few MiB, and RocksDB never joins a
 // file that overlaps no other, so a terabyte would otherwise stay in hundreds of thousands of files.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
