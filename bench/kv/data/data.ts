@@ -26,6 +26,8 @@ const GiB = 1024 * MiB;
 const cpuUnit = "CPU s/GiB";
 /** The cost of a GiB may grow by this factor when the data grows tenfold. */
 const growthMax = 1.5;
+/** With more data, the new store of 0.5.0 can run out of memory, and the move then never ends. */
+const releaseMoveBytesMax = 64 * MiB;
 
 export async function benchKvData({ kvData: size, only, peers }: BenchOptions): Promise<Row[]> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-bench-"));
@@ -38,10 +40,11 @@ export async function benchKvData({ kvData: size, only, peers }: BenchOptions): 
       const other = hasPeer
         ? await measureCluster(await prepareReleasedBuild("0.5.0"), size, directory)
         : await measureCluster(ownBuild, { ...size, bytes: size.bytes / 10 }, directory);
-      for (const [at, figure] of (await measureCluster(ownBuild, size, directory)).entries()) {
+      for (const figure of await measureCluster(ownBuild, size, directory)) {
+        const same = other.find(([work]) => work === figure[0]);
         const bar = !hasPeer && figure[1] === cpuUnit ? 1 / growthMax : null;
         rows.push(
-          row({ ...about(figure), bar }, [figure[2]], { name, figures: [other[at]?.[2] ?? 0] }),
+          row({ ...about(figure), bar }, [figure[2]], same ? { name, figures: [same[2]] } : null),
         );
       }
     }
@@ -66,15 +69,17 @@ async function measureCluster(build: Build, size: DataSize, root: string): Promi
     );
     meter.add("load: largest region", "MiB", Math.max(...(await site.regionSizes())));
     const counters = new Counters(site.client, loaded.rows);
-    const times = await replaceStore(site, meter, "replace a store", (move) =>
-      counters.during(move),
-    );
-    meter.add(
-      "replace a store: p99 of transactions",
-      "ms",
-      times[Math.floor(0.99 * times.length)] ?? 0,
-    );
-    meter.add("replace a store: slowest transaction", "ms", times.at(-1) ?? 0);
+    if (build === ownBuild || size.bytes <= releaseMoveBytesMax) {
+      const times = await replaceStore(site, meter, "replace a store", (move) =>
+        counters.during(move),
+      );
+      meter.add(
+        "replace a store: p99 of transactions",
+        "ms",
+        times[Math.floor(0.99 * times.length)] ?? 0,
+      );
+      meter.add("replace a store: slowest transaction", "ms", times.at(-1) ?? 0);
+    }
     const before = counters.total;
     await counters.during(meter.command(site, "backup", backup));
     return { loaded, before, after: counters.total };
