@@ -38,7 +38,7 @@ export interface ClientOptions {
   readonly endpoints: readonly string[];
   /**
    * The name of a keyspace in an API V2 cluster; `DEFAULT` always exists. If omitted, the client
-   * uses API V1, where a cluster holds either raw or transactional keys, never both.
+   * uses API V1, where a cluster with only raw or only transactional keys refuses the other kind.
    */
   readonly keyspace?: string;
   /** How long an operation is retried while the cluster is unavailable. The default is 20 s. */
