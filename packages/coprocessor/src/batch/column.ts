@@ -10,7 +10,7 @@ import { recordPrefixBytes } from "../codec/table-key.ts";
 import { isUnsigned } from "../codec/values.ts";
 import type { EvalContext } from "../context.ts";
 import { isHybrid } from "../expressions/typed.ts";
-import { compareDecimals, scaleMax, unitsAt } from "../types/decimal.ts";
+import { columnDecimal, compareDecimals, scaleMax, unitsAt } from "../types/decimal.ts";
 import { decodeShortUnits } from "../types/decimal-codec.ts";
 import { makeDuration } from "../types/duration.ts";
 import {
@@ -285,7 +285,7 @@ export class BatchColumn {
   valueOfNumber(number: number): NonNullable<Value> {
     switch (this.evalType) {
       case "decimal":
-        return { units: number, scale: this.scale };
+        return columnDecimal({ units: number, scale: this.scale }, this.type.flen);
       case "time": {
         const perSecond = this.#unitsPerSecond;
         const units = perSecond === 1 ? 0 : ((number % perSecond) + perSecond) % perSecond;

@@ -3,7 +3,7 @@
 
 import type { EvalContext } from "../context.ts";
 import { isHybrid, storedTypeOf } from "../expressions/typed.ts";
-import { roundDecimal } from "../types/decimal.ts";
+import { columnDecimal, roundDecimal } from "../types/decimal.ts";
 import { decimalLength, decodeDecimal, encodeDecimal } from "../types/decimal-codec.ts";
 import { durationOfNanoseconds, nanosecondsOf } from "../types/duration.ts";
 import { type FieldType, hasFlag, mysqlTypes } from "../types/field-type.ts";
@@ -101,10 +101,11 @@ function realReaderOf(type: FieldType): Read<number> {
   return (reader) => reader.float();
 }
 
-function decimalReaderOf({ decimal: scale }: FieldType): Read<Decimal> {
+function decimalReaderOf({ decimal: scale, flen }: FieldType): Read<Decimal> {
   return (reader) => {
     const value = readDecimal(reader);
-    return scale >= 0 && value.scale > scale ? roundDecimal(value, scale) : value;
+    const rounded = scale >= 0 && value.scale > scale ? roundDecimal(value, scale) : value;
+    return columnDecimal(rounded, flen);
   };
 }
 

@@ -6,7 +6,7 @@ import type { Expr } from "../expressions/expr.ts";
 import type { Evaluate, Expression } from "../expressions/expression.ts";
 import { hybridFormatter, isHybrid, storedTypeOf } from "../expressions/typed.ts";
 import { type Comparator, comparatorOf } from "../types/compare.ts";
-import { addDecimals, decimalFromInt } from "../types/decimal.ts";
+import { addDecimals, decimalFromInt, withCountedDigits } from "../types/decimal.ts";
 import {
   type EvalType,
   evalTypeOf,
@@ -207,7 +207,8 @@ class DecimalSum implements Accumulator {
 
   private addValue(value: Decimal): void {
     const total = this.result();
-    this.total = total === null ? value : addDecimals(total, value);
+    // A column's leading zeros are dropped, so that rows and batches give the same sum.
+    this.total = total === null ? withCountedDigits(value, 1) : addDecimals(total, value);
     this.pending = 0;
   }
 

@@ -2,7 +2,7 @@
 
 import { type EvalContext, SqlError } from "../context.ts";
 import {
-  addDecimals,
+  countedSum,
   decimalRemainder,
   divideDecimals,
   formatDecimal,
@@ -13,6 +13,7 @@ import {
   shownDecimal,
   subtractDecimals,
   unitsAt,
+  withCountedDigits,
 } from "../types/decimal.ts";
 import {
   addInts,
@@ -122,11 +123,15 @@ export const arithmeticFunctions: FunctionTable = {
   ModReal: realOperator("%", (a, b, { context }) => (b === 0 ? divisionByZero(context) : a % b)),
   UnaryMinusReal: unary("real", "real", () => (value) => -value),
 
-  PlusDecimal: exactSum(addDecimals),
+  PlusDecimal: exactSum(countedSum),
   MinusDecimal: exactSum(subtractDecimals),
   MultiplyDecimal: binary("decimal", "decimal", (call) => {
     const padding = [isPadded(call.arg(0)), isPadded(call.arg(1))] as const;
-    return (a, b) => multiplyDecimals(a, b, padding);
+    return (a, b) => {
+      const product = multiplyDecimals(a, b, padding);
+      const isFraction = a.countedDigits === 0 && b.countedDigits === 0;
+      return isFraction ? withCountedDigits(product, 0) : product;
+    };
   }),
   DivideDecimal: binary("decimal", "decimal", ({ context, type }) => (a, b) => {
     const result = quotient(a, b, context);

@@ -5,10 +5,12 @@ import { hasBinaryCollation } from "../types/collation.ts";
 import {
   compareDecimals,
   formatDecimal,
+  integerDigitsOf,
   largestDecimal,
   powerOfTen,
   roundDecimal,
   shownDecimal,
+  withCountedDigits,
   zeroDecimal,
 } from "../types/decimal.ts";
 import { type FieldType, hasFlag, mysqlTypes } from "../types/field-type.ts";
@@ -86,7 +88,11 @@ export function fitDecimal(value: Decimal, type: FieldType, context: EvalContext
         "For float(M,D), double(M,D) or decimal(M,D), M must be >= D (column '').",
       );
     if (scale > precisionMax) throw malformed(`a decimal has ${scale} digits after the point`);
-    if (value.scale !== scale) result = roundDecimal(value, scale);
+    if (value.scale !== scale) {
+      result = roundDecimal(value, scale);
+      if (value.countedDigits !== undefined)
+        result = withCountedDigits(result, Math.max(value.countedDigits, integerDigitsOf(result)));
+    }
     if (
       absInt(result.units) >= powerOfTen(Math.min(precision - scale, precisionMax) + result.scale)
     ) {

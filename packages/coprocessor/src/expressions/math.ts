@@ -4,11 +4,13 @@ import { crc32 } from "node:zlib";
 import type { EvalContext } from "../context.ts";
 import {
   compareDecimals,
+  countedDigitsOf,
   decimalFromInt,
   negateDecimal,
   roundDecimal,
   signOfDecimal,
   unitsAt,
+  withCountedDigits,
 } from "../types/decimal.ts";
 import { hasFlag, mysqlTypes } from "../types/field-type.ts";
 import {
@@ -140,7 +142,11 @@ export const mathFunctions: FunctionTable = {
   AbsDecimal: unary(
     "decimal",
     "decimal",
-    () => (value) => (signOfDecimal(value) < 0 ? negateDecimal(value) : value),
+    // TiDB subtracts a negative value from 0, which fills its first word.
+    () => (value) =>
+      signOfDecimal(value) < 0
+        ? withCountedDigits(negateDecimal(value), countedDigitsOf(value, true))
+        : value,
   ),
   Sign: unary("real", "int", () => (value) => Math.sign(value) || 0),
   ...roundingFunctions("Ceil", 1, Math.ceil),

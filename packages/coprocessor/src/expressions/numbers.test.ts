@@ -13,7 +13,7 @@ import {
   testContext,
   types,
 } from "../testing/expressions.ts";
-import { formatDecimal, parseDecimal } from "../types/decimal.ts";
+import { columnDecimal, formatDecimal, parseDecimal, shownDecimal } from "../types/decimal.ts";
 import { evalTypeOf, type FieldType, mysqlTypes } from "../types/field-type.ts";
 import { encodeUtf8 } from "../types/utf8.ts";
 import { type Decimal, toInt, type Value } from "../types/value.ts";
@@ -192,6 +192,32 @@ test("numbers: a computed factor takes whole words, so a long product keeps fewe
   assert.equal(
     run(times(a, product), `64.${"0".repeat(30)}`, `-0.${"0".repeat(29)}1`),
     `0.${"0".repeat(30)}`,
+  );
+});
+
+test("numbers: a long product counts the leading zeros of columns and sums as TiDB does", () => {
+  const { decimal } = types;
+  const [a, b, c] = [columnExpr(0, decimal), columnExpr(1, decimal), columnExpr(2, decimal)];
+  const times = (factor: Expr, ...row: string[]): string => {
+    const expr = callExpr("MultiplyDecimal", decimal, a, factor);
+    const evaluate = compileExpression(expr, [decimal, decimal, decimal], testContext()).as(
+      "decimal",
+    );
+    const product = evaluate(row.map((text) => columnDecimal(parseDecimal(text).value, 65)));
+    return formatDecimal(shownDecimal(product as Decimal));
+  };
+  assert.equal(
+    times(b, "-71.315111779399435250778005732746", "7.5227723181076594543174959818"),
+    "-536.487348756819540188147542511079",
+  );
+  const terms = ["-0.2182478145239067843305093764", "0.44837456959081814905"];
+  assert.equal(
+    times(
+      callExpr("PlusDecimal", decimal, b, c),
+      "-57653.131049227647231847269675831150",
+      ...terms,
+    ),
+    "-13267.527967806153392605205060003972",
   );
 });
 

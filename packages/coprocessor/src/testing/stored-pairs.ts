@@ -25,7 +25,10 @@ export const everyColumn: readonly (readonly [FieldType, Value])[] = [
   [types.unsigned, 18446744073709551615n],
   [fieldType("float"), Math.fround(1.1)],
   [types.real, -2.5],
-  [fieldType("decimal", { flen: 20, decimal: 3 }), { units: -12345678901234567891n, scale: 3 }],
+  [
+    fieldType("decimal", { flen: 20, decimal: 3 }),
+    { units: -12345678901234567891n, scale: 3, countedDigits: 17 },
+  ],
   [fieldType("varchar"), "h\xc3\xa9llo "],
   [fieldType("datetime", { decimal: 3 }), makeTime(2024, 2, 29, 13, 14, 15, 678_000, datetime, 3)],
   [fieldType("timestamp"), makeTime(2024, 7, 1, 12, 0, 0, 0, timestamp, 0)],

@@ -145,6 +145,11 @@ export function encodeDecimal(
 
 export const chunkDecimalLength = 40;
 
+/** The leading zeros that TiDB receives decide how many digits its own products keep. */
+function leastWholeDigits({ countedDigits = 1, scale }: Decimal): number {
+  return Math.max(countedDigits, scale === 0 ? 1 : 0);
+}
+
 /** Writes TiDB's `MyDecimal` structure: three digit counts, the sign, and nine little-endian words. */
 export function writeChunkDecimal(value: Decimal, buffer: Buffer, offset: number): void {
   if (typeof value.units === "number" && value.scale <= wordDigits) {
@@ -152,7 +157,10 @@ export function writeChunkDecimal(value: Decimal, buffer: Buffer, offset: number
     return;
   }
   const fractionWords = wordsFor(value.scale);
-  const wholeDigits = Math.max(integerDigitsOf(value), fractionWords < wordsMax ? 1 : 0);
+  const wholeDigits = Math.max(
+    integerDigitsOf(value),
+    Math.min(leastWholeDigits(value), (wordsMax - fractionWords) * wordDigits),
+  );
   const words = wordsFor(wholeDigits) + fractionWords;
   if (words > wordsMax)
     throw outOfRange("DECIMAL", `(${wholeDigits + value.scale}, ${value.scale})`);
@@ -181,7 +189,7 @@ function writeShortChunkDecimal(
   const unit = powerOfTen(value.scale) as number;
   const fraction = magnitude % unit;
   const whole = (magnitude - fraction) / unit;
-  let wholeDigits = 1;
+  let wholeDigits = Math.min(leastWholeDigits(value), 2 * wordDigits);
   while (whole >= powerOfTen(wholeDigits)) wholeDigits += 1;
   buffer[offset] = wholeDigits;
   buffer[offset + 1] = value.scale;
@@ -190,7 +198,7 @@ function writeShortChunkDecimal(
   const low = whole % 1e9;
   let position = offset + 4;
   if (wholeDigits > wordDigits) position = buffer.writeInt32LE((whole - low) / 1e9, position);
-  position = buffer.writeInt32LE(low, position);
+  if (wholeDigits > 0) position = buffer.writeInt32LE(low, position);
   position = buffer.writeInt32LE(fraction * (1e9 / unit), position);
   for (; position < offset + chunkDecimalLength; position += 1) buffer[position] = 0;
 }

@@ -133,16 +133,47 @@ export function addDecimals(a: Decimal, b: Decimal): Decimal {
 }
 
 export function subtractDecimals(a: Decimal, b: Decimal): Decimal {
-  return addDecimals(a, negateDecimal(b));
+  return countedSum(a, negateDecimal(b));
 }
 
 /** For each factor, whether TiDB counts the zeros that fill its first word among its digits. */
 export type Padding = readonly [boolean, boolean];
 
 export function countedDigitsOf(value: Decimal, isPadded: boolean): number {
-  if (value.countedDigits !== undefined && !isPadded) return value.countedDigits;
-  const digits = Math.max(1, integerDigitsOf(value));
+  const digits = value.countedDigits ?? Math.max(1, integerDigitsOf(value));
   return isPadded ? wordsFor(digits) * wordDigits : digits;
+}
+
+export function withCountedDigits(value: Decimal, countedDigits: number): Decimal {
+  const { units, scale, resultScale, printedScale, residue } = value;
+  // A spread is slow, and this runs for every row.
+  return (resultScale ?? printedScale ?? residue) === undefined
+    ? { units, scale, countedDigits }
+    : { ...value, countedDigits };
+}
+
+/** The digits before the point, rounded up to whole words. */
+function digitsInWords({ units, scale }: Decimal): number {
+  const size = absInt(units);
+  let digits = 0;
+  while (size >= powerOfTen(digits + scale)) digits += wordDigits;
+  return digits;
+}
+
+/** TiDB and TiKV drop the leading zeros of a column's value only in whole words. */
+export function columnDecimal(value: Decimal, precision: number): Decimal {
+  if (precision < value.scale) return value;
+  return withCountedDigits(value, Math.min(digitsInWords(value), precision - value.scale));
+}
+
+/** A sum has whole words before the point. Terms of opposite signs first lose their empty ones. */
+export function countedSum(a: Decimal, b: Decimal): Decimal {
+  const sum = addDecimals(a, b);
+  const kept =
+    a.units < 0 === b.units < 0
+      ? Math.max(countedDigitsOf(a, true), countedDigitsOf(b, true))
+      : Math.max(digitsInWords(a), digitsInWords(b));
+  return withCountedDigits(sum, Math.max(kept, digitsInWords(sum)));
 }
 
 /** If the product has too many words, both factors lose their last ones, even before the point. */
