@@ -91,6 +91,7 @@ export async function compareWithEtcd({ endpoints, etcd, seed, steps }: Comparis
       if (watchId !== undefined) await watch({ type: "cancel", value: { watchId } });
     } else {
       await sameEvents();
+      if (requests.revision > 1n) await untilWatchesSynced(reference);
       const compaction = { revision: requests.recentRevision(), physical: true };
       await both(compaction, (to, each) => to.client(pb.KV).Compact(each));
     }
@@ -103,6 +104,22 @@ export async function compareWithEtcd({ endpoints, etcd, seed, steps }: Comparis
   } finally {
     for (const stream of streams) stream.close();
     for (const connection of [reference, ...members]) connection.close();
+  }
+}
+
+/**
+ * etcd serves all watches that start in the past in one periodic pass, and cancels those that a
+ * compaction overtakes. A watch of the whole history gets events or its cancellation in that pass.
+ */
+async function untilWatchesSynced(etcd: RpcConnection): Promise<void> {
+  const stream = new WatchStream(etcd);
+  const value = { key: Buffer.of(0), rangeEnd: Buffer.of(0), startRevision: 1n };
+  try {
+    await stream.send({ type: "create", value });
+    const check = () => assert.ok(stream.seen.length > 1);
+    await eventually("etcd's watches", check, { timeoutMs: eventsTimeoutMs, pollMs: 10 });
+  } finally {
+    stream.close();
   }
 }
 
