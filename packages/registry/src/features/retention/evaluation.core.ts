@@ -5,7 +5,12 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { TagVersion } from "../../core/loose-version.ts";
 import { parseSelector } from "../../core/selector.ts";
 import { isRange, type PolicyFields, type Rule, type Selector } from "./policy.core.ts";
-import { type KnownCache, mayStillServe, silentCachesFor } from "./silent-caches.core.ts";
+import {
+  type KnownCache,
+  mayStillServe,
+  type SilentCache,
+  silentCachesFor,
+} from "./silent-caches.core.ts";
 import { contendersAmong, highestOf, rangeTestOf, versionBy } from "./versions.core.ts";
 
 /** An artifact that the rules apply to. Times are milliseconds since the epoch. */
@@ -125,7 +130,7 @@ const rankedTimes: Partial<Record<Rule["template"], (item: Item) => number>> = {
 export class Ranking {
   readonly rule: Rule;
   readonly #given: Circumstances;
-  readonly #silentCaches: readonly KnownCache[];
+  readonly #silentCaches: readonly SilentCache[];
   readonly #versionsOf: (item: Item) => TagVersion[];
   /** The latest items so far, in order. */
   readonly #latest: Item[] = [];
@@ -199,9 +204,7 @@ export class Ranking {
   /** Returns a silent cache whose unreported pulls might make the rule retain the item. */
   silentCacheOf({ candidate }: Item): KnownCache | undefined {
     const { createdFromMs: createdMs = candidate.createdMs, pulledMs } = candidate;
-    return this.#silentCaches.find((cache) =>
-      mayStillServe(this.rule, cache, { createdMs, pulledMs }),
-    );
+    return this.#silentCaches.find((cache) => mayStillServe(cache, { createdMs, pulledMs }));
   }
 
   /** An item without a version cannot be ranked, so it stays. */

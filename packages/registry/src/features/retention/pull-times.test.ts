@@ -328,3 +328,21 @@ for (const rule of [ruleOf("nDaysSinceLastPull", 2), pulledLast]) {
       }));
   }
 }
+
+test("a period does not run out between two reports of a cache", () =>
+  withMeta({}, async (meta) => {
+    const { clock } = meta.env;
+    await setPolicy(meta, [ruleOf("nDaysSinceLastPull", 1)]);
+    const counter = counterOf(meta);
+    await pullBoth(meta, counter);
+    const by = { actor: null, tag: null, agoMs: 0, cache: "192.0.2.1" };
+    const report = () => counter.note(repository("library/other"), testImage("other").digest, by);
+    await clock.sleep(dayMs / 2);
+    counter.note(app, testImage("live").digest, by);
+    await clock.sleep(dayMs - 5 * 60_000);
+    report();
+    await clock.sleep(10 * 60_000);
+    assert.deepEqual(await retain(meta, counter), ["live"]);
+    report();
+    assert.deepEqual(await retain(meta, counter), []);
+  }));

@@ -27,37 +27,40 @@ function windowMsOf({ template, amount }: Rule): number {
   return template === "nDaysSinceLastPull" ? amount * dayMs : dayMs;
 }
 
-/** A node can also serve an image that has been idle for longer than a short window. */
-function inUseSinceMs(rule: Rule, lastSeenMs: number): number {
-  return lastSeenMs - Math.max(windowMsOf(rule), offlineMs);
-}
-
 export function isSilent({ lastSeenMs }: Pick<KnownCache, "lastSeenMs">, nowMs: number): boolean {
   return nowMs - lastSeenMs > silentAfterMs;
 }
 
-/** Returns the silent caches that were using the repository, and do not yet count as gone. */
+export interface SilentCache extends KnownCache {
+  /** An artifact with a pull from this time on was in use when the cache last reported. */
+  readonly inUseSinceMs: number;
+}
+
+/** Returns the caches that may have unreported pulls from the repository, and do not yet count as gone. */
 export function silentCachesFor(
   rule: Rule,
   caches: readonly KnownCache[],
   { nowMs, clockMs = nowMs }: { readonly nowMs: number; readonly clockMs?: number },
-): KnownCache[] {
+): SilentCache[] {
   const windowMs = windowMsOf(rule);
-  return caches.filter(
-    ({ pulledMs, lastSeenMs }) =>
-      isSilent({ lastSeenMs }, clockMs) &&
-      nowMs - lastSeenMs <= windowMs + goneAfterMs &&
-      pulledMs >= inUseSinceMs(rule, lastSeenMs),
-  );
+  return caches.flatMap((cache) => {
+    const { pulledMs, lastSeenMs } = cache;
+    const isLong = isSilent(cache, clockMs);
+    // Every cache is silent between two reports. A period must not run out in that time either.
+    if (!isLong && rule.template !== "nDaysSinceLastPull") return [];
+    // A node that is cut off can also serve an image that has been idle for longer than a short window.
+    const inUseSinceMs = lastSeenMs - (isLong ? Math.max(windowMs, offlineMs) : windowMs);
+    const isGone = nowMs - lastSeenMs > windowMs + goneAfterMs;
+    return isGone || pulledMs + cacheTimeStepMs < inUseSinceMs ? [] : [{ ...cache, inUseSinceMs }];
+  });
 }
 
 /** Returns true if the cache may hold the artifact, and it was in use when the cache fell silent. */
 export function mayStillServe(
-  rule: Rule,
-  cache: KnownCache,
+  cache: SilentCache,
   { createdMs, pulledMs }: { readonly createdMs: number; readonly pulledMs: number },
 ): boolean {
-  const wasInUse = pulledMs > 0 && pulledMs >= inUseSinceMs(rule, cache.lastSeenMs);
+  const wasInUse = pulledMs > 0 && pulledMs >= cache.inUseSinceMs;
   return wasInUse && createdMs <= cache.pulledMs + cacheTimeStepMs;
 }
 
