@@ -49,10 +49,13 @@ export interface Command {
   /** A path that returns a status below 500 once the server is ready. */
   readonly readyPath: string;
   readonly readyMsMax?: number;
+  /** Called if the server exits after it was ready and before `stop`. */
+  readonly onCrash?: (error: Error) => void;
 }
 
 /** Generous, because several servers start at once, possibly on a busy machine. */
 const readyMsDefault = 60_000;
+const shownCharsMax = 2_000;
 const memorySampleMs = 10;
 const ticksPerSecond = 100;
 
@@ -62,7 +65,9 @@ export async function startServer(command: Command): Promise<Running> {
   const [file = "", ...args] = [...(cgroup?.prefix ?? []), command.file, ...command.args];
   // Some peers log every request on standard output.
   const child = launch(file, args, { environment, directory, stdout: "ignore" });
+  let isStopped = false;
   const stop = async (): Promise<void> => {
+    isStopped = true;
     if (cgroup !== null && child.process.signalCode === "SIGKILL") {
       console.error(`${command.name} was killed, probably because it reached its memory limit`);
     }
@@ -75,6 +80,11 @@ export async function startServer(command: Command): Promise<Running> {
   await child.ready(isReady, { timeoutMs, retryErrors: true }).catch(async (error) => {
     await stop();
     throw error;
+  });
+  void child.ended.then(({ code, signal, stderr }) => {
+    const ending = `${command.name} at ${command.url} exited with ${signal ?? code}`;
+    if (!isStopped)
+      command.onCrash?.(new Error(`${ending}\n${stderr.slice(-shownCharsMax)}`.trim()));
   });
   return { name: command.name, url: command.url, pid, ...usageOf(pid), stop };
 }
@@ -101,20 +111,27 @@ export interface Usage {
   readonly megabytes: number;
 }
 
-/** Runs a command to its end. Throws with the end of its output if it fails. */
+/** Runs a command to its end. Throws with the end of its output if it fails, or if the signal kills it. */
 export async function measureCommand(
   file: string,
   args: readonly string[],
   environment: Readonly<Record<string, string>> = {},
+  signal?: AbortSignal,
 ): Promise<Usage> {
+  signal?.throwIfAborted();
   const startMs = performance.now();
   const child = launch(file, args, { environment });
+  const kill = () => void child.kill();
+  signal?.addEventListener("abort", kill);
   let megabytes = 0;
   const sampling = setInterval(() => {
     // The kernel tracks the peak, but reports none for a process that has exited.
     if (child.isRunning()) megabytes = readMemory(child.process.pid ?? 0).recent || megabytes;
   }, memorySampleMs);
-  await child.succeeded().finally(() => clearInterval(sampling));
+  await child.succeeded().finally(() => {
+    clearInterval(sampling);
+    signal?.removeEventListener("abort", kill);
+  });
   return { seconds: (performance.now() - startMs) / 1000, megabytes };
 }
 

@@ -1,5 +1,6 @@
 // A PD with stores that can be added and removed, and the commands that work on it.
 
+import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { createNodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
@@ -42,6 +43,7 @@ interface RegionsPage {
 const moveMsMax = 3_600_000;
 const retryTimeoutMs = 60_000;
 
+/** Fails as soon as PD or a store exits, because a move would wait for it and the figures would be wrong. */
 export async function withSite<T>(
   options: SiteOptions,
   use: (site: Site) => Promise<T>,
@@ -52,20 +54,30 @@ export async function withSite<T>(
     nodes.push({ clients: await freeAddress(), status: await freeAddress() });
   const addresses = { members: nodes.slice(0, 1), stores: nodes.slice(1) };
   const commands = commandsOf(addresses, directory, { SAMPAN_REPLICAS: `${replicas}` }, options);
+  const ended = new AbortController();
+  const { signal } = ended;
+  const failure = once(signal, "abort");
+  const unlessCrashed = <Value>(work: Promise<Value>): Promise<Value> =>
+    Promise.race([work, failure.then(() => Promise.reject(signal.reason))]);
+  let starting: Promise<unknown> = Promise.resolve();
   const startNext = (): Promise<Running> => {
     const command = commands.shift();
     if (command === undefined) throw new Error("only one store can be added");
-    return startServer(command);
+    return startServer({ ...command, onCrash: (error) => ended.abort(error) });
   };
   const pd = await startNext();
   const endpoints = [new URL(pd.url).host];
   const regions = async () =>
     ((await readJson(`${pd.url}/pd/api/v1/regions`)) as RegionsPage).regions;
   const stores: Running[] = [];
-  const addStore = async (): Promise<Running> => {
-    const store = await startNext();
-    stores.push(store);
-    return store;
+  const addStore = (): Promise<Running> => {
+    signal.throwIfAborted();
+    const started = startNext();
+    starting = started.then(
+      (store) => stores.push(store),
+      () => null,
+    );
+    return started;
   };
   const drainOldest = async (): Promise<void> => {
     const { id } = (await readJson(`${stores[0]?.url}/status`)) as { readonly id: number };
@@ -80,14 +92,14 @@ export async function withSite<T>(
   };
   try {
     while (stores.length < replicas) await addStore();
-    if (replicas > 1) await untilReplicated(pd.url);
+    if (replicas > 1) await unlessCrashed(untilReplicated(pd.url));
     const env = createNodeEnv({ service: "bench", log: { level: "error", format: "json" } });
     const client = await openClient(
       env,
       { transport: createGrpcTransport() },
       { endpoints, retryTimeoutMs },
     );
-    return await use({
+    const work = use({
       client,
       stores,
       addStore,
@@ -98,11 +110,16 @@ export async function withSite<T>(
           process.execPath,
           [build.program, "kv", ...args, "--pd", ...endpoints],
           build.settings,
+          signal,
         ),
       regionSizes: async () =>
         (await regions()).map(({ approximate_size = 0 }) => approximate_size),
-    }).finally(() => client.close());
+    });
+    return await unlessCrashed(work).finally(() => client.close());
   } finally {
+    ended.abort();
+    // A store that is still starting must be stopped too.
+    await starting;
     await Promise.all([pd, ...stores].map((each) => each.stop()));
     await rm(directory, { recursive: true });
   }
