@@ -36,7 +36,13 @@ import { rejectUnused } from "../input.ts";
 import { printFacts, printJson } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { readVersion } from "../version.ts";
-import { type ClusterOptions, openMs, pdAddresses, transportOf } from "./cluster.ts";
+import {
+  type ClusterOptions,
+  forSameCluster,
+  openMs,
+  pdAddresses,
+  transportOf,
+} from "./cluster.ts";
 import { callPd } from "./pd-api.ts";
 
 export type RestoreOptions = StoredOptions &
@@ -275,7 +281,8 @@ export async function withCluster<Value>(
     if (code === null || error instanceof CommandFailure) throw error;
     const isTransient = code === "unavailable" || code === "undetermined";
     const remedy = isTransient ? "; run the command again once that is fixed" : "";
-    throw new CommandFailure(`${errorMessage(error)}${remedy}`, isTransient ? 3 : 1);
+    const why = forSameCluster(errorMessage(error), options);
+    throw new CommandFailure(`${why}${remedy}`, isTransient ? 3 : 1);
   } finally {
     await cluster.close();
   }

@@ -6,6 +6,7 @@ import type { Entry, KeyRange, KvClient, TlsIdentity } from "@sampan/kv/client";
 import type { Command } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { parseHostPort, readPem } from "../input.ts";
+import { shellWord } from "../program-name.ts";
 import type { Terminal } from "../terminal.ts";
 
 export interface ClusterOptions {
@@ -68,6 +69,20 @@ export function pdAddresses(terminal: Terminal, { pd }: ClusterOptions): readonl
   return addresses.map((address) => parseHostPort(address, defaultPd, ["http", "https"]));
 }
 
+/**
+ * Adds the user's connection flags to the `sampan kv` commands that a message quotes in backticks.
+ * Without them, a pasted command would act on the default cluster.
+ */
+export function forSameCluster(text: string, options: ClusterOptions): string {
+  const flags = Object.entries({
+    "--pd": options.pd,
+    "--ca-file": options.caFile,
+    "--client-certificate": options.clientCertificate,
+    "--client-key": options.clientKey,
+  }).flatMap(([flag, value]) => (value === undefined ? [] : [flag, shellWord(value)]));
+  return text.replace(/`sampan kv [^`]+(?=`)/g, (command) => [command, ...flags].join(" "));
+}
+
 export async function createClientEnv(terminal: Terminal): Promise<NodeEnv> {
   const { createNodeEnv } = await import("@sampan/env/node");
   const stream = terminal.logStream === null ? {} : { stream: terminal.logStream };
@@ -106,8 +121,9 @@ export async function withClient<Value>(
     const why = errorMessage(error);
     if (code === "unavailable") {
       const { unfinishedRestoreMessage } = await import("@sampan/kv/core");
-      if (why.includes(unfinishedRestoreMessage)) throw new CommandFailure(why, 3);
-      const way = "check the stores with `sampan kv cluster status`";
+      if (why.includes(unfinishedRestoreMessage))
+        throw new CommandFailure(forSameCluster(why, options), 3);
+      const way = forSameCluster("check the stores with `sampan kv cluster status`", options);
       throw new CommandFailure(`${why}; ${way}, and ${afterLoss}`, 3);
     }
     if (/API version 2, but this cluster serves 0/.test(why)) {

@@ -4,7 +4,7 @@ import type { ClusterStatus } from "@sampan/kv/client";
 import type { Command } from "commander";
 import { printFacts, printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
-import { addClusterOptions, type ClusterOptions, withClient } from "./cluster.ts";
+import { addClusterOptions, type ClusterOptions, forSameCluster, withClient } from "./cluster.ts";
 
 export function addStatus(kv: Command, terminal: Terminal): void {
   addClusterOptions(kv.command("status"))
@@ -28,10 +28,12 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     members: found.members.map(showMember).join("; "),
     regions: `${found.regionCount}`,
     ...(found.unfinishedRestore !== null && {
-      restore:
+      restore: forSameCluster(
         "unfinished; resume it with " +
-        `\`sampan kv restore SOURCE --backup ${found.unfinishedRestore}\`, ` +
-        "or give it up with `sampan kv restore --abandon`",
+          `\`sampan kv restore SOURCE --backup ${found.unfinishedRestore}\`, ` +
+          "or give it up with `sampan kv restore --abandon`",
+        options,
+      ),
     }),
   });
   terminal.out("\n");
