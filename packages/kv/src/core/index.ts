@@ -217,6 +217,7 @@ export {
   type RegionId,
   type StoreId,
 } from "./region/region.ts";
+export { type ActivityCursor, RegionActivity } from "./region/region-activity.ts";
 export type {
   /** @deprecated Use `KeyMode`. */
   KeyMode as KeyFace,
@@ -262,6 +263,7 @@ export {
   SafeTimestamps,
   transactionTooOldMessage,
 } from "./safe-timestamps.ts";
+export { Sweep } from "./sweep.ts";
 export type { TimeReport, TimeVote } from "./time-report.ts";
 export {
   composeTimestamp,

@@ -15,7 +15,7 @@ import {
 } from "@sampan/raft";
 import type { Engine } from "../engine/engine.ts";
 import { type AppliedState, appliedKey, decodeApplied, type GroupId } from "./group-records.ts";
-import { Hibernation } from "./hibernation.ts";
+import { Hibernation, type HibernationDeps } from "./hibernation.ts";
 import { LogStorage } from "./log-storage.ts";
 import { type Applied, Proposals } from "./proposals.ts";
 import { Reads } from "./reads.ts";
@@ -31,18 +31,22 @@ export interface GroupOptions {
   readonly machine: StateMachine;
   /** True for an uninitialized peer, which gets its data in a snapshot from the leader. */
   readonly isEmpty?: boolean;
+  /** True at the node's start, when the group may wait for its turn to wake. */
+  readonly mayWait?: boolean;
 }
 
 export interface GroupSettings extends Partial<RaftSettings> {
   /** How long the leader's lease lasts after a quorum has confirmed the leadership. */
   readonly leaseMs: number;
   readonly room: SnapshotBudget;
+  readonly hibernation: HibernationDeps;
   readonly tables?: TableSender | undefined;
 }
 
 interface GroupDeps {
   readonly clock: Clock;
   readonly leaseMs: number;
+  readonly hibernation: HibernationDeps;
   readonly snapshots: Snapshots;
   readonly storage: LogStorage;
   readonly node: RaftNode;
@@ -67,6 +71,7 @@ export class Group {
   readonly node: RaftNode;
   readonly proposals: Proposals;
   readonly reads: Reads;
+  readonly hibernation: Hibernation;
   /** The peers that have responded to a heartbeat since the last Ready. */
   readonly responded = new Set<number>();
   /** True from accepting a snapshot until the log has been reset to start after it. */
@@ -86,7 +91,6 @@ export class Group {
   #applied: AppliedState;
   readonly #clock: Clock;
   readonly #snapshots: Snapshots;
-  readonly #hibernation: Hibernation;
   /** The monotonic time at which each peer was last active. */
   readonly #activeMs = new Map<number, number>();
 
@@ -103,14 +107,14 @@ export class Group {
     this.#applied = deps.applied;
     this.#clock = clock;
     this.#snapshots = deps.snapshots;
-    this.#hibernation = new Hibernation(clock, node);
+    this.hibernation = new Hibernation(deps.hibernation, id, node);
   }
 
   static async open(
     env: Env,
     engines: { readonly logs: Engine; readonly data: Engine },
     options: GroupOptions,
-    { leaseMs, room, tables, ...settings }: GroupSettings,
+    { hibernation, leaseMs, room, tables, ...settings }: GroupSettings,
   ): Promise<Group> {
     const { id, isEmpty = false, machine, peer } = options;
     const state = await engines.data.get("raft", appliedKey(id), null);
@@ -133,7 +137,7 @@ export class Group {
       random: env.random,
       asyncStorageWrites: true,
     });
-    const deps = { clock: env.clock, leaseMs, snapshots, storage, node, applied };
+    const deps = { clock: env.clock, hibernation, leaseMs, snapshots, storage, node, applied };
     group = new Group(options, deps);
     return group;
   }
@@ -162,44 +166,33 @@ export class Group {
   }
 
   get isHibernating(): boolean {
-    return this.#hibernation.isHibernating;
-  }
-
-  /** See `Hibernation.heardMs`. */
-  get heardMs(): number {
-    return this.#hibernation.heardMs;
+    return this.hibernation.isHibernating;
   }
 
   /** Records an append or heartbeat from a leader. */
   hearLeader({ index, type }: Message): void {
     // Releases before 0.6.0 always send 0.
     if (type === "heartbeat") this.#leaderNeedsFrom = index === 0 ? Infinity : index;
-    this.#hibernation.hearLeader();
+    this.hibernation.hearLeader();
   }
 
   /** Records activity and ends hibernation. */
   wake(): void {
-    this.#hibernation.wake();
-  }
-
-  /** Pending requests keep a peer awake, because only ticks repeat them and time them out. */
-  get #hasPendingRequests(): boolean {
-    return this.reads.hasPending || this.proposals.hasQueued;
+    this.hibernation.wake();
   }
 
   /** See `Hibernation.hibernateIfIdle`. */
   hibernateIfIdle(quietMs: number): readonly Message[] {
-    return this.#hasPendingRequests ? [] : this.#hibernation.hibernateIfIdle(quietMs);
-  }
-
-  /** See `Hibernation.hibernateWith`. */
-  hibernateWith(heartbeat: Message): void {
-    if (!this.#hasPendingRequests) this.#hibernation.hibernateWith(heartbeat);
+    // Pending requests keep a peer awake, because only ticks repeat them and time them out.
+    if (this.reads.hasPending || this.proposals.hasQueued || this.works > 0) return [];
+    const heartbeats = this.hibernation.hibernateIfIdle(quietMs);
+    if (this.isHibernating) this.#snapshots.forget();
+    return heartbeats.map((heartbeat) => this.withNeededIndex(heartbeat));
   }
 
   /** See `Hibernation.wakeSilentLeader`. */
   wakeSilentLeader(electionTicks: number): readonly Message[] {
-    return this.#hibernation.wakeSilentLeader(this.#applied.members, electionTicks);
+    return this.hibernation.wakeSilentLeader(this.#applied.members, electionTicks);
   }
 
   /** Records that an entry was added to a write batch for the data engine. */

@@ -7,13 +7,15 @@ import { sleepUnlessAborted } from "@sampan/env/async";
 import type { ConfChange, Message, MessageType, PeerId } from "@sampan/raft";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { AwakeGroups } from "./awake-groups.ts";
 import { healthyNode, isFit, mayTakeLeader, type NodeHealth, type PdLink } from "./fitness.ts";
 import { Group, type GroupOptions } from "./group.ts";
 import { GroupEngines } from "./group-engines.ts";
 import { appliedKey, type GroupId, logOf, putNewGroup } from "./group-records.ts";
+import type { HibernationDeps } from "./hibernation.ts";
 import { compactLogs } from "./log-compaction.ts";
 import { LogReader } from "./log-reader.ts";
-import { type LogLimits, longLogs, trimCaches } from "./long-logs.ts";
+import { type LogLimits, LongLogs, trimCaches } from "./long-logs.ts";
 import { Rounds } from "./rounds.ts";
 import { isHungScore, isSlowScore } from "./slow-score.ts";
 import { SnapshotBudget } from "./snapshots/snapshot-budget.ts";
@@ -33,6 +35,10 @@ export interface ReplicationDeps {
    * node never steps down by itself.
    */
   readonly healthOf?: (group: GroupId, peer: PeerId) => NodeHealth | null;
+  /** Returns whether a peer's node is down. Call `reviewHibernating` whenever that changes. */
+  readonly isDown?: (group: GroupId, peer: PeerId) => boolean;
+  /** Called when a group is opened, wakes, begins to hibernate or is closed. */
+  readonly onAwake?: (group: GroupId, isAwake: boolean) => void;
   /** If absent, every snapshot is one message. */
   readonly tables?: TableSender | undefined;
 }
@@ -41,9 +47,11 @@ export interface ReplicationOptions extends LogLimits {
   readonly tickMs: number;
   /**
    * A group that is idle for this long hibernates: it sends no heartbeats and holds no elections,
-   * so the caller must wake it if its leader may be down. If absent, groups never hibernate.
+   * so the caller must say which nodes are down. If absent, groups never hibernate.
    */
   readonly hibernateAfterMs?: number;
+  /** The pace of awake-groups.ts. */
+  readonly wakesPerTick?: number | undefined;
 }
 
 /** A follower campaigns after one to two times this many ticks without a message from a leader. */
@@ -52,6 +60,8 @@ const electionTicks = 10;
 const electionBackoffMax = 4;
 /** The heartbeat interval. Two heartbeats may be lost without causing an election. */
 const heartbeatTicks = 3;
+/** While many groups are awake, their heartbeats add up, so they hibernate after this many idle ticks. */
+const crowdedQuietTicks = 5;
 /**
  * The lease as a fraction of the election timeout. A follower withholds its vote for one tick less
  * than the timeout, because its first tick may come immediately. The rest allows each of the two
@@ -73,6 +83,9 @@ export class Groups {
   readonly #deps: ReplicationDeps;
   readonly #options: ReplicationOptions;
   readonly #groups = new Map<GroupId, Group>();
+  readonly #awake: AwakeGroups;
+  readonly #hibernation: HibernationDeps;
+  readonly #longLogs: LongLogs;
   readonly #engines: GroupEngines;
   readonly #rounds: Rounds;
   readonly #stepDown: StepDown;
@@ -98,7 +111,10 @@ export class Groups {
     this.#leaseMs = leaseShare * electionTicks * options.tickMs;
     this.#mayVoteMs = env.clock.monotonic() + (electionTicks - 1) * options.tickMs;
     const { clock } = env;
-    const { data, logs, send } = deps;
+    const { data, isDown = () => false, logs, send } = deps;
+    this.#awake = new AwakeGroups(clock, options.wakesPerTick);
+    this.#hibernation = { clock, isDown, onChange: (id) => this.#track(id) };
+    this.#longLogs = new LongLogs(options);
     const onFailure = (error: IoError) => this.#stopGroups(error);
     this.#engines = new GroupEngines({ clock, data, logs, onFailure });
     this.#rounds = new Rounds({
@@ -114,6 +130,7 @@ export class Groups {
     });
     this.#stepDown = new StepDown(env, {
       groups: () => this.#groups.values(),
+      awake: this.#awake.groups,
       healthOf: (group, peer) => this.#healthOf(group, peer),
       wake: (group) => this.wake(group),
       electionTicks,
@@ -132,6 +149,7 @@ export class Groups {
     const settings = {
       leaseMs: this.#leaseMs,
       room,
+      hibernation: this.#hibernation,
       tables: this.#deps.tables,
       electionTicks,
       electionBackoffMax,
@@ -140,8 +158,22 @@ export class Groups {
     };
     const group = await Group.open(this.#env, this.#deps, options, settings);
     this.#groups.set(options.id, group);
+    this.#track(group.id);
+    if (options.mayWait === true && this.#awake.areMany) group.hibernation.postpone();
     this.wake(group);
     return group;
+  }
+
+  #track(id: GroupId): void {
+    const group = this.#groups.get(id);
+    if (group === undefined) return;
+    this.#awake.update(group);
+    this.#longLogs.update(group);
+    this.#deps.onAwake?.(id, !group.isHibernating);
+  }
+
+  get awake(): Pick<AwakeGroups, "groups" | "queueLength"> {
+    return this.#awake;
   }
 
   /** True if an engine has failed. The node must be restarted. */
@@ -180,6 +212,9 @@ export class Groups {
   /** Resolves when the group's pending storage operations are done. */
   async close(group: Group): Promise<void> {
     this.#groups.delete(group.id);
+    this.#awake.delete(group);
+    this.#longLogs.delete(group);
+    this.#deps.onAwake?.(group.id, false);
     this.#rounds.cancel(group);
     group.close();
     await group.idle();
@@ -230,10 +265,14 @@ export class Groups {
     // forever.
     if (message.type === "append" || message.type === "heartbeat") group.hearLeader(message);
     // The response to the last heartbeat before hibernation must not wake the group.
-    if (message.type === "heartbeat-response") group.responded.add(message.from);
-    else group.wake();
+    if (message.type !== "heartbeat-response") group.wake();
+    else {
+      group.responded.add(message.from);
+      if (group.isHibernating && !group.hibernation.hasWholeLog(message.from)) group.wake();
+    }
+    if (isVoteRequest) group.hibernation.forgetLostLeader(electionTicks * this.#options.tickMs);
     group.node.step(message);
-    if (rests) group.hibernateWith(message);
+    if (rests) group.hibernation.announce(message);
     this.wake(group);
     // The state machine must see whether this snapshot is accepted before the next one arrives.
     if (message.type === "snapshot") this.#rounds.run();
@@ -284,12 +323,14 @@ export class Groups {
     if (group === undefined) return;
     if (type === "snapshot") group.node.reportSnapshot(to, false);
     else if (type === "append") group.node.reportUnreachable(to);
+    else return;
+    if (group.isHibernating) group.wake();
     this.wake(group);
   }
 
-  /** Wakes a group whose leader may be down. It campaigns if no heartbeat arrives. */
-  wakeHibernating(id: GroupId): void {
-    this.#groups.get(id)?.wake();
+  /** Queues the hibernating groups that must wake because a node has failed or returned. */
+  reviewHibernating(): void {
+    this.#awake.review(this.#groups.values());
   }
 
   /** Schedules the group for the next round. Call it after any call to the group's Raft node. */
@@ -297,9 +338,9 @@ export class Groups {
     this.#rounds.schedule(group);
   }
 
-  /** See `StorageWork.startApplying`. */
-  startApplying(): void {
-    this.#rounds.storage.startApplying();
+  /** See `StorageWork.hurry`. */
+  hurryApplying(): void {
+    this.#rounds.storage.hurry();
   }
 
   /** See `Proposals.propose`. */
@@ -350,9 +391,11 @@ export class Groups {
       this.#checkCpu(missedTicks);
       this.#checkDisk();
       this.#stepDown.tick(this.#health);
-      for (const group of this.#groups.values()) {
+      this.#awake.tick(missedTicks);
+      const isCrowded = this.#awake.areMany && hibernateAfterMs < Infinity;
+      const quietMs = isCrowded ? crowdedQuietTicks * tickMs : hibernateAfterMs;
+      for (const group of this.#awake.groups) {
         group.look();
-        if (group.isHibernating) continue;
         // A campaign would add to the backlog.
         const mayTick = !this.#isBacklogFull || group.node.status.role === "leader";
         if (mayTick && !this.#starvation.skipsTick(group)) group.node.tick(missedTicks);
@@ -365,7 +408,7 @@ export class Groups {
         // A heartbeat of this tick would arrive after the hibernation message and wake the
         // follower.
         if (group.node.hasReady) continue;
-        for (const message of group.hibernateIfIdle(hibernateAfterMs)) {
+        for (const message of group.hibernateIfIdle(quietMs)) {
           this.#deps.send(group.id, message, true);
         }
       }
@@ -401,16 +444,16 @@ export class Groups {
 
   #measureBacklogBytes(): number {
     let bytes = this.#rounds.storage.measureWaitingBytes();
-    for (const group of this.#groups.values()) bytes += group.measureUnappliedBytes();
+    for (const group of this.#awake.groups) bytes += group.measureUnappliedBytes();
     return bytes;
   }
 
   /** Compacts in the background, so that a slow disk does not delay ticks and heartbeats. */
   #startCompaction(): void {
-    const groups = [...this.#groups.values()];
+    const groups = [...this.#awake.groups];
     trimCaches(groups, this.#options);
     if (this.#compacting !== null) return;
-    const long = longLogs(groups, this.#options);
+    const long = this.#longLogs.take(groups);
     if (long.length === 0) return;
     this.#compacting = this.#engines
       .guard(() => compactLogs(this.#engines, long))

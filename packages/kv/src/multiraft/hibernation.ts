@@ -1,73 +1,146 @@
-// Decides when an idle Raft group stops ticking. The leader announces it in a last heartbeat.
+// Decides when a Raft group stops ticking, and whether it must start again.
+//
+// A leader hibernates once all peers have its log, other than those whose nodes are down. It announces that
+// in a last heartbeat, and the followers hibernate with it. A peer without a leader hibernates while too
+// many nodes are down to elect one. Any request or message wakes a peer, so its term, role and log never
+// change while it hibernates.
 
 import type { Clock } from "@sampan/env";
-import { type ConfState, type Message, newMessage, noPeer, type RaftNode } from "@sampan/raft";
+import {
+  type ConfState,
+  type Message,
+  newMessage,
+  noPeer,
+  type PeerId,
+  type RaftNode,
+} from "@sampan/raft";
+import type { GroupId } from "./group-records.ts";
 
-/** The fixed fields of the heartbeat that starts hibernation. */
-const hibernateHeartbeat: Omit<Message, "commit" | "from" | "term" | "to"> = {
-  type: "heartbeat",
-  index: 0,
-  logTerm: 0,
-  vote: noPeer,
-  entries: [],
-  snapshot: null,
-  reject: false,
-  rejectHint: 0,
-  context: 0,
-  responses: [],
-};
+/** What the groups of one node share. */
+export interface HibernationDeps {
+  readonly clock: Clock;
+  readonly isDown: (group: GroupId, peer: PeerId) => boolean;
+  readonly onChange: (group: GroupId) => void;
+}
+
+/** A peer looks for a quorum for this long. Meanwhile its store asks PD whether it was removed. */
+const leaderlessMsMax = 10_000;
 
 export class Hibernation {
-  readonly #clock: Clock;
+  readonly #deps: HibernationDeps;
+  readonly #id: GroupId;
   readonly #node: RaftNode;
-  /** True while the group hibernates: all peers have the same log and the group is not ticked. */
-  isHibernating = false;
-  /** The monotonic time of the last request or message that woke the group. */
+  /** An `unstarted` group was found on the disk, and waits for its turn to look for its leader. */
+  #state: "awake" | "hibernating" | "unstarted" = "awake";
+  /** These times are monotonic. */
+  #changedMs: number;
   #lastActiveMs: number;
-  /** The monotonic time of the last append or heartbeat from a leader. */
-  heardMs = 0;
+  #heardMs: number;
   #silentTicks = 0;
+  /** The leader's last heartbeat before it hibernated, until this peer has followed it. */
+  #announcement: Message | null = null;
 
-  constructor(clock: Clock, node: RaftNode) {
-    this.#clock = clock;
+  constructor(deps: HibernationDeps, id: GroupId, node: RaftNode) {
+    this.#deps = deps;
+    this.#id = id;
     this.#node = node;
-    this.#lastActiveMs = clock.monotonic();
+    this.#changedMs = deps.clock.monotonic();
+    this.#lastActiveMs = this.#changedMs;
+    this.#heardMs = this.#changedMs;
+  }
+
+  get isHibernating(): boolean {
+    return this.#state !== "awake";
+  }
+
+  /** When the group last woke or began to hibernate. */
+  get changedMs(): number {
+    return this.#changedMs;
+  }
+
+  /** Since when an awake peer has had no append or heartbeat from a leader. */
+  get unheardSinceMs(): number {
+    return Math.max(this.#heardMs, this.#changedMs);
+  }
+
+  /** True if the group has a leader, and the leader has not left a peer behind. */
+  get isSettled(): boolean {
+    const { leader, progress } = this.#node.status;
+    return leader !== noPeer && [...progress.keys()].every((peer) => this.hasWholeLog(peer));
+  }
+
+  /** True if the group has something to do, given the nodes that are down now. */
+  get hasWork(): boolean {
+    const { leader, progress, role } = this.#node.status;
+    if (leader === noPeer) return this.#state === "unstarted" || this.#hasQuorum();
+    if (role !== "leader") return this.#isDown(leader);
+    for (const [peer, { state }] of progress) {
+      if (state === "snapshot" || !(this.hasWholeLog(peer) || this.#isDown(peer))) return true;
+    }
+    // The leader must step down: its own keepalives may still arrive, and its followers would sleep on.
+    return !this.#hasQuorum();
+  }
+
+  /** Only a leader can tell. */
+  hasWholeLog(peer: PeerId): boolean {
+    const { lastIndex, progress } = this.#node.status;
+    const known = progress.get(peer);
+    return known?.match === lastIndex && known.state === "replicate";
   }
 
   /** Records activity and ends hibernation. */
   wake(): void {
-    this.isHibernating = false;
-    this.#lastActiveMs = this.#clock.monotonic();
+    this.#lastActiveMs = this.#deps.clock.monotonic();
+    this.#announcement = null;
+    if (this.#state !== "awake") this.#become("awake");
   }
 
-  /**
-   * Hibernates a leader that has been idle for `quietMs` if all peers have the same log. Returns
-   * the final heartbeats to send to the followers, or an empty list if the group stays awake.
-   */
+  /** Puts off the start of a group that was just opened, unless it has entries to apply. */
+  postpone(): void {
+    const { applied, commit } = this.#node.status;
+    if (applied === commit) this.#become("unstarted");
+  }
+
+  /** Call this at each tick. Returns the last heartbeats of a leader that begins to hibernate. */
   hibernateIfIdle(quietMs: number): readonly Message[] {
-    if (this.#clock.monotonic() - this.#lastActiveMs < quietMs) return [];
-    const { applied, commit, id, lastIndex, progress, role, term, transferee } = this.#node.status;
-    if (role !== "leader" || transferee !== noPeer) return [];
-    if (commit !== lastIndex || applied !== lastIndex) return [];
-    const peers = [...progress];
-    if (!peers.every(([, { match, state }]) => match === lastIndex && state === "replicate"))
-      return [];
-    this.#hibernate();
-    return peers
-      .filter(([peer]) => peer !== id)
-      .map(([to]) => ({ ...hibernateHeartbeat, from: id, to, term, commit }));
+    const idleMs = this.#deps.clock.monotonic() - this.#lastActiveMs;
+    if (idleMs < quietMs && this.#announcement === null) return [];
+    const { applied, commit, id, lastIndex, leader, progress, term, transferee } =
+      this.#node.status;
+    if (applied !== commit) return [];
+    if (leader === id) {
+      if (transferee !== noPeer || commit !== lastIndex || this.hasWork) return [];
+      this.#become("hibernating");
+      // A peer that lacks entries would take this commit index as proof that it has lost them.
+      return [...progress.keys()]
+        .filter((peer) => peer !== id && this.hasWholeLog(peer))
+        .map((to) => newMessage("heartbeat", to, { from: id, term, commit }));
+    }
+    if (this.#mayFollow(this.#announcement)) this.#become("hibernating");
+    else if (idleMs >= leaderlessMsMax && !this.#hasQuorum()) {
+      this.#node.forgetLeader();
+      this.#become("hibernating");
+    }
+    return [];
   }
 
-  /** Hibernates a follower along with its leader, if it has applied all of the leader's entries. */
-  hibernateWith({ commit, from, term }: Message): void {
-    const { applied, commit: own, lastIndex, leader, term: now } = this.#node.status;
-    const hasAll = own === commit && lastIndex === commit && applied === commit;
-    if (leader === from && now === term && hasAll) this.#hibernate();
+  /** Records that the leader hibernates. This peer follows once it has applied all entries. */
+  announce(heartbeat: Message): void {
+    this.#announcement = heartbeat;
   }
 
   hearLeader(): void {
-    this.heardMs = this.#clock.monotonic();
+    this.#heardMs = this.#deps.clock.monotonic();
     this.#silentTicks = 0;
+  }
+
+  /**
+   * Lets a follower vote at once if its leader's node is down and the lease has ended. Raft counts the
+   * lease in ticks, which a hibernating peer does not get.
+   */
+  forgetLostLeader(electionMs: number): void {
+    const hasLeaseEnded = this.#deps.clock.monotonic() - this.#heardMs > electionMs;
+    if (hasLeaseEnded && this.#isDown(this.#node.status.leader)) this.#node.forgetLeader();
   }
 
   /**
@@ -84,8 +157,29 @@ export class Hibernation {
       : [];
   }
 
-  #hibernate(): void {
-    this.isHibernating = true;
-    this.#node.resetBackoff();
+  #mayFollow(heartbeat: Message | null): boolean {
+    const { commit, lastIndex, leader, term } = this.#node.status;
+    if (heartbeat?.from !== leader || heartbeat.term !== term) return false;
+    return heartbeat.commit === commit && lastIndex === commit && !this.hasWork;
+  }
+
+  #isDown(peer: PeerId): boolean {
+    return this.#deps.isDown(this.#id, peer);
+  }
+
+  #hasQuorum(): boolean {
+    const { incoming, outgoing } = this.#node.status.configuration;
+    return [incoming, outgoing].every((voters) => {
+      const down = [...voters].filter((peer) => this.#isDown(peer));
+      return voters.size === 0 || 2 * down.length < voters.size;
+    });
+  }
+
+  #become(state: "awake" | "hibernating" | "unstarted"): void {
+    this.#state = state;
+    this.#changedMs = this.#deps.clock.monotonic();
+    this.#announcement = null;
+    if (state === "hibernating") this.#node.resetBackoff();
+    this.#deps.onChange(this.#id);
   }
 }

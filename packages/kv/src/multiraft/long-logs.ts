@@ -35,7 +35,65 @@ const bytesMin = 64 * 1024;
  */
 const downPeerFactor = 6;
 
-/** Evicts applied entries from the caches that are too large. */
+/** What a hibernating group keeps: an election's entries in memory, and little for a restart to read. */
+const idleCachedBytesMax = 128;
+const idleBytesMax = 8 * 1024;
+const idleCompactionsMax = 256;
+
+export class LongLogs {
+  readonly #limits: LogLimits;
+  /** The groups with long logs that have begun to hibernate since the last compaction. */
+  readonly #idle = new Set<Group>();
+  /** What hibernating groups retain for peers that are down, oldest first. */
+  readonly #retained = new Map<Group, number>();
+  #retainedBytes = 0;
+
+  constructor(limits: LogLimits) {
+    this.#limits = limits;
+  }
+
+  /** Call it when a group wakes or begins to hibernate. */
+  update(group: Group): void {
+    const { isHibernating, storage, visibleIndex } = group;
+    this.delete(group);
+    if (!isHibernating) return;
+    storage.evict(Math.min(visibleIndex, storage.retainFrom(idleCachedBytesMax)));
+    if (storage.bytes > idleBytesMax) this.#idle.add(group);
+  }
+
+  delete(group: Group): void {
+    this.#idle.delete(group);
+    this.#retainedBytes -= this.#retained.get(group) ?? 0;
+    this.#retained.delete(group);
+  }
+
+  /** Returns the logs to compact. The awake groups have the first claim on the disk budget. */
+  take(awake: readonly Group[]): readonly LongLog[] {
+    const logs: LongLog[] = [];
+    for (const group of this.#idle) {
+      if (logs.length >= idleCompactionsMax) break;
+      this.#idle.delete(group);
+      const end = Math.min(group.visibleIndex, group.compactableUpTo("all"));
+      const freedBytes = group.storage.bytesUpTo(end);
+      const neededBytes = group.storage.bytes - freedBytes;
+      if (freedBytes > idleBytesMax) logs.push({ group, end });
+      if (neededBytes <= bytesMin) continue;
+      this.#retained.set(group, neededBytes);
+      this.#retainedBytes += neededBytes;
+    }
+    const { memoryBytes = memoryBytesDefault, diskBytes = memoryBytes } = this.#limits;
+    const roomBytes = diskBytes - sumOfBytes(awake);
+    // One compaction must not name a group twice.
+    for (const group of logs.length === 0 ? this.#retained.keys() : []) {
+      if (this.#retainedBytes <= roomBytes || logs.length >= idleCompactionsMax) break;
+      this.delete(group);
+      logs.push({ group, end: group.visibleIndex });
+    }
+    return logs.concat(longLogs(awake, this.#limits));
+  }
+}
+
+/** Evicts applied entries from the caches of the awake groups that are too large. */
 export function trimCaches(groups: readonly Group[], limits: LogLimits): void {
   const { logBytesMax, memoryBytes = memoryBytesDefault } = limits;
   const isFull = groups.reduce((sum, { storage }) => sum + storage.cachedBytes, 0) > memoryBytes;
@@ -46,19 +104,16 @@ export function trimCaches(groups: readonly Group[], limits: LogLimits): void {
   }
 }
 
-/** Returns the logs to compact. The more groups there are, the less each keeps that no peer needs. */
-export function longLogs(groups: readonly Group[], limits: LogLimits): readonly LongLog[] {
+/** The more groups are awake, the less each keeps that no peer needs. */
+function longLogs(groups: readonly Group[], limits: LogLimits): readonly LongLog[] {
   const { diskBytes, entriesKept, logBytesMax, memoryBytes = memoryBytesDefault } = limits;
   const share = Math.floor(memoryBytes / Math.max(1, groups.length));
   const bytesMax = Math.min(logBytesMax, Math.max(share, bytesMin));
-  // Every peer of a hibernating group has the whole log, so it only takes space.
-  const isIdle = (group: Group) => group.isHibernating && group.storage.bytes > bytesMin;
-  const long = groups.filter((group) => group.storage.bytes > bytesMax || isIdle(group));
+  const long = groups.filter((group) => group.storage.bytes > bytesMax);
   const overBudget = largestBeyond(long, diskBytes ?? memoryBytes);
   const downBytesMax = diskBytes === undefined ? 0 : downPeerFactor * logBytesMax;
   return long.flatMap((group) => {
     const { visibleIndex, storage } = group;
-    if (isIdle(group)) return [{ group, end: visibleIndex }];
     // Skip small gains: a compaction costs a write to each engine and an fsync.
     const isWorthIt = (end: Index) => storage.bytesUpTo(end) >= bytesMax / 4;
     const peers = storage.bytes <= downBytesMax ? "all" : "active";
@@ -70,10 +125,14 @@ export function longLogs(groups: readonly Group[], limits: LogLimits): readonly 
   });
 }
 
+function sumOfBytes(groups: readonly Group[]): number {
+  return groups.reduce((sum, { storage }) => sum + storage.bytes, 0);
+}
+
 /** Returns the largest logs, without which the others fit in the budget. */
 function largestBeyond(groups: readonly Group[], budgetBytes: number): ReadonlySet<Group> {
   const largest = new Set<Group>();
-  let excess = groups.reduce((sum, { storage }) => sum + storage.bytes, 0) - budgetBytes;
+  let excess = sumOfBytes(groups) - budgetBytes;
   if (excess <= 0) return largest;
   for (const group of groups.toSorted((a, b) => b.storage.bytes - a.storage.bytes)) {
     if (excess > 0) largest.add(group);

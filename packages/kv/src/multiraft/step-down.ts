@@ -6,6 +6,7 @@
 
 import type { Env } from "@sampan/env";
 import { type Index, noPeer, type PeerId } from "@sampan/raft";
+import { Sweep } from "../core/index.ts";
 import {
   isBetterLeader,
   isFasterVoter,
@@ -18,7 +19,8 @@ import {
 import type { Group } from "./group.ts";
 
 export interface StepDownDeps {
-  readonly groups: () => Iterable<Group>;
+  readonly groups: () => IterableIterator<Group>;
+  readonly awake: ReadonlySet<Group>;
   /** Returns null if the peer's node has not reported recently. */
   readonly healthOf: (group: Group, peer: PeerId) => NodeHealth | null;
   readonly wake: (group: Group) => void;
@@ -27,6 +29,8 @@ export interface StepDownDeps {
 
 /** Limits the elections that start at once, which share the queues of the transport. */
 const transfersPerTickMax = 256;
+/** Hibernating groups take their turns only while fewer than this are awake. */
+const awakeMax = 1_024;
 /** A group accepts no writes during a transfer, so it gets a pause after one that has failed. */
 const retryTimeouts = 2;
 /** An unfit node campaigns after at least this many election timeouts, so that others come first. */
@@ -37,6 +41,7 @@ const lagTicksMax = 2;
 export class StepDown {
   readonly #env: Env;
   readonly #deps: StepDownDeps;
+  readonly #sweep: Sweep<Group>;
   #ticks = 0;
   #wasReluctant = false;
   /** The tick of each group's last transfer. */
@@ -47,6 +52,7 @@ export class StepDown {
   constructor(env: Env, deps: StepDownDeps) {
     this.#env = env;
     this.#deps = deps;
+    this.#sweep = new Sweep(deps.groups);
   }
 
   /** Call this before the groups are ticked. */
@@ -58,9 +64,10 @@ export class StepDown {
 
   /** Starts to transfer the groups that this node leads and for which a better node is ready. */
   transfer(own: NodeHealth): void {
-    const { electionTicks, groups, wake } = this.#deps;
+    const { awake, electionTicks, wake } = this.#deps;
     let left = transfersPerTickMax;
-    for (const group of groups()) {
+    const swept = awake.size < awakeMax ? this.#sweep.take(transfersPerTickMax) : [];
+    for (const group of [...awake, ...swept]) {
       const { progress, transferee } = group.node.status;
       const sinceTicks = this.#ticks - (this.#begunAt.get(group) ?? Number.NEGATIVE_INFINITY);
       if (transferee !== noPeer || sinceTicks < retryTimeouts * electionTicks) continue;
@@ -119,7 +126,7 @@ export class StepDown {
     if (!isReluctant && !this.#wasReluctant) return;
     this.#wasReluctant = isReluctant;
     const ticks = this.#deps.electionTicks * (isReluctant ? reluctantTimeouts : 1);
-    for (const group of this.#deps.groups()) {
+    for (const group of isReluctant ? this.#deps.awake : this.#deps.groups()) {
       group.node.electionTimeout = ticks + this.#env.random.int(ticks);
     }
   }

@@ -39,6 +39,7 @@ export class StorageWork {
   readonly #ingests = { begun: 0, ended: 0 };
   #applyTimer: Timer | null = null;
   #delayedBytes = 0;
+  #hurryUntilMs = 0;
 
   /** `onDone` must deliver the responses that the completed operation's message carries. */
   constructor(
@@ -83,8 +84,15 @@ export class StorageWork {
     group.works += 1;
     this.#applies.waiting.push({ group, message, restored: null });
     if (mayWait) this.#delayedBytes += entriesBytes(message.entries);
-    if (!mayWait || this.#delayedBytes >= delayedBytesMax) this.startApplying();
+    const isUrgent = !mayWait || this.#clock.monotonic() < this.#hurryUntilMs;
+    if (isUrgent || this.#delayedBytes >= delayedBytesMax) this.startApplying();
     else this.#applyTimer ??= this.#clock.timer(applyDelayMs, () => this.startApplying());
+  }
+
+  /** Like `startApplying`, also for the entries whose commit is still on its way. */
+  hurry(): void {
+    this.#hurryUntilMs = this.#clock.monotonic() + applyDelayMs;
+    this.startApplying();
   }
 
   /** Applies the queued entries of all groups without further delay. */

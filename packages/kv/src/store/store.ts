@@ -101,7 +101,10 @@ interface StandaloneDeps {
 interface ReplicatedStoreDeps {
   readonly engine: Engine;
   readonly placement: ClusterPlacement;
-  readonly replication: Pick<ReplicatedDeps, "ask" | "logLimits" | "logs" | "send" | "tables">;
+  readonly replication: Pick<
+    ReplicatedDeps,
+    "ask" | "logLimits" | "logs" | "send" | "tables" | "wakesPerTick"
+  >;
 }
 
 export interface StoreOptions {
@@ -155,6 +158,8 @@ export interface Store {
    * must be running.
    */
   untilCaughtUp(signal: AbortSignal): Promise<void>;
+  /** Counts the regions that do not hibernate. */
+  countAwake?(): number;
   /** Must be called before the metrics are read. */
   refreshMetrics(): void;
   /** Splits a region at these region keys, for PD. Invalid keys and rejected splits are logged. */
@@ -331,17 +336,18 @@ export async function createStore(
   };
 }
 
-/** Returns the calls for the transport between stores. */
+/** Returns the calls that concern replication. */
 function createPeerCalls(
   backend: RegionBackend,
   fullDisks: FullDisks,
-): Pick<Store, "answerWait" | "lost" | "receive" | "receiveTables"> {
+): Pick<Store, "answerWait" | "countAwake" | "lost" | "receive" | "receiveTables"> {
   return {
     receive: (envelope) => {
       fullDisks.receive(envelope);
       if (!fullDisks.refuses(envelope)) backend.receive(envelope);
     },
     receiveTables: backend.receiveTables,
+    countAwake: () => backend.activity.awakeCount,
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,
   };
@@ -396,17 +402,21 @@ function createRaw(
 
 function createMetricsRefresh(
   { metrics }: Env,
-  parts: { dispatcher: Dispatcher; regions: StoreRegions; scheduler: TxnScheduler },
+  parts: { dispatcher: Dispatcher; backend: RegionBackend; scheduler: TxnScheduler },
 ): () => void {
   const regionCount = metrics.gauge("sampan_kv_regions", {
     help: "Number of regions on this store.",
+  });
+  const awakeCount = metrics.gauge("sampan_kv_regions_awake", {
+    help: "Number of replicated regions on this store that do not hibernate.",
   });
   const lockWaits = metrics.gauge("sampan_kv_lock_waits", {
     help: "Number of transactions waiting for a lock.",
   });
   return () => {
     parts.dispatcher.counts.refresh();
-    regionCount.set(parts.regions.held.size);
+    regionCount.set(parts.backend.held.size);
+    awakeCount.set(parts.backend.activity.awakeCount);
     lockWaits.set(parts.scheduler.waits.count);
   };
 }

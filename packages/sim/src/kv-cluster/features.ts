@@ -3,6 +3,7 @@
 import { createChangeFeed } from "./change-feed.ts";
 import { createContendedKeys } from "./contended-keys.ts";
 import type { CreateFeature } from "./feature.ts";
+import { createIdleRegions } from "./idle-regions.ts";
 import { createLongLocks } from "./long-locks.ts";
 import { createMerges } from "./merges.ts";
 import { createReadiness } from "./readiness.ts";
@@ -22,6 +23,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   "sick-members": createSickMembers,
   "change-feed": createChangeFeed,
   "wrong-clocks": createWrongClocks,
+  "idle-regions": createIdleRegions,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,
 };

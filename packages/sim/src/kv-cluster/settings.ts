@@ -22,6 +22,7 @@ export interface ClusterSettings extends NodeSettings {
   readonly feed: Pick<StoreOptions, "feedLimits"> | null;
   readonly logLimits: LogLimits;
   readonly tableLimits: TableLimits;
+  readonly wakesPerTick: number;
   readonly linkConditions: LinkConditions;
   /** True if a registry stores its metadata in the cluster while the other clients run. */
   readonly hasRegistry: boolean;
@@ -77,6 +78,8 @@ export function drawClusterSettings(env: Env, layout: Random): ClusterSettings {
     feed: node.keys === "raw" ? null : drawFeed(layout),
     // The range runs from table files for all rows to almost none.
     tableLimits: { inlineBytesMax: 4 ** layout.int(7), bytesPerSecond: 200_000 << layout.int(6) },
+    // With 1, a few regions queue to wake as thousands do by default.
+    wakesPerTick: 4 ** layout.int(3),
   };
 }
 

@@ -73,7 +73,7 @@ export class Stores {
   readonly #parts: StoresParts;
   readonly #settings: ClusterSettings;
   readonly #machines = new Map<StoreId, Machine<DualEngineDisk>>();
-  readonly #caughtUp = new Set<StoreId>();
+  readonly #caughtUp = new Map<StoreId, Store>();
   #leaving: StoreId | null = null;
   #evicted: StoreId | null = null;
 
@@ -132,6 +132,11 @@ export class Stores {
   /** Returns whether the store has caught up since its last start, which readiness requires. */
   hasCaughtUp(id: StoreId): boolean {
     return this.#caughtUp.has(id);
+  }
+
+  /** Counts the regions that are awake on a store that has caught up. */
+  countAwake(id: StoreId): number {
+    return this.#caughtUp.get(id)?.countAwake?.() ?? 0;
   }
 
   /** Returns a checkpoint of each store that stays in the cluster. */
@@ -233,7 +238,7 @@ export class Stores {
       store.run(signal, resolveLocks, 10_000),
       placement.run(this.#counted(store), signal),
       store.untilCaughtUp(signal).then(() => {
-        if (!signal.aborted) this.#caughtUp.add(id);
+        if (!signal.aborted) this.#caughtUp.set(id, store);
       }),
     ]);
     return {
@@ -258,7 +263,7 @@ export class Stores {
     signal: AbortSignal,
   ) {
     const { pd, links, space, without } = this.#parts;
-    const { feed, logLimits, node } = this.#settings;
+    const { feed, logLimits, node, wakesPerTick } = this.#settings;
     const { apiVersion, splitLimits } = node;
     const placement = await connectPlacement(env, pd.link(env, hostOf(id), signal), signal);
     await initReplicatedStore(disk.data, { id, apiVersion }, id <= replicas ? first : null);
@@ -270,7 +275,14 @@ export class Stores {
       return links.reach(hostOf(id), to)?.answerWait(question) ?? null;
     };
     const tables = { ...this.#settings.tableLimits, send: links.tableSender(id) };
-    const replication = { ask, tables, logLimits, logs: parts.logs, send: parts.send };
+    const replication = {
+      ask,
+      tables,
+      logLimits,
+      wakesPerTick,
+      logs: parts.logs,
+      send: parts.send,
+    };
     const beat: typeof placement.beat = (storeId, _disk, ...health) => {
       return placement.beat(storeId, space.usageOf(storeId), ...health);
     };

@@ -4,33 +4,49 @@ import { assert } from "../assertion.ts";
 import {
   isBeforeEnd,
   isSameEnd,
-  overlaps,
   type Region,
   type RegionId,
   type RegionTable,
+  type StoreId,
 } from "./region.ts";
+import { SortedRegions } from "./sorted-regions.ts";
 
 export class HeldRegions implements RegionTable {
-  /** Sorted by start key. */
-  #ordered: readonly Region[] = [];
+  readonly #sorted = new SortedRegions();
   readonly #byId = new Map<RegionId, Region>();
+  readonly #peerCounts = new Map<StoreId, number>();
+  readonly #listeners: ((id: RegionId) => void)[] = [];
+  #all: readonly Region[] | null = null;
 
   get size(): number {
-    return this.#ordered.length;
+    return this.#byId.size;
   }
 
-  /** Sorted by start key. */
+  /** Sorted by start key. It is built anew after a change, so timers and requests must not use it. */
   get all(): readonly Region[] {
-    return this.#ordered;
+    this.#all ??= this.scan(Buffer.alloc(0), null);
+    return this.#all;
+  }
+
+  get last(): Region | null {
+    return this.#sorted.last;
+  }
+
+  /** The stores that have a peer of any of the regions. */
+  get stores(): Iterable<StoreId> {
+    return this.#peerCounts.keys();
   }
 
   /** True if the regions cover the whole key space. */
   get isWhole(): boolean {
-    const [first] = this.#ordered;
-    if (first === undefined || first.startKey.length > 0) return false;
-    return this.#ordered.every(({ endKey }, at) => {
-      return isSameEnd(endKey, this.#ordered[at + 1]?.startKey ?? null);
-    });
+    const { all } = this;
+    if (all[0]?.startKey.length !== 0) return false;
+    return all.every(({ endKey }, at) => isSameEnd(endKey, all[at + 1]?.startKey ?? null));
+  }
+
+  /** In no particular order. The iterator stays valid while regions change. */
+  values(): IterableIterator<Region> {
+    return this.#byId.values();
   }
 
   byId(id: RegionId): Region | null {
@@ -39,52 +55,75 @@ export class HeldRegions implements RegionTable {
 
   /** Returns the region that contains the region key, or null if it is not on this store. */
   byKey(key: Uint8Array): Region | null {
-    const region = this.#ordered[this.#pastIndex(key) - 1];
-    return region !== undefined && isBeforeEnd(key, region.endKey) ? region : null;
+    const region = this.#sorted.floor(key);
+    return region !== null && isBeforeEnd(key, region.endKey) ? region : null;
   }
 
   /** Returns the last region that starts before the key. */
   previous(key: Uint8Array): Region | null {
-    const past = this.#pastIndex(key);
-    const last = this.#ordered[past - 1];
-    if (last === undefined || Buffer.compare(last.startKey, key) < 0) return last ?? null;
-    return this.#ordered[past - 2] ?? null;
+    return this.#sorted.before(key);
+  }
+
+  /** Returns up to `limit` regions that overlap [start, end), in order. */
+  scan(start: Uint8Array, end: Uint8Array | null, limit = Infinity): readonly Region[] {
+    const found: Region[] = [];
+    for (const region of this.#sorted.from(start)) {
+      if (found.length >= limit || !isBeforeEnd(region.startKey, end)) break;
+      if (isBeforeEnd(start, region.endKey)) found.push(region);
+    }
+    return found;
   }
 
   /** Returns whether the region overlaps one with another ID. */
-  isInTheWayOf(region: Region): boolean {
-    return this.#ordered.some((other) => other.id !== region.id && overlaps(other, region));
+  isInTheWayOf({ endKey, id, startKey }: Region): boolean {
+    return this.scan(startKey, endKey, 2).some((other) => other.id !== id);
+  }
+
+  /** Calls the listener after a region was added, updated or deleted. */
+  onChange(listener: (id: RegionId) => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Adds or updates regions. All the parts of a split must be put in one call. */
   put(regions: readonly Region[]): void {
     const ids = new Set(regions.map(({ id }) => id));
-    const others = this.#ordered.filter(({ id }) => !ids.has(id));
-    const all = [...others, ...regions].sort((a, b) => Buffer.compare(a.startKey, b.startKey));
-    for (const [at, region] of all.entries()) {
-      const next = all[at + 1];
-      const isApart = next === undefined || !isBeforeEnd(next.startKey, region.endKey);
-      assert(isApart, `regions ${region.id} and ${next?.id} overlap`);
+    const added = regions.toSorted((a, b) => Buffer.compare(a.startKey, b.startKey));
+    for (const [at, { endKey, id, startKey }] of added.entries()) {
+      const other = this.scan(startKey, endKey).find((each) => !ids.has(each.id)) ?? added[at + 1];
+      const isApart = other === undefined || !isBeforeEnd(other.startKey, endKey);
+      assert(isApart, `regions ${id} and ${other?.id} overlap`);
     }
-    this.#ordered = all;
-    for (const region of regions) this.#byId.set(region.id, region);
+    for (const id of ids) this.#unindex(id);
+    for (const region of added) {
+      this.#byId.set(region.id, region);
+      this.#sorted.set(region);
+      this.#countPeers(region, 1);
+    }
+    for (const id of ids) this.#changed(id);
   }
 
   delete(id: RegionId): void {
-    this.#ordered = this.#ordered.filter((region) => region.id !== id);
-    this.#byId.delete(id);
+    this.#unindex(id);
+    if (this.#byId.delete(id)) this.#changed(id);
   }
 
-  /** Returns the index of the first region that starts after the key. */
-  #pastIndex(key: Uint8Array): number {
-    let low = 0;
-    let high = this.#ordered.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const start = this.#ordered[middle]?.startKey ?? key;
-      if (Buffer.compare(start, key) <= 0) low = middle + 1;
-      else high = middle;
+  #unindex(id: RegionId): void {
+    const region = this.#byId.get(id);
+    if (region === undefined) return;
+    this.#sorted.delete(region.startKey);
+    this.#countPeers(region, -1);
+  }
+
+  #countPeers({ peers }: Region, change: 1 | -1): void {
+    for (const { storeId } of peers) {
+      const count = (this.#peerCounts.get(storeId) ?? 0) + change;
+      if (count === 0) this.#peerCounts.delete(storeId);
+      else this.#peerCounts.set(storeId, count);
     }
-    return low;
+  }
+
+  #changed(id: RegionId): void {
+    this.#all = null;
+    for (const listener of this.#listeners) listener(id);
   }
 }

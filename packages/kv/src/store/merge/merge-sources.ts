@@ -6,7 +6,6 @@ import {
   isLaterEpoch,
   isMergedAway,
   mergedVersion,
-  overlaps,
   type Region,
   type RegionId,
 } from "../../core/index.ts";
@@ -54,7 +53,9 @@ export class MergeSources {
    * must stay.
    */
   displacedBy(region: Region): readonly Region[] | null {
-    const others = this.#held.all.filter((each) => each.id !== region.id && overlaps(each, region));
+    const others = this.#held
+      .scan(region.startKey, region.endKey)
+      .filter(({ id }) => id !== region.id);
     const mayGo = (other: Region) => {
       const isNeeded = this.isPinned(other) && other.mergingInto?.id !== region.id;
       return isMergedAway(other, region) && !isNeeded;

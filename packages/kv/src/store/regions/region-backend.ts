@@ -9,6 +9,7 @@ import {
   HeldRegions,
   type Operator,
   type Region,
+  RegionActivity,
   type RegionId,
   type StoreId,
 } from "../../core/index.ts";
@@ -24,7 +25,7 @@ import type { Applier } from "../apply.ts";
 import { isMergeNotice, MergeDriver } from "../merge/merge-driver.ts";
 import type { ClusterPlacement, PlacementDriver } from "../placement.ts";
 import { beginCluster, beginGroups, hasGroups } from "../replicas/beginning.ts";
-import { untilCaughtUp } from "../replicas/catch-up.ts";
+import { awaitWrites, untilCaughtUp } from "../replicas/catch-up.ts";
 import { ClusterWaits, type SendWaitRequest } from "../replicas/cluster-waits.ts";
 import { openGeneration } from "../replicas/disk-generation.ts";
 import { ForcedRecovery } from "../replicas/forced-recovery.ts";
@@ -50,7 +51,6 @@ import {
 } from "../store-records.ts";
 import type { LocalRows } from "../transactional/collect-versions.ts";
 import { MemoryLocks, soleLeader } from "../transactional/memory-locks.ts";
-import { awaitWrites } from "./await-writes.ts";
 import { Proposer } from "./propose.ts";
 
 export interface RegionBackend extends Pick<LocalRows, "ingested"> {
@@ -60,6 +60,7 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   /** It is null in a standalone store. */
   readonly recovery: ForcedRecovery | null;
   readonly held: HeldRegions;
+  readonly activity: RegionActivity;
   /** Like `RegionGuard.watch`, by region ID. */
   watch(id: RegionId): () => Draft<RegionError> | null;
   readonly proposer: Proposer;
@@ -143,6 +144,7 @@ export async function openStandaloneBackend(
     isReplicated: false,
     recovery: null,
     held,
+    activity: new RegionActivity(held),
     proposer,
     memoryLocks,
     divide: async (_, parts) => {
@@ -195,6 +197,8 @@ export interface ReplicatedDeps {
   readonly logs: Engine;
   /** The thresholds for compacting a region's Raft log. The default is 8 MiB. */
   readonly logLimits?: LogLimits;
+  /** See `ReplicationOptions.wakesPerTick`. */
+  readonly wakesPerTick?: number | undefined;
   /** Sends a message, which may be delayed or lost. Must not throw. */
   readonly send: (store: StoreId, envelope: Envelope) => void;
   /** If absent, every snapshot is one message. */
@@ -221,6 +225,7 @@ export async function openReplicatedBackend(
     placement,
     send,
     tables,
+    wakesPerTick,
   }: ReplicatedDeps,
   storeId: StoreId,
 ): Promise<RegionBackend> {
@@ -236,7 +241,12 @@ export async function openReplicatedBackend(
     send,
     tables: tables && files && { ...tables, files, isEnabled },
   };
-  const replicas = await Replicas.open(env, parts, { ...settings, ...logLimits, storeId });
+  const replicas = await Replicas.open(env, parts, {
+    ...settings,
+    ...logLimits,
+    storeId,
+    wakesPerTick,
+  });
   const leadership = new Leadership(env.clock, replicas);
   let reads: ReadIndex | null = null;
   const detector = (): Promise<StoreId | null> => {
@@ -262,6 +272,7 @@ export async function openReplicatedBackend(
     safeTsPeers: checkLeader,
     ingested: () => replicas.ingested,
     held: replicas.held,
+    activity: replicas.activity,
     proposer,
     memoryLocks,
     divide: (region, divided) => replicas.split(region, divided),

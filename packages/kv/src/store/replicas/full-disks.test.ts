@@ -35,7 +35,8 @@ async function lead(isFull: boolean, reports: readonly Envelope[], forMs: number
     holdAppends: (peer: number, isHeld: boolean) => holds.set(peer, isHeld),
   };
   const replicas = {
-    held: { all: [region] },
+    awake: { groups: new Set() },
+    held: { values: () => [region].values(), byId: () => region },
     group: () => ({ node, storage: { firstIndex: 1 } }),
     isCurrent: () => true,
     handOver: (_region: number, peer: number) => {

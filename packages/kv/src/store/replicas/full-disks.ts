@@ -10,6 +10,7 @@ import {
   peersToHold,
   type Region,
   type StoreId,
+  Sweep,
   staysVoter,
 } from "../../core/index.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
@@ -23,6 +24,8 @@ const reportMs = 3_000;
 /** A full store that is absent gets no entries for this long, because it may be restarting. */
 const restartMs = 60_000;
 const intervalMs = 100;
+/** While a disk is full, each interval visits this many regions besides those that are awake. */
+const sweptMax = 64;
 
 export class FullDisks {
   readonly #clock: Clock;
@@ -72,13 +75,18 @@ export class FullDisks {
 
   /** Holds back the entries for full followers, and gives up the leaders of a full store. */
   async run(replicas: Replicas, signal: AbortSignal): Promise<void> {
+    const { awake, held } = replicas;
+    const sweep = new Sweep(() => held.values());
     let wasAnyFull = false;
     const run = (): undefined => {
       for (const store of this.#full)
         if (this.#silenceMs(store) > restartMs) this.#full.delete(store);
       const isAnyFull = this.#isAnyFull();
-      if (isAnyFull || wasAnyFull)
-        for (const each of replicas.held.all) this.#steer(replicas, each);
+      if (isAnyFull) {
+        const active = [...awake.groups].flatMap(({ id }) => held.byId(id) ?? []);
+        for (const each of new Set(active.concat(sweep.take(sweptMax))))
+          this.#steer(replicas, each);
+      } else if (wasAnyFull) for (const each of held.values()) this.#steer(replicas, each);
       wasAnyFull = isAnyFull;
     };
     await runPeriodically(this.#clock, { intervalMs, delayMs: intervalMs, run }, signal);

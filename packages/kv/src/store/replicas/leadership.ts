@@ -62,7 +62,11 @@ export class Leadership {
     const term = group.leaderTerm;
     if (term !== null && this.#ready.get(id) === term) return null;
     const { leader, role } = group.node.status;
-    if (role !== "leader") return leaderOf(region, leader);
+    if (role !== "leader") {
+      // If the region waits for its turn to elect a leader, the client must not wait with it.
+      if (group.isHibernating && group.hibernation.hasWork) group.wake();
+      return leaderOf(region, leader);
+    }
     const round = this.#rounds.get(id) ?? this.#runRound(region, syncMaxTs);
     this.#rounds.set(id, round);
     return round;

@@ -3,7 +3,7 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import type { RegionId } from "../../core/index.ts";
+import { type RegionId, Sweep } from "../../core/index.ts";
 import type { ClusterPlacement } from "../placement.ts";
 import type { Replicas } from "./replicas.ts";
 
@@ -11,7 +11,8 @@ const intervalMs = 2_000;
 /** Longer than most elections. */
 const unheardMs = 3_000;
 /** A hibernating peer expects no messages, so it cannot tell that it has missed its removal. */
-const hibernatingIntervalMs = 600_000;
+const hibernatingIntervalMs = 60_000;
+const hibernatingChecksMax = 64;
 
 /** Runs until the signal is aborted. A check that fails is retried. */
 export async function leaveRemoved(
@@ -43,13 +44,15 @@ export async function leaveRemoved(
   const checkUnheard = (): Promise<void> => {
     const { sources } = replicas;
     const since = env.clock.monotonic() - unheardMs;
-    const unheard = replicas.groups.filter(({ heardMs, isHibernating, node }) => {
-      return !isHibernating && heardMs < since && node.status.role !== "leader";
+    const unheard = [...replicas.awake.groups].filter(({ hibernation, node }) => {
+      return hibernation.unheardSinceMs < since && node.status.role !== "leader";
     });
     // A frozen region that no local target waits for may have been merged without this store.
     return check([...unheard, ...sources.frozen.filter((source) => !sources.isPinned(source))]);
   };
-  const checkHibernating = () => check(replicas.groups.filter((group) => group.isHibernating));
+  const sweep = new Sweep(() => replicas.held.values());
+  const checkHibernating = () =>
+    check(sweep.take(hibernatingChecksMax).filter(({ id }) => replicas.group(id)?.isHibernating));
   const every = (ms: number, run: () => Promise<void>) =>
     runPeriodically(env.clock, { intervalMs: ms, delayMs: ms, run }, signal);
   await Promise.all([

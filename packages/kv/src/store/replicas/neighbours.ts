@@ -22,9 +22,9 @@ export function keepalive(from: StoreId, health: NodeHealth): Envelope {
 }
 
 export interface NeighbourWorld {
-  readonly all: () => ReadonlySet<StoreId>;
-  /** Called with the stores that are silent, repeatedly for as long as they stay silent. */
-  readonly lost: (stores: ReadonlySet<StoreId>) => void;
+  readonly all: () => Iterable<StoreId>;
+  /** Called when a store has gone down or has returned. */
+  readonly changed: () => void;
   /** Called with the state of this store's link, before each round of keepalives. */
   readonly setPdLink: (link: PdLink) => void;
 }
@@ -36,6 +36,7 @@ export class Neighbours {
   readonly #sendKeepalive: (store: StoreId) => void;
   /** Each store's last keepalive, and when it arrived on the monotonic clock. */
   readonly #last = new Map<StoreId, { readonly health: NodeHealth; readonly atMs: number }>();
+  #down: ReadonlySet<StoreId> = new Set();
 
   constructor({ clock, log }: Env, sendKeepalive: (store: StoreId) => void) {
     this.#clock = clock;
@@ -57,19 +58,28 @@ export class Neighbours {
     return (this.#last.get(store)?.atMs ?? 0) < this.#clock.monotonic() - silentMs;
   }
 
+  /** Like `isSilent`, but it changes only together with a call of `changed`. */
+  isDown(store: StoreId): boolean {
+    return this.#down.has(store);
+  }
+
   /** The stores that say that they cannot reach PD, which they cannot tell PD themselves. */
   get cutFromPd(): readonly StoreId[] {
     return [...this.#last.keys()].filter((store) => this.healthOf(store)?.pdLink === "cut");
   }
 
   /** Sends keepalives and reports silent stores until the signal is aborted. */
-  async run({ all, lost, setPdLink }: NeighbourWorld, signal: AbortSignal): Promise<void> {
+  async run({ all, changed, setPdLink }: NeighbourWorld, signal: AbortSignal): Promise<void> {
     const run = (): undefined => {
-      const stores = all();
+      // A store that has missed a membership change does not know all the leaders that wait for it.
+      const heard = [...this.#last.keys()].filter((store) => !this.isSilent(store));
+      const stores = new Set([...all(), ...heard]);
       setPdLink(this.#checkPdLink(stores));
       for (const store of stores) this.#sendKeepalive(store);
       const silent = [...stores].filter((store) => this.isSilent(store));
-      if (silent.length > 0) lost(new Set(silent));
+      if (silent.length === this.#down.size && silent.every((store) => this.isDown(store))) return;
+      this.#down = new Set(silent);
+      changed();
     };
     await runPeriodically(this.#clock, { intervalMs: keepaliveMs, run }, signal);
   }

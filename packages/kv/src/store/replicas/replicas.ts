@@ -18,6 +18,7 @@ import {
   type PeerId,
   peerOnStore,
   type Region,
+  RegionActivity,
   type RegionId,
   regionRange,
   type StoreId,
@@ -82,6 +83,7 @@ const mergedEpoch = { confVersion: Number.MAX_SAFE_INTEGER, version: 0 };
 export class Replicas {
   /** The regions after all entries that have been submitted to the engine. */
   readonly held = new HeldRegions();
+  readonly activity = new RegionActivity(this.held);
   readonly sources: MergeSources;
   readonly planned = new PlannedChanges();
   /** Called when a region's freeze has become durable on this store. */
@@ -126,8 +128,15 @@ export class Replicas {
       const store = this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId;
       return store === undefined ? null : this.neighbours.healthOf(store);
     };
+    const isDown = (id: RegionId, peer: PeerId) =>
+      this.neighbours.isDown(this.#routes.storeOf(id, peer) ?? this.storeId);
+    const onAwake = (id: RegionId, isAwake: boolean) => this.activity.setAwake(id, isAwake);
     const tables = parts.tables && createTableSender(env, parts.tables, this.#routes);
-    this.#groups = new Groups(env, { logs, data, send, healthOf, tables }, options);
+    this.#groups = new Groups(
+      env,
+      { logs, data, send, healthOf, isDown, onAwake, tables },
+      options,
+    );
   }
 
   static async open(env: Env, parts: ReplicasDeps, options: ReplicasOptions): Promise<Replicas> {
@@ -141,7 +150,7 @@ export class Replicas {
     for (const region of replicas.held.all) {
       // The process may have crashed between applying a removal and deleting the region's data.
       if (peerOnStore(region, options.storeId) === null) replicas.leave(region);
-      else await replicas.#open(region);
+      else await replicas.#open(region, true);
     }
     return replicas;
   }
@@ -179,11 +188,11 @@ export class Replicas {
 
   /** Drives the Raft groups and the keepalives until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
-    const lost = (stores: ReadonlySet<StoreId>) => this.#wakeWithout(stores);
+    const changed = () => this.#groups.reviewHibernating();
     const setPdLink = (link: PdLink) => this.#groups.setPdLink(link);
     await Promise.all([
       this.#groups.run(signal),
-      this.neighbours.run({ all: () => this.#storesOfRegions(), lost, setPdLink }, signal),
+      this.neighbours.run({ all: () => this.#storesOfRegions(), changed, setPdLink }, signal),
     ]);
   }
 
@@ -282,9 +291,9 @@ export class Replicas {
     return peer === status?.id || status?.progress.get(peer)?.state === "replicate";
   }
 
-  /** The Raft groups of all open peers, including uninitialized ones. */
-  get groups(): readonly Group[] {
-    return [...this.#replicas.values()].map(({ group }) => group);
+  /** Uninitialized peers are always among the awake groups. */
+  get awake(): Groups["awake"] {
+    return this.#groups.awake;
   }
 
   /** Returns the region of a local peer, as far as it is known even if the peer is uninitialized. */
@@ -405,28 +414,8 @@ export class Replicas {
     return isStale ? Promise.reject(staleRegion(region)) : this.#groups.propose(group, entry());
   }
 
-  #storesOfRegions(): ReadonlySet<StoreId> {
-    const stores = new Set<StoreId>();
-    for (const { peers } of this.held.all) {
-      for (const { storeId } of peers) if (storeId !== this.storeId) stores.add(storeId);
-    }
-    return stores;
-  }
-
-  /**
-   * Wakes the hibernated groups whose leader is on these silent stores; they would not notice its
-   * loss. A leader that receives nothing from a majority wakes too, and so steps down: its own
-   * keepalives may still arrive, and its followers would sleep on.
-   */
-  #wakeWithout(stores: ReadonlySet<StoreId>): void {
-    for (const [id, { group, machine }] of this.#replicas) {
-      if (!group.isHibernating) continue;
-      const { leader } = group.node.status;
-      const voters = machine.region?.peers.filter(({ role }) => role !== "learner") ?? [];
-      const silent = voters.filter(({ storeId }) => stores.has(storeId));
-      const isCutOff = leader === group.node.status.id && 2 * silent.length >= voters.length;
-      if (isCutOff || silent.some((peer) => peer.id === leader)) this.#groups.wakeHibernating(id);
-    }
+  #storesOfRegions(): readonly StoreId[] {
+    return [...this.held.stores].filter((store) => store !== this.storeId);
   }
 
   /** A store with a failed disk sends no keepalives, so the others treat it as down. */
@@ -445,8 +434,8 @@ export class Replicas {
     const left = this.#left.get(id) ?? 0;
     if (own?.id !== message.to || region.epoch.confVersion < left) return;
     if (message.type !== "heartbeat" && this.#early.size < earlyMax) this.#early.set(id, envelope);
-    // A new region's election may be waiting for a split that this follower has put off.
-    this.#groups.startApplying();
+    // A new region's election may be waiting for a split that this follower would put off.
+    this.#groups.hurryApplying();
     if (this.isBlocked(region)) return;
     this.#later(async () => {
       if (this.#groups.has(id) || this.held.byId(id) !== null) return;
@@ -550,15 +539,16 @@ export class Replicas {
     });
   }
 
-  #open(region: Region): Promise<Group> {
+  #open(region: Region, mayWait = false): Promise<Group> {
     const own = peerOnStore(region, this.storeId);
     if (own === null) throw new IoError("corrupt", `region ${region.id} has no peer on this store`);
-    return this.#openAs(region.id, { peer: own.id, region });
+    return this.#openAs(region.id, { peer: own.id, region }, mayWait);
   }
 
   async #openAs(
     id: RegionId,
     { peer, region }: { readonly peer: number; readonly region: Region | null },
+    mayWait = false,
   ): Promise<Group> {
     const machine = new RegionReplica(
       {
@@ -580,7 +570,7 @@ export class Replicas {
       id,
       region,
     );
-    const group = await this.#groups.open({ id, peer, machine, isEmpty: region === null });
+    const group = await this.#groups.open({ id, peer, machine, mayWait, isEmpty: region === null });
     this.#replicas.set(id, { machine, group });
     const early = this.#early.get(id);
     this.#early.delete(id);

@@ -22,20 +22,24 @@ export async function reportLeaders(
   { placement, replicas, statistics }: ReportDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  /** The state last reported for each region. */
-  const told = new Map<RegionId, string>();
+  const told = new Map<RegionId, Reported>();
+  const active = replicas.activity.follow();
   const run = async (): Promise<void> => {
+    const reports: LeaderRegion[] = [];
+    for (const id of active.take()) {
+      const region = replicas.held.byId(id);
+      if (region === null && told.delete(id)) placement.forget?.(id);
+      const report = region && newLeadership(replicas, statistics, region, told.get(id));
+      if (report === null) continue;
+      reports.push(report);
+      // The next round finds out whether this report has succeeded.
+      active.retry(id);
+    }
+    if (reports.length === 0) return;
     try {
-      for (const id of told.keys()) {
-        if (replicas.held.byId(id) !== null) continue;
-        told.delete(id);
-        placement.forget?.(id);
-      }
-      const reports = newLeaderships(replicas, statistics, told);
-      if (reports.length === 0) return;
-      for (const { leading, name, region } of await confirmed(replicas, reports)) {
+      for (const { leading, region, reported } of await confirmed(replicas, reports)) {
         await placement.report([region], replicas.storeId, leading);
-        told.set(region.id, name);
+        told.set(region.id, reported);
       }
     } catch (error) {
       if (signal.aborted) return;
@@ -48,36 +52,44 @@ export async function reportLeaders(
   await runPeriodically(env.clock, { intervalMs, delayMs: intervalMs, run }, signal);
 }
 
+/** If either part changes, the region is reported again. */
+interface Reported {
+  /** The term, the epoch and the pending peers. */
+  readonly state: string;
+  readonly revision: number;
+}
+
 interface LeaderRegion {
   readonly region: Region;
   readonly leading: Leading;
-  /** A summary of the state. If it changes, the region is reported again. */
-  readonly name: string;
+  readonly reported: Reported;
+  /** Figures alone are not worth waking a region, and PD ignores those of an earlier term. */
+  readonly hasOnlyFigures: boolean;
 }
 
-function newLeaderships(
+function newLeadership(
   replicas: Replicas,
   statistics: RegionStatistics,
-  told: ReadonlyMap<RegionId, string>,
-): readonly LeaderRegion[] {
-  const reports: LeaderRegion[] = [];
-  for (const region of replicas.held.all) {
-    const group = replicas.group(region.id);
-    if (group === null) continue;
-    const { role, term } = group.node.status;
-    if (role !== "leader") continue;
-    const { revision, size, stats } = statistics.of(region);
-    const prefix = `${term} ${revision} `;
-    if (group.isHibernating && told.get(region.id)?.startsWith(prefix)) continue;
-    const { confVersion, version } = region.epoch;
-    const pending = region.peers
-      .map(({ id }) => id)
-      .filter((peer) => !replicas.isCurrent(region.id, peer));
-    const name = `${prefix}${confVersion} ${version} ${pending.join(" ")}`;
-    if (told.get(region.id) !== name)
-      reports.push({ region, leading: { term, pending, size, stats }, name });
-  }
-  return reports;
+  region: Region,
+  told: Reported | undefined,
+): LeaderRegion | null {
+  const status = replicas.group(region.id)?.node.status;
+  if (status?.role !== "leader") return null;
+  const { term } = status;
+  const { revision, size, stats } = statistics.of(region);
+  const { confVersion, version } = region.epoch;
+  const pending = region.peers
+    .map(({ id }) => id)
+    .filter((peer) => !replicas.isCurrent(region.id, peer));
+  const state = `${term} ${confVersion} ${version} ${pending.join(" ")}`;
+  const hasOnlyFigures = told?.state === state;
+  if (hasOnlyFigures && told.revision === revision) return null;
+  return {
+    region,
+    leading: { term, pending, size, stats },
+    reported: { state, revision },
+    hasOnlyFigures,
+  };
 }
 
 /** Filters by ReadIndex, because a partitioned store may still consider itself the leader. */
@@ -85,8 +97,8 @@ async function confirmed(
   replicas: Replicas,
   reports: readonly LeaderRegion[],
 ): Promise<readonly LeaderRegion[]> {
-  const asked = reports.map(async ({ leading, region }) => {
-    await replicas.read(region);
+  const asked = reports.map(async ({ hasOnlyFigures, leading, region }) => {
+    if (!hasOnlyFigures) await replicas.read(region);
     const now = replicas.group(region.id)?.node.status;
     return now?.role === "leader" && now.term === leading.term;
   });

@@ -25,6 +25,7 @@ export function measureRegions(
   const mayMerge = () => backend.isEnabled("merge");
   // A replicated store adds the figures to the reports of its leaders.
   const changed = async (region: Region): Promise<void> => {
+    if (isReplicated) backend.activity.touch(region.id);
     if (isReplicated || held.byId(region.id) !== region) return;
     const { size, stats } = statistics.of(region);
     await placement.report([region], storeId, { ...standaloneLeading, size, stats });
