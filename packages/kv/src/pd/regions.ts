@@ -21,9 +21,18 @@ import type { Engine } from "../engine/engine.ts";
 import * as metapb from "../proto/metapb.ts";
 import { readMessages, regionPrefix, writeMessages } from "./records.ts";
 import { fromRegionMessage, toRegionMessage } from "./region-message.ts";
+import { type RegionState, RegionTotals, type StoreTotals } from "./region-totals.ts";
+
+/** `before` is null for a new region, and `after` is null for one that was merged away. */
+export type RegionListener = (before: RegionState | null, after: RegionState | null) => void;
+
+export interface StoreRegions extends StoreTotals {
+  /** The regions that have a peer on the store, whether or not they have been reported. */
+  readonly regions: ReadonlySet<RegionId>;
+}
 
 /** The limit of reported regions that wait for the other parts of their split. */
-const waitingMax = 10_000;
+const waitingMax = 100_000;
 
 /** Covers the key space until the first report. Every real region has a newer epoch. */
 const placeholder: Region = {
@@ -34,6 +43,8 @@ const placeholder: Region = {
   peers: [],
 };
 
+const unreported = { store: null, pending: [], size: undefined };
+
 export class Regions {
   readonly #engine: Engine;
   readonly #map: RegionMap;
@@ -41,14 +52,54 @@ export class Regions {
   readonly #mutex = new Mutex();
   /** Not persisted: region heartbeats restore it soon after a restart. */
   readonly #leaders = new Map<RegionId, Leading & { readonly store: StoreId }>();
-  /** The regions as last persisted. */
-  #written: ReadonlyMap<RegionId, Region>;
+  readonly #totals = new RegionTotals();
+  readonly #listeners: RegionListener[] = [];
+  /** The regions that have changed since the last write began. */
+  readonly #unsaved = new Set<RegionId>();
+  /** The write that has not begun yet. All reports until then share it. */
+  #nextSave: Promise<void> | null = null;
 
   constructor(engine: Engine, map: RegionMap) {
     this.#engine = engine;
     this.#map = map;
     this.#reports = new RegionReports(map, waitingMax);
-    this.#written = this.#known();
+    map.onReplace = (id, before, after) => {
+      if (id === placeholder.id) return;
+      this.#unsaved.add(id);
+      this.#announce(before && this.stateOf(before), after && this.stateOf(after));
+      if (after === null) this.#leaders.delete(id);
+    };
+  }
+
+  get count(): number {
+    return this.isBootstrapped ? this.#map.size : 0;
+  }
+
+  /** The number of regions that a leader has reported since PD started. */
+  get reportedCount(): number {
+    return this.#totals.reportedCount;
+  }
+
+  /** Yields all regions in no particular order, for a `Sweep`. They may change meanwhile. */
+  values(): IterableIterator<Region> {
+    return this.isBootstrapped ? this.#map.values() : [].values();
+  }
+
+  onStore(store: StoreId): StoreRegions {
+    return { ...this.#totals.of(store), regions: this.#map.idsOn(store) };
+  }
+
+  /**
+   * Calls the listener after each report and each change of the map. It hears of a stored region
+   * at that region's first report, when `before.leader` is null.
+   */
+  onChange(listener: RegionListener): void {
+    this.#listeners.push(listener);
+  }
+
+  stateOf(region: Region): RegionState {
+    const { pending, size, store } = this.#leaders.get(region.id) ?? unreported;
+    return { region, leader: store, pending, size, stats: this.statsOf(region) };
   }
 
   /** True once the first region exists. */
@@ -117,47 +168,71 @@ export class Regions {
   report(
     regions: readonly Region[],
     leader: StoreId,
-    { pending, size, stats, term }: Leading = standaloneLeading,
+    leading: Leading = standaloneLeading,
   ): Promise<void> {
-    for (const { id, peers } of regions) {
-      // Ignore the leader of an older term, which may still report just after PD has started.
-      if (term < (this.#leaders.get(id)?.term ?? 0)) continue;
-      const own = pending.filter((peer) => peers.some((each) => each.id === peer));
-      this.#leaders.set(id, { store: leader, term, pending: own, size, stats });
-    }
+    for (const region of regions) this.#noteLeader(region, leader, leading);
     // Most reports only bring new figures, and need no write.
-    if (stats !== undefined && regions.every((region) => this.#isWritten(region)))
-      return Promise.resolve();
+    const isKnown = regions.every((region) => isSameRegion(region, this.byId(region.id)));
     // The parts of a split usually arrive together and can replace their parent directly.
-    if (!this.#map.replace(regions).ok) {
-      for (const region of regions) this.#reports.report(region);
+    if (!isKnown && (regions.length === 1 || !this.#map.replace(regions).ok)) {
+      for (const region of regions) {
+        const isGone = this.#reports.report(region) === "stale" && this.byId(region.id) === null;
+        if (isGone && !this.#reports.isWaiting(region.id)) this.#leaders.delete(region.id);
+      }
     }
-    return this.#mutex.run(() => this.#save());
+    if (isKnown && leading.stats !== undefined && this.#unsaved.size === 0)
+      return Promise.resolve();
+    this.#nextSave ??= Promise.resolve().then(() => this.#mutex.run(() => this.#save()));
+    return this.#nextSave;
   }
 
-  #isWritten({ epoch, id }: Region): boolean {
-    const written = this.#written.get(id);
-    return written !== undefined && written === this.byId(id) && isSameEpoch(written.epoch, epoch);
+  #noteLeader(
+    { id, peers }: Region,
+    store: StoreId,
+    { pending, size, stats, term }: Leading,
+  ): void {
+    // Ignore the leader of an older term, which may still report just after PD has started.
+    if (term < (this.#leaders.get(id)?.term ?? 0)) return;
+    const own = pending.filter((peer) => peers.some((each) => each.id === peer));
+    const known = this.byId(id);
+    const before = known && this.stateOf(known);
+    this.#leaders.set(id, {
+      store,
+      term,
+      pending: own.length > 0 ? own : unreported.pending,
+      size,
+      stats,
+    });
+    if (known !== null) this.#announce(before, this.stateOf(known));
+  }
+
+  #announce(before: RegionState | null, after: RegionState | null): void {
+    this.#totals.change(before, after);
+    for (const listener of this.#listeners) listener(before, after);
   }
 
   async #save(): Promise<void> {
-    const known = this.#known();
-    const put = [...known.values()].filter((region) => this.#written.get(region.id) !== region);
-    const deleted = [...this.#written.keys()].filter((id) => !known.has(id));
-    await writeMessages(this.#engine, regionPrefix, metapb.Region, {
-      put: put.map(toRegionMessage),
-      deleted: deleted.map(BigInt),
-    });
-    this.#written = known;
-    for (const id of deleted) this.#leaders.delete(id);
+    this.#nextSave = null;
+    const ids = [...this.#unsaved];
+    this.#unsaved.clear();
+    try {
+      await writeMessages(this.#engine, regionPrefix, metapb.Region, {
+        put: ids.flatMap((id) => this.byId(id) ?? []).map(toRegionMessage),
+        deleted: ids.filter((id) => this.byId(id) === null).map(BigInt),
+      });
+    } catch (error) {
+      for (const id of ids) this.#unsaved.add(id);
+      throw error;
+    }
   }
+}
 
-  #known(): ReadonlyMap<RegionId, Region> {
-    const regions = this.#map.scan(placeholder.startKey, null, this.#map.size);
-    return new Map(
-      regions.filter(({ id }) => id !== placeholder.id).map((region) => [region.id, region]),
-    );
-  }
+function isSameRegion({ epoch, peers }: Region, known: Region | null): boolean {
+  if (known === null || !isSameEpoch(known.epoch, epoch) || known.peers.length !== peers.length)
+    return false;
+  return known.peers.every(({ id, role, storeId }, at) => {
+    return id === peers[at]?.id && role === peers[at].role && storeId === peers[at].storeId;
+  });
 }
 
 /** Fails with `corrupt` if the stored regions do not cover all keys. */

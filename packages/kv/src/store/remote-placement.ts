@@ -85,6 +85,7 @@ interface LeaderRegion {
   readonly leading: Leading;
 }
 
+const idsPerRequestMax = 10_000;
 const retryMs = 500;
 const unansweredMs = 2_000;
 
@@ -296,10 +297,13 @@ function pdCalls<Leader extends PdLeaderConnection>(
     async allocateIds(count) {
       const ids: number[] = [];
       while (ids.length < count) {
-        const { id } = await reach(({ header, pd }, signal) => {
-          return pd.AllocID({ header, count: 1 }, { signal });
+        const wanted = Math.min(count - ids.length, idsPerRequestMax);
+        const given = await reach(({ header, pd }, signal) => {
+          return pd.AllocID({ header, count: wanted }, { signal });
         });
-        ids.push(Number(id));
+        // The response has the last ID of a consecutive run.
+        for (let back = Math.max(given.count, 1) - 1; back >= 0; back--)
+          ids.push(Number(given.id) - back);
       }
       return ids;
     },

@@ -3,7 +3,15 @@
 
 import { assert } from "../assertion.ts";
 import { err, ok, type Result } from "../result.ts";
-import { isBeforeEnd, isSameEnd, overlaps, type Region, type RegionId } from "./region.ts";
+import {
+  isBeforeEnd,
+  isSameEnd,
+  peerOnStore,
+  type Region,
+  type RegionId,
+  type StoreId,
+} from "./region.ts";
+import { SortedRegions } from "./sorted-regions.ts";
 
 export type ReplaceError =
   /** The map has the same or a newer version for part of the range, so the update is late. */
@@ -11,20 +19,35 @@ export type ReplaceError =
   /** The regions are not contiguous, or do not exactly cover those that they would replace. */
   | "not-covering";
 
+/** `before` is null for a new region, and `after` is null for one that is gone. */
+export type MapListener = (id: RegionId, before: Region | null, after: Region | null) => void;
+
 export class RegionMap {
-  readonly #ordered: Region[];
-  readonly #byId: Map<RegionId, Region>;
+  /** Called for each region that `replace` has changed, once the map is whole again. */
+  onReplace: MapListener | null = null;
+  readonly #sorted = new SortedRegions();
+  readonly #byId = new Map<RegionId, Region>();
+  readonly #byStore = new Map<StoreId, Set<RegionId>>();
 
   /** `first` must cover all keys, because a cluster starts with one region. */
   constructor(first: Region) {
     const hasAll = first.startKey.length === 0 && first.endKey === null;
     assert(hasAll, "the first region must cover all keys");
-    this.#ordered = [first];
-    this.#byId = new Map([[first.id, first]]);
+    this.overwrite(first.id, first);
   }
 
   get size(): number {
-    return this.#ordered.length;
+    return this.#byId.size;
+  }
+
+  /** Yields all regions in no particular order. The map may change meanwhile. */
+  values(): IterableIterator<Region> {
+    return this.#byId.values();
+  }
+
+  /** Returns the regions that have a peer on the store. */
+  idsOn(store: StoreId): ReadonlySet<RegionId> {
+    return this.#byStore.get(store) ?? new Set();
   }
 
   byId(id: RegionId): Region | null {
@@ -33,19 +56,24 @@ export class RegionMap {
 
   /** Returns the region that contains the region key. */
   byKey(key: Uint8Array): Region {
-    return this.#at(this.#indexOf(key));
+    const region = this.#sorted.floor(key);
+    assert(region !== null, "no region contains the key");
+    return region;
   }
 
   /** Returns the region before the one that contains the key, or null if that one is the first. */
   previous(key: Uint8Array): Region | null {
-    return this.#ordered[this.#indexOf(key) - 1] ?? null;
+    return this.#sorted.before(this.byKey(key).startKey);
   }
 
   /** Returns up to `limit` regions that overlap [start, end), in order. */
   scan(start: Uint8Array, end: Uint8Array | null, limit: number): readonly Region[] {
-    const first = this.#indexOf(start);
-    const past = end === null ? this.size : this.#pastIndex(end);
-    return this.#ordered.slice(first, Math.min(past, first + limit));
+    const found: Region[] = [];
+    for (const region of this.#sorted.from(start)) {
+      if (found.length >= limit || !isBeforeEnd(region.startKey, end)) break;
+      found.push(region);
+    }
+    return found;
   }
 
   /**
@@ -58,59 +86,57 @@ export class RegionMap {
     const first = added[0];
     const last = added.at(-1);
     if (first === undefined || last === undefined || !isChain(added)) return err("not-covering");
-    const from = this.#indexOf(first.startKey);
+    if (added.some((region) => this.#isStale(region))) return err("stale");
     const displaced = this.scan(first.startKey, last.endKey, this.size);
-    if (this.#isStale(added, displaced)) return err("stale");
     const covers =
-      Buffer.compare(this.#at(from).startKey, first.startKey) === 0 &&
+      isSameEnd(displaced[0]?.startKey ?? null, first.startKey) &&
       isSameEnd(displaced.at(-1)?.endKey ?? null, last.endKey);
-    if (!covers || this.#comesFromElsewhere(added, displaced)) return err("not-covering");
-    for (const region of displaced) this.#byId.delete(region.id);
-    for (const region of added) this.#byId.set(region.id, region);
-    this.#ordered.splice(from, displaced.length, ...added);
+    if (!covers) return err("not-covering");
+    const before = new Map(displaced.map((region) => [region.id, region]));
+    // A region that comes from outside the replaced range would leave its old range uncovered.
+    if (added.some(({ id }) => this.#byId.has(id) && !before.has(id))) return err("not-covering");
+    const after = new Map<RegionId, Region | null>(displaced.map(({ id }) => [id, null]));
+    for (const region of added) after.set(region.id, region);
+    for (const [id, region] of after) this.overwrite(id, region);
+    for (const [id, region] of after) this.onReplace?.(id, before.get(id) ?? null, region);
     return ok(displaced);
   }
 
-  #isStale(added: readonly Region[], displaced: readonly Region[]): boolean {
-    return added.some((region) => {
-      const known = this.#byId.get(region.id);
-      if (known !== undefined && !succeeds(region, known)) return true;
-      return displaced.some(
-        (old) =>
-          old.id !== region.id &&
-          overlaps(old, region) &&
-          old.epoch.version >= region.epoch.version,
-      );
-    });
-  }
-
-  /** Detects a region that would leave its old range, outside the replaced one, uncovered. */
-  #comesFromElsewhere(added: readonly Region[], displaced: readonly Region[]): boolean {
-    return added.some(({ id }) => this.#byId.has(id) && !displaced.some((old) => old.id === id));
-  }
-
-  /** Returns the index of the last region that starts at or before the key. */
-  #indexOf(key: Uint8Array): number {
-    let low = 0;
-    let high = this.#ordered.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (Buffer.compare(this.#at(middle).startKey, key) <= 0) low = middle;
-      else high = middle - 1;
+  /**
+   * Sets or deletes a region without any check. The caller may do so for several regions in any
+   * order, but must leave each key in exactly one region.
+   */
+  overwrite(id: RegionId, region: Region | null): void {
+    const old = this.#byId.get(id);
+    if (region === null) this.#byId.delete(id);
+    else this.#add(region);
+    if (old === undefined) return;
+    if (this.#sorted.floor(old.startKey) === old && old !== region)
+      this.#sorted.delete(old.startKey);
+    for (const { storeId } of old.peers) {
+      if (region === null || peerOnStore(region, storeId) === null)
+        this.#byStore.get(storeId)?.delete(id);
     }
-    return low;
   }
 
-  /** Returns the index of the first region that starts at or after the key. */
-  #pastIndex(key: Uint8Array): number {
-    const index = this.#indexOf(key);
-    return Buffer.compare(this.#at(index).startKey, key) === 0 ? index : index + 1;
+  #add(region: Region): void {
+    this.#byId.set(region.id, region);
+    this.#sorted.set(region);
+    for (const { storeId } of region.peers) {
+      const ids = this.#byStore.get(storeId);
+      if (ids === undefined) this.#byStore.set(storeId, new Set([region.id]));
+      else ids.add(region.id);
+    }
   }
 
-  #at(index: number): Region {
-    const region = this.#ordered[index];
-    assert(region !== undefined, "no region contains the key");
-    return region;
+  #isStale(region: Region): boolean {
+    const known = this.#byId.get(region.id);
+    if (known !== undefined && !succeeds(region, known)) return true;
+    for (const old of this.#sorted.from(region.startKey)) {
+      if (!isBeforeEnd(old.startKey, region.endKey)) break;
+      if (old.id !== region.id && old.epoch.version >= region.epoch.version) return true;
+    }
+    return false;
   }
 }
 

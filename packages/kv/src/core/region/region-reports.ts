@@ -3,7 +3,7 @@
 // Until then clients are routed to the old region, whose store returns the new ones.
 
 import { assert } from "../assertion.ts";
-import { isBeforeEnd, type Region, type RegionEpoch } from "./region.ts";
+import { isBeforeEnd, type Region, type RegionEpoch, type RegionId } from "./region.ts";
 import type { RegionMap } from "./region-map.ts";
 import { WaitingRegions } from "./waiting-regions.ts";
 
@@ -36,6 +36,10 @@ export class RegionReports {
     return this.#waiting.size;
   }
 
+  isWaiting(id: RegionId): boolean {
+    return this.#waiting.get(id) !== null;
+  }
+
   report(region: Region): ReportOutcome {
     if (!isBeforeEnd(region.startKey, region.endKey)) return "empty-range";
     const alone = this.#map.replace([region]);
@@ -59,15 +63,25 @@ export class RegionReports {
   /** Each accepted region may unblock others, so this repeats until nothing changes. */
   #settle(): void {
     let hasMoved = true;
-    while (hasMoved) hasMoved = this.#waiting.all().some((region) => this.#take(region));
+    while (hasMoved) {
+      hasMoved = false;
+      for (const region of this.#waiting.all()) {
+        if (this.#waiting.get(region.id) === region && this.#retry(region)) hasMoved = true;
+      }
+    }
   }
 
-  #take(region: Region): boolean {
+  #retry(region: Region): boolean {
     const alone = this.#map.replace([region]);
     if (alone.ok || alone.error === "stale") {
       this.#waiting.delete(region.id);
       return alone.ok;
     }
+    // The parts of a split are tried only once, from the first of them.
+    return this.#isBoundary(region.startKey) && this.#take(region);
+  }
+
+  #take(region: Region): boolean {
     const parts = this.#partsAround(region);
     if (parts === null || !this.#map.replace(parts).ok) return false;
     for (const { id } of parts) this.#waiting.delete(id);
@@ -77,22 +91,28 @@ export class RegionReports {
   /** Returns the region and its waiting neighbours up to the map's boundaries, or null at a gap. */
   #partsAround(region: Region): readonly Region[] | null {
     const parts = [region];
-    let first = region;
-    while (Buffer.compare(this.#map.byKey(first.startKey).startKey, first.startKey) !== 0) {
-      const { startKey } = first;
-      const left = this.#waiting.endingAt(startKey);
-      if (left === null) return null;
-      parts.unshift(left);
-      first = left;
-    }
-    let { endKey } = region;
-    while (endKey !== null && Buffer.compare(this.#map.byKey(endKey).startKey, endKey) !== 0) {
-      const right = this.#waiting.startingAt(endKey);
-      if (right === null) return null;
-      parts.push(right);
-      endKey = right.endKey;
+    let { endKey, startKey } = region;
+    // Both directions advance in turn, so that the search ends at the nearest gap.
+    for (let count = 0; count < parts.length; ) {
+      count = parts.length;
+      if (!this.#isBoundary(startKey)) {
+        const left = this.#waiting.endingAt(startKey);
+        if (left === null) return null;
+        parts.push(left);
+        startKey = left.startKey;
+      }
+      if (endKey !== null && !this.#isBoundary(endKey)) {
+        const right = this.#waiting.startingAt(endKey);
+        if (right === null) return null;
+        parts.push(right);
+        endKey = right.endKey;
+      }
     }
     return parts;
+  }
+
+  #isBoundary(key: Uint8Array): boolean {
+    return Buffer.compare(this.#map.byKey(key).startKey, key) === 0;
   }
 
   #dropOldest(): void {
