@@ -73,6 +73,16 @@ test("a full FM sketch still estimates the distinct values", () => {
   assert.ok(Math.abs(Number(mask + 1n) * hashset.length - 5000) < 750);
 });
 
+test("an FM sketch holds exactly the hashes that pass its mask, including 0", () => {
+  const sketch = new FmSketch({ sketchSize: 100n });
+  const hashes = Array.from({ length: 3000 }, (_, at) => hashOf(Buffer.from(`${at % 900 || ""}`)));
+  const bytes = hashes.reduce((sum, hash) => sum + sketch.add(hash), 0);
+  const { hashset, mask } = sketch.finish();
+  const passing = new Set(hashes.map(([hash]) => hash).filter((hash) => (hash & mask) === 0n));
+  assert.deepEqual(hashset.toSorted(), [...passing].toSorted());
+  assert.equal(bytes, 10 * passing.size);
+});
+
 test("a histogram stays within its buckets, and its counts are exact at each bound", () => {
   for (const bucketsMax of [1, 2, 5, 256]) {
     const histogram = new Histogram(BigInt(bucketsMax));

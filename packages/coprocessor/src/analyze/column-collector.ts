@@ -24,7 +24,8 @@ export interface ColumnsResult {
 interface Tally {
   readonly column: ColumnDatum;
   readonly samples: Greatest<{
-    readonly value: Buffer;
+    /** The datum in Latin-1. A `Buffer` would take several times the memory. */
+    readonly value: string;
     readonly weight: number;
     readonly row: number;
   }>;
@@ -33,6 +34,9 @@ interface Tally {
   values: number;
   bytes: number;
 }
+
+/** A sample's objects take four times this, as a response may take four times its size while it is built. */
+const sampleOverheadBytes = 24;
 
 export class ColumnCollector implements Collector<ColumnsResult> {
   sampleBytes = 0;
@@ -76,19 +80,22 @@ export class ColumnCollector implements Collector<ColumnsResult> {
     this.sampleBytes += tally.distinct.add(hash);
     tally.frequencies?.add(hash, 1);
     if (!tally.samples.wants(weight)) return;
-    this.sampleBytes += datum.length;
-    for (const { value } of tally.samples.add({ value: copyOf(datum), weight, row: this.#rows })) {
-      this.sampleBytes -= value.length;
+    this.sampleBytes += datum.length + sampleOverheadBytes;
+    const text = datum.buffer.toString("latin1", 0, datum.length);
+    for (const { value } of tally.samples.add({ value: text, weight, row: this.#rows })) {
+      this.sampleBytes -= value.length + sampleOverheadBytes;
     }
   }
 
   finish(): ColumnsResult {
     const collectors = this.#tallies.map(({ bytes, distinct, frequencies, samples, values }) => ({
       // TiDB computes a column's correlation with the handle from the order of its samples.
-      samples: samples
-        .finish()
-        .toSorted((a, b) => a.row - b.row)
-        .map(({ value }) => value),
+      get samples() {
+        return samples
+          .finish()
+          .toSorted((a, b) => a.row - b.row)
+          .map(({ value }) => Buffer.from(value, "latin1"));
+      },
       nullCount: BigInt(this.#rows - values),
       count: BigInt(values),
       totalSize: BigInt(bytes),

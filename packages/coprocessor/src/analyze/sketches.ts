@@ -1,5 +1,5 @@
 // The sketches from which TiDB estimates distinct values and frequencies. Their results have the shapes
-// of tipb's messages.
+// of tipb's messages, and build each list when it is read, so that a wide table's lists never exist together.
 
 import type { Hash } from "./murmur3.ts";
 import { countersMax, invalidAnalysis, type SketchSizes } from "./request.ts";
@@ -11,11 +11,16 @@ export interface FmSketchResult {
 
 /** The size of a hash in a response. */
 const hashBytes = 10;
+const slotsFirst = 8;
+const loadMax = 0.75;
 
 /** Flajolet-Martin: it holds the hashes that end in enough zeros, and requires one more when it is full. */
 export class FmSketch {
   readonly #sizeMax: number;
-  readonly #hashes = new Set<bigint>();
+  /** A hash table with linear probing, in which 0 is a free slot. A `Set` takes far more memory. */
+  #slots = new BigUint64Array(slotsFirst);
+  #hasZero = false;
+  #size = 0;
   #mask = 0n;
 
   constructor({ sketchSize }: Pick<SketchSizes, "sketchSize">) {
@@ -24,21 +29,57 @@ export class FmSketch {
 
   /** Returns the change in the size of the result, in bytes. */
   add([hash]: Hash): number {
-    const { size } = this.#hashes;
+    if ((hash & this.#mask) !== 0n) return 0;
+    const before = this.#size;
     this.#insert(hash);
-    return (this.#hashes.size - size) * hashBytes;
+    const slots = this.#slots;
+    if (this.#size > this.#sizeMax) {
+      this.#mask = BigInt.asUintN(64, this.#mask * 2n + 1n);
+      const kept = this.#hashes();
+      this.#refill(slots.fill(0n), kept);
+    }
+    if (this.#size > loadMax * slots.length)
+      this.#refill(new BigUint64Array(2 * slots.length), this.#hashes());
+    return (this.#size - before) * hashBytes;
   }
 
   #insert(hash: bigint): void {
-    if ((hash & this.#mask) !== 0n) return;
-    this.#hashes.add(hash);
-    if (this.#hashes.size <= this.#sizeMax) return;
-    this.#mask = BigInt.asUintN(64, this.#mask * 2n + 1n);
-    for (const held of this.#hashes) if ((held & this.#mask) !== 0n) this.#hashes.delete(held);
+    if (hash === 0n) {
+      if (!this.#hasZero) this.#size += 1;
+      this.#hasZero = true;
+      return;
+    }
+    const slots = this.#slots;
+    const last = slots.length - 1;
+    // The low bits of all hashes are zeros.
+    let index = Number(hash >> 34n) & last;
+    for (; slots[index] !== 0n; index = (index + 1) & last) if (slots[index] === hash) return;
+    slots[index] = hash;
+    this.#size += 1;
+  }
+
+  #refill(slots: BigUint64Array<ArrayBuffer>, hashes: readonly bigint[]): void {
+    this.#slots = slots;
+    this.#hasZero = false;
+    this.#size = 0;
+    for (const hash of hashes) this.#insert(hash);
+  }
+
+  #hashes(): bigint[] {
+    const hashes = this.#hasZero ? [0n] : [];
+    for (const hash of this.#slots)
+      if (hash !== 0n && (hash & this.#mask) === 0n) hashes.push(hash);
+    return hashes;
   }
 
   finish(): FmSketchResult {
-    return { mask: this.#mask, hashset: [...this.#hashes] };
+    const hashes = () => this.#hashes();
+    return {
+      mask: this.#mask,
+      get hashset() {
+        return hashes();
+      },
+    };
   }
 }
 
@@ -76,6 +117,12 @@ export class CountMinSketch {
   }
 
   finish(): CountMinResult {
-    return { rows: this.#rows.map((row) => ({ counters: Array.from(row) })) };
+    return {
+      rows: this.#rows.map((row) => ({
+        get counters() {
+          return Array.from(row);
+        },
+      })),
+    };
   }
 }
