@@ -14,16 +14,29 @@ const reusedBytes = 4 * 1024 * 1024;
 /** Null before its first use and while a writer has it. */
 let reused: Buffer | null = null;
 
+/** A message in parts refers to values of this size, and copies shorter ones into buffers of this size. */
+const partBytes = 64 * 1024;
+
 /** Shared by all writers, because creating a DataView costs as much as writing a small message. */
 const scratch = new DataView(new ArrayBuffer(8));
 
 export class WireWriter {
   #bytes: Buffer = Buffer.allocUnsafe(bytesFirst);
   #start = bytesFirst;
+  readonly #parts: Uint8Array[] | undefined;
+  #partsBytes = 0;
+
+  /**
+   * With `parts`, a message that outgrows the reused buffer is not copied into a larger one. Its parts
+   * are added to that list, the last one first, and `finish` returns only its beginning.
+   */
+  constructor(parts?: Uint8Array[]) {
+    this.#parts = parts;
+  }
 
   /** The number of bytes written so far. */
   get length(): number {
-    return this.#bytes.length - this.#start;
+    return this.#partsBytes + this.#bytes.length - this.#start;
   }
 
   /** Returns the message, which the caller owns. The writer must not be used afterwards. */
@@ -75,6 +88,11 @@ export class WireWriter {
   }
 
   bytes(value: Uint8Array): void {
+    if (value.length >= partBytes && this.#goesInParts(value.length)) {
+      this.#endPart(bytesFirst);
+      this.#handOver(value);
+      return;
+    }
     this.#reserve(value.length);
     this.#start -= value.length;
     this.#bytes.set(value, this.#start);
@@ -100,8 +118,28 @@ export class WireWriter {
     this.#bytes[at] = low;
   }
 
+  #goesInParts(count: number): boolean {
+    return this.#parts !== undefined && (this.#partsBytes > 0 || this.length + count > reusedBytes);
+  }
+
+  #endPart(nextBytes: number): void {
+    this.#handOver(this.finish());
+    this.#bytes = Buffer.allocUnsafe(nextBytes);
+    this.#start = nextBytes;
+  }
+
+  #handOver(part: Uint8Array): void {
+    this.#partsBytes += part.length;
+    if (part.length > 0) this.#parts?.push(part);
+  }
+
   #reserve(count: number): void {
     if (this.#start >= count) return;
+    if (this.#goesInParts(count)) this.#endPart(count + partBytes);
+    else this.#grow(count);
+  }
+
+  #grow(count: number): void {
     const written = this.length;
     // Leave space for the lengths and tags that precede a long value.
     const grown = allocate(Math.max(this.#bytes.length * 2, written + count + bytesFirst), written);

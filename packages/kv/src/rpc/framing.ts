@@ -10,6 +10,7 @@ import { errorCode } from "@sampan/env";
 import type { Message } from "../proto/codec.ts";
 import { WireWriter } from "../proto/writer.ts";
 import { CallRefused } from "./handlers.ts";
+import type { LargeRequests } from "./large-requests.ts";
 
 /** Clients do not limit what they send. This limit stops a bad length from exhausting memory. */
 export const messageBytesMax = 256 * 2 ** 20;
@@ -17,6 +18,8 @@ export const messageBytesMax = 256 * 2 ** 20;
 const unreadBytesMax = 64 * 1024;
 /** The same for a handler that takes several messages at once. It also limits how much that is. */
 const severalBytesMax = 2 ** 20;
+/** A client may send this much ahead anyway, so it is no use to make a shorter message wait. */
+const largeBytesMin = 2 ** 20;
 const prefixBytes = 5;
 
 const decompressors = new Map([
@@ -25,9 +28,13 @@ const decompressors = new Map([
 ]);
 export const acceptedEncodings = ["identity", ...decompressors.keys()].join(",");
 
-/** Encodes an uncompressed message with its prefix. */
-export function encodeFramed(message: Message<unknown>, value: object): Buffer {
-  const writer = new WireWriter();
+/** Encodes an uncompressed message with its prefix. See `WireWriter` for `parts`. */
+export function encodeFramed(
+  message: Message<unknown>,
+  value: object,
+  parts?: Uint8Array[],
+): Buffer {
+  const writer = new WireWriter(parts);
   message.write(writer, value);
   writer.uint32BigEndian(writer.length);
   writer.varint32(0);
@@ -35,6 +42,13 @@ export function encodeFramed(message: Message<unknown>, value: object): Buffer {
 }
 
 type Step = IteratorResult<unknown, undefined>;
+
+export interface Intake {
+  /** Without it, no message waits for memory. */
+  readonly large?: LargeRequests;
+  /** A stream's message holds its memory until the next one is asked for, and any other until `close`. */
+  readonly streams: boolean;
+}
 
 interface Reader {
   readonly resolve: (step: Step | Promise<Step>) => void;
@@ -50,6 +64,9 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   readonly #message: Message<unknown>;
   readonly #encoding: string;
   readonly #unreadBytesMax: number;
+  readonly #intake: Intake | undefined;
+  /** The memory for the current message, if that is large. */
+  #room: { isGranted: boolean; readonly leave: () => void } | null = null;
   #chunks: Buffer[] = [];
   /** The number of bytes of the first chunk that have been read. */
   #offset = 0;
@@ -58,7 +75,8 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   #reader: Reader | null = null;
 
   /** `encoding` is the call's `grpc-encoding` header. */
-  constructor(stream: Readable, message: Message<unknown>, encoding: string) {
+  constructor(stream: Readable, message: Message<unknown>, encoding: string, intake?: Intake) {
+    this.#intake = intake;
     this.#stream = stream;
     this.#message = message;
     this.#encoding = encoding;
@@ -76,6 +94,7 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   }
 
   next(): Promise<Step> {
+    if (this.#room !== null && this.#intake?.streams === true) this.#leaveRoom();
     return new Promise((resolve, reject) => {
       this.#reader = { resolve, reject };
       this.#serve();
@@ -85,6 +104,7 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   /** Fails all further reads, and discards what the client still sends. */
   close(): void {
     this.#state = "closed";
+    this.#leaveRoom();
     this.#chunks = [];
     this.#serve();
     this.#stream.resume();
@@ -97,6 +117,8 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   #takeChunksDirectly(): void {
     const stream = this.#stream;
     const push = stream.push.bind(stream);
+    // A pause stops HTTP/2's window updates, and only a new read restarts them. This ends the last one.
+    stream.on("pause", () => push(Buffer.alloc(0)));
     stream.push = (chunk: Buffer | null) => {
       if (chunk === null || stream.readableFlowing !== true || stream.readableLength > 0)
         return push(chunk);
@@ -119,7 +141,8 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
     try {
       const step = this.#step();
       if (step === null) {
-        if (this.#stream.isPaused()) this.#stream.resume();
+        if (this.#room?.isGranted === false) this.#stream.pause();
+        else if (this.#stream.isPaused()) this.#stream.resume();
         return;
       }
       reader.resolve(step);
@@ -133,7 +156,7 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   #step(): Step | Promise<Step> | null {
     if (this.#state === "closed") throw new Error("the call has ended");
     const length = this.#contiguous(prefixBytes)?.readUInt32BE(this.#offset + 1) ?? 0;
-    if (length > messageBytesMax) throw tooLarge();
+    if (length > largeBytesMin && !this.#hasRoom(length)) return null;
     const chunk = this.#contiguous(prefixBytes + length);
     if (chunk === null) {
       if (this.#state === "open") return null;
@@ -150,7 +173,29 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
     const bytes = chunk.subarray(end - length, end);
     this.#consume(chunk, end);
     if (!isCompressed || this.#encoding === "identity") return this.#decode(bytes);
-    return decompress(this.#encoding, bytes).then((plain) => this.#decode(plain));
+    return decompress(this.#encoding, bytes, this.#bytesMax).then((plain) => this.#decode(plain));
+  }
+
+  get #bytesMax(): number {
+    return Math.min(messageBytesMax, this.#intake?.large?.bytesMax ?? messageBytesMax);
+  }
+
+  #hasRoom(length: number): boolean {
+    if (length > this.#bytesMax) throw tooLarge(this.#bytesMax);
+    const large = this.#intake?.large;
+    if (large === undefined) return true;
+    this.#room ??= { isGranted: false, leave: large.enter(length, () => this.#readOn()) };
+    return this.#room.isGranted;
+  }
+
+  #readOn(): void {
+    if (this.#room !== null) this.#room.isGranted = true;
+    this.#serve();
+  }
+
+  #leaveRoom(): void {
+    this.#room?.leave();
+    this.#room = null;
   }
 
   /** Takes the uncompressed messages that are next in the first chunk, and returns their bounds. */
@@ -195,20 +240,20 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   }
 }
 
-async function decompress(encoding: string, bytes: Buffer): Promise<Buffer> {
+async function decompress(encoding: string, bytes: Buffer, bytesMax: number): Promise<Buffer> {
   const decompressor = decompressors.get(encoding);
   if (decompressor === undefined) {
     const reason = `the compression "${encoding}" is not supported: use one of ${acceptedEncodings}`;
     throw new CallRefused("unimplemented", reason);
   }
   try {
-    return await decompressor(bytes, { maxOutputLength: messageBytesMax });
+    return await decompressor(bytes, { maxOutputLength: bytesMax });
   } catch (error) {
-    if (errorCode(error) === "ERR_BUFFER_TOO_LARGE") throw tooLarge();
+    if (errorCode(error) === "ERR_BUFFER_TOO_LARGE") throw tooLarge(bytesMax);
     throw new CallRefused("invalid-argument", `the message is not valid ${encoding} data`);
   }
 }
 
-function tooLarge(): CallRefused {
-  return new CallRefused("resource-exhausted", `a message is larger than ${messageBytesMax} bytes`);
+function tooLarge(bytesMax: number): CallRefused {
+  return new CallRefused("resource-exhausted", `a message is larger than ${bytesMax} bytes`);
 }

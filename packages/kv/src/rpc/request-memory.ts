@@ -13,7 +13,11 @@ const overheadBytes = 4096;
 
 export class RequestMemory {
   readonly #held = new Map<Account, number>();
-  #freeBytes = bytesMax;
+  #freeBytes: number;
+
+  constructor(memoryBytes = bytesMax) {
+    this.#freeBytes = Math.min(memoryBytes, bytesMax);
+  }
 
   hasRoom(account: Account): boolean {
     return this.#isWithinShare(account, this.#held.get(account) ?? 0);

@@ -95,7 +95,7 @@ export class RequestQueue {
   readonly #backlog = new Set<Lane>();
   /** Bundles whose streams are full. They wait outside their lanes, so that other streams can pass. */
   readonly #blocked: WaitingBundle[] = [];
-  readonly #memory = new RequestMemory();
+  readonly #memory: RequestMemory;
   /** The monotonic start of the current slice, or null if there is none. */
   #sliceStartMs: number | null = null;
   #sliceMs = sliceMs;
@@ -108,7 +108,8 @@ export class RequestQueue {
   #opening: WaitingBundle | null = null;
   #isDraining = false;
 
-  constructor(env: Env) {
+  constructor(env: Env, memoryBytes?: number) {
+    this.#memory = new RequestMemory(memoryBytes);
     this.meter = new OverloadMeter(env);
     this.#clock = env.clock;
   }

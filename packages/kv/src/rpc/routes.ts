@@ -3,6 +3,7 @@
 import type { Message } from "../proto/codec.ts";
 import type { Method, Service } from "../proto/service.ts";
 import type { Call, Handlers } from "./handlers.ts";
+import type { LargeRequests } from "./large-requests.ts";
 
 /** One implemented method, with its message types erased. */
 export type Route = {
@@ -10,6 +11,8 @@ export type Route = {
   readonly path: string;
   readonly request: Message<unknown>;
   readonly response: Message<unknown>;
+  /** Where its large messages wait for memory. */
+  readonly large?: LargeRequests;
 } & (
   | { readonly streams: false; readonly answer: UnaryHandler }
   | { readonly streams: true; readonly answer: StreamHandler }
@@ -22,12 +25,13 @@ type StreamHandler = (requests: AsyncIterable<unknown>, call: Call) => AsyncIter
 export function routes<Methods extends object>(
   service: Service<Methods>,
   handlers: Handlers<Methods>,
+  large?: LargeRequests,
 ): readonly Route[] {
   const answers = handlers as Readonly<Record<string, unknown>>;
   return methodsOf(service)
     .filter(({ name }) => answers[name] !== undefined)
     .map(({ name, path, method: { request, response, streams } }) => {
-      return { path, request, response, streams, answer: answers[name] } as Route;
+      return { path, request, response, streams, large, answer: answers[name] } as Route;
     });
 }
 

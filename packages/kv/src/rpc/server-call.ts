@@ -73,7 +73,7 @@ class ServerCall implements Outbox {
     this.#timeout = headers["grpc-timeout"]?.toString() ?? null;
     this.#userAgent = headers["user-agent"];
     const encoding = headers["grpc-encoding"]?.toString() ?? "identity";
-    this.#requests = new IncomingMessages(stream, route.request, encoding);
+    this.#requests = new IncomingMessages(stream, route.request, encoding, route);
     // A stream that the client resets emits `aborted` and then `end`, as if all requests were sent.
     for (const moment of ["aborted", "close"]) stream.on(moment, () => this.#end(null));
   }
@@ -145,9 +145,12 @@ class ServerCall implements Outbox {
     const stream = this.#stream;
     if (!isOpen(stream)) this.#end(null);
     if (this.#isOver) return false;
-    const bytes = encodeFramed(this.#route.response, response);
+    const parts: Uint8Array[] = [];
+    const first = encodeFramed(this.#route.response, response, parts);
     if (!stream.headersSent) stream.respond(responseHeaders, { waitForTrailers: true });
-    return stream.write(bytes);
+    let hasRoom = stream.write(first);
+    while (parts.length > 0) hasRoom = stream.write(parts.pop() as Uint8Array);
+    return hasRoom;
   }
 
   /** The status is null if the client has gone. */

@@ -2,7 +2,7 @@
 // The path of every request to its handler. The methods follow it from top to bottom, and the table in
 // commands.ts says how each check treats a command:
 //
-//   count → queue → memory for a scan → stale read? → leader check or follower read → restore gate →
+//   count → queue → memory for a read → stale read? → leader check or follower read → restore gate →
 //   flashback state → admission → handler
 //
 // A request that is served from memory passes without a promise.
@@ -78,9 +78,9 @@ export class Dispatcher {
   readonly flood: FloodDeps;
   readonly #deps: DispatcherDeps;
 
-  constructor(env: Env, deps: DispatcherDeps) {
+  constructor(env: Env, requestBytes: number, deps: DispatcherDeps) {
     this.counts = new CommandCounts(env);
-    this.queue = new RequestQueue(env);
+    this.queue = new RequestQueue(env, requestBytes);
     this.reads = new ReadMemory(env.clock, deps.unsent, this.queue.meter);
     this.flood = { queue: this.queue, scheduler: deps.scheduler };
     this.#deps = deps;
@@ -128,10 +128,22 @@ export class Dispatcher {
         return response;
       });
     }
+    if (command.type === "get" || command.type === "rawGet") {
+      const response = this.#route(command, call);
+      if (response instanceof Promise)
+        return response.then((late) => this.#withValue(command, call, late));
+      return this.#withValue(command, call, response);
+    }
     if (!commandTable[command.type].mayBeLarge) return this.#route(command, call);
     return this.reads.run(command.value as Request, call, (metered) =>
       this.#route(command, metered),
     );
+  }
+
+  /** A get whose value finds no room drops it, and reads it again later. */
+  #withValue(command: CommandRequest, call: Call, response: object): Maybe<object> {
+    if (this.reads.admitValue(call, response)) return response;
+    return this.reads.inTurn(call, this.#route.bind(this, command));
   }
 
   /** A stale read may skip the leader check. */

@@ -4,6 +4,7 @@
 import "./coprocessor/queries.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import type { Message } from "../proto/codec.ts";
 import { RequestType } from "../proto/coprocessor.ts";
 import { Tikv } from "../proto/tikvpb.ts";
@@ -14,7 +15,10 @@ import { call, contextOf, copied, type StoreWorld, withStore } from "./testing/s
 
 const keys = Array.from({ length: 100 }, (_, handle) => rowKey(handle));
 const pairs = keys.map((key) => ({ key, value: rowValue("x".repeat(3_000)) }));
+const long = { key: rowKey(0), value: Buffer.alloc(310_000) };
 const reads = {
+  RawGet: { key: long.key },
+  KvGet: { key: long.key, version: 20n },
   RawScan: { limit: 100 },
   RawBatchScan: { ranges: [{}], eachLimit: 100 },
   RawBatchGet: { keys },
@@ -33,10 +37,11 @@ const queryBytes = 8 * 2 ** 20;
 /** Writes the rows, and returns a function that reads them all and gives the size of the response. */
 async function prepare({ regions, store }: StoreWorld, name: keyof typeof reads) {
   const context = contextOf(regions()[0] ?? assert.fail(), "v1");
-  if (name.startsWith("Raw")) await call(store, "RawBatchPut", { context, pairs });
+  const rows = "key" in reads[name] ? pairs.with(0, long) : pairs;
+  if (name.startsWith("Raw")) await call(store, "RawBatchPut", { context, pairs: rows });
   else {
     const txn = { context, startVersion: 10n };
-    await call(store, "KvPrewrite", { ...txn, mutations: pairs, primaryLock: keys[0] });
+    await call(store, "KvPrewrite", { ...txn, mutations: rows, primaryLock: keys[0] });
     await call(store, "KvCommit", { ...txn, keys, commitVersion: 11n });
   }
   const request = copied(Tikv.methods[name].request as Message<object>, {
@@ -71,9 +76,22 @@ for (const name of Object.keys(reads) as (keyof typeof reads)[]) {
     }));
 }
 
-test("a scan that is larger than the whole share is served", () =>
-  withStore({ queryBytes: 1024 }, async (world) => {
+test("a scan that is larger than the share for running reads is served", () =>
+  withStore({ queryBytes: 400_000 }, async (world) => {
     const read = await prepare(world, "RawScan");
     const sizes = await Promise.all([read(undefined), read(undefined), read(undefined)]);
     assert.ok(Math.min(...sizes) > 300_000);
   }));
+
+test("a read that can never fit in the store's memory fails, and returns no rows", async () => {
+  const tooLarge = /too large: .* 200000 bytes/;
+  for (const name of ["RawScan", "RawBatchScan", "RawBatchGet", "KvScan", "KvBatchGet"] as const) {
+    await withStore({ queryBytes: 200_000 }, async (world) => {
+      await prepare(world, name);
+      const context = contextOf(world.regions()[0] ?? assert.fail(), "v1");
+      const response = await call(world.store, name, { context, ...reads[name] });
+      assert.match(inspect(response), tooLarge);
+      assert.ok(responseBytes(response) < 1_000);
+    });
+  }
+});

@@ -64,7 +64,16 @@ export class ReadMemory {
     }
     return andThen<Reply | null, Reply | Rejected>(
       first,
-      (reply) => reply ?? this.#inTurn(call, read),
+      (reply) => reply ?? this.inTurn(call, read),
+    );
+  }
+
+  /** Counts the response to a get if its value is long. Returns false if it has found no room. */
+  admitValue(call: Call, { value }: { readonly value?: Uint8Array }): boolean {
+    return (
+      value === undefined ||
+      value.length <= pageBytes ||
+      this.#unsent.admit(call.outbox, value.length)
     );
   }
 
@@ -99,7 +108,8 @@ export class ReadMemory {
     );
   }
 
-  async #inTurn<Reply extends object>(call: Call, read: Read<Reply>): Promise<Reply | Rejected> {
+  /** Runs a read that has found no room, once there is some. */
+  async inTurn<Reply extends object>(call: Call, read: Read<Reply>): Promise<Reply | Rejected> {
     if (!(await this.#takeTurn(call))) {
       const refusal = call.signal.aborted ? "cancelled" : "memory";
       this.#meter.count(refusal);

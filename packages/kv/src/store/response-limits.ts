@@ -6,6 +6,8 @@ export interface ResponseLimits {
   readonly rowsMax: number;
   /** The total size of the keys and values. */
   readonly bytesMax: number;
+  /** The same for a raw batch get, which only the store's memory limits. */
+  readonly rawBatchBytesMax?: number;
   /** See `Call.mayHold`. */
   readonly mayHold?: ((bytes: number) => boolean) | undefined;
 }
@@ -14,6 +16,14 @@ export const responseLimitsDefault: ResponseLimits = {
   rowsMax: 2 ** 18,
   bytesMax: 256 * 1024 * 1024,
 };
+
+export function withinMemory(limits: ResponseLimits, memoryBytes: number): ResponseLimits {
+  return {
+    rawBatchBytesMax: memoryBytes,
+    ...limits,
+    bytesMax: Math.min(limits.bytesMax, memoryBytes),
+  };
+}
 
 export function tooLargeReason({ rowsMax, bytesMax }: ResponseLimits): string {
   const limit = `the limit is ${rowsMax} keys and ${bytesMax} bytes from one region`;

@@ -54,7 +54,7 @@ import { type RegionChangeDeps, RegionChanges } from "./regions/region-changes.t
 import { splitRegions } from "./regions/region-splitter.ts";
 import type { WaitRequest } from "./replicas/cluster-waits.ts";
 import { FullDisks } from "./replicas/full-disks.ts";
-import { type ResponseLimits, responseLimitsDefault } from "./response-limits.ts";
+import { type ResponseLimits, responseLimitsDefault, withinMemory } from "./response-limits.ts";
 import { RestoreGate } from "./restore-gate.ts";
 import type { ResolveLocks } from "./stale/abandoned-locks.ts";
 import { StaleReads } from "./stale/stale-reads.ts";
@@ -207,6 +207,8 @@ export async function createStore(
 ): Promise<Store> {
   const { placement } = parts;
   const { apiVersion, splitLimits: limits, responseLimits = responseLimitsDefault } = options;
+  const { backups: files = noBackups, importBytes, queryBytes = Infinity } = options;
+  const readLimits = withinMemory(responseLimits, queryBytes);
   const record = await openRecord(parts, apiVersion);
   const applier = new Applier(env.clock, parts.engine, apiVersion);
   await applier.open();
@@ -225,11 +227,11 @@ export async function createStore(
   const { admission, changes, keyMode, kind, mixed } = keys;
   const timeSync = await openTimeSync(env.clock, parts, record);
   const rows = new RawRows(timeSync.time, engine, apiVersion);
-  const raw = createRaw({ admission, backend, mixed, regions, rows }, apiVersion, responseLimits);
+  const raw = createRaw({ admission, backend, mixed, regions, rows }, apiVersion, readLimits);
   const scheduler = new TxnScheduler(env, {
     ...backend,
     applier,
-    limits: responseLimits,
+    limits: readLimits,
     mixing: keyMode,
     placement,
     regions,
@@ -247,9 +249,8 @@ export async function createStore(
   const deletions = new RangeDeletions(env, { backend, mixed, placement, scheduler });
   const stop = new AbortController();
   const sampler = new LoadSampler(env.random, apiVersion);
-  const { importBytes, queryBytes = Number.POSITIVE_INFINITY } = options;
   const unsent = new UnsentResponses(env.clock, queryBytes * unsentShare);
-  const dispatcher = new Dispatcher(env, {
+  const dispatcher = new Dispatcher(env, queryBytes, {
     unsent,
     sampler,
     leader,
@@ -271,7 +272,6 @@ export async function createStore(
     healthFeedback: createHealthFeedback(env.clock, record.id, backend.slowScore),
   });
   const serveRegion = createServeRegion(dispatcher, { storeId: record.id, apiVersion });
-  const files = options.backups ?? noBackups;
   const backups = { ...files, apiVersion, raw, regions, scheduler, serveRegion };
   const backup = new BackupService(env, { ...backups, keyMode, placement });
   const logBackup = createLogBackup(env, { backups, feed, held: backend.held, placement }, record);

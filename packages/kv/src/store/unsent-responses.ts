@@ -1,4 +1,4 @@
-// Limits the memory of the responses to scans, batch gets and queries that clients have not read yet.
+// Limits the memory of the responses to reads and queries that clients have not read yet.
 //
 // A connection counts for at most half of the limit, and at that size its own requests wait. So one client
 // that does not read holds up only itself. Several hold up the long responses of others until they are reset.

@@ -17,7 +17,7 @@ import {
   replicationpb,
   tikvpb,
 } from "@sampan/kv/proto";
-import { routes, serveRpc } from "@sampan/kv/rpc";
+import { LargeRequests, routes, serveRpc } from "@sampan/kv/rpc";
 import type { RpcConnection } from "@sampan/kv/rpc/client";
 import {
   type ClusterPlacement,
@@ -125,11 +125,13 @@ export async function openStore(
     (question) => ({ chain: (store.answerWait(waitFromWire(question)) ?? []).map(waitToWire) }),
     store.receiveTables,
   );
+  // Raft's messages must not wait behind the writes that need them.
+  const large = new LargeRequests(env.clock, queryBytes);
   const answers = [
-    ...routes(tikvpb.Tikv, store.tikv),
+    ...routes(tikvpb.Tikv, store.tikv, large),
     ...routes(brpb.Backup, store.backup),
     ...routes(logbackuppb.LogBackup, store.logBackup ?? {}),
-    ...routes(importSstpb.ImportSST, store.importSst),
+    ...routes(importSstpb.ImportSST, store.importSst, large),
     ...routes(feedpb.Feed, store.feedService ?? {}),
     ...routes(health.Health, store.health),
     ...(links === null ? [] : routes(replicationpb.Replication, deliver)),

@@ -3,14 +3,14 @@
 import type { Draft } from "../../proto/codec.ts";
 import type { RawBatchGetResponse, RawGetResponse } from "../../proto/kvrpcpb.ts";
 import type { Commands } from "../commands.ts";
-import { refuse } from "../queued-work.ts";
-import type { ResponseLimits } from "../response-limits.ts";
+import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import type { RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
 import { createRawScans, refusePairs } from "./raw-scans.ts";
 import type { RawValue } from "./raw-value.ts";
 
 export function createRawReads(rows: RawRows, requests: RawRequests, limits: ResponseLimits) {
+  const { rawBatchBytesMax: bytesMax = limits.bytesMax } = limits;
   return {
     rawGet: (request) =>
       requests.onKeys<Draft<RawGetResponse>>(
@@ -31,8 +31,9 @@ export function createRawReads(rows: RawRows, requests: RawRequests, limits: Res
         keys,
         (reason) => refusePairs(request, reason),
         async (family) => {
-          const found = await rows.getMany(family, keys, call.mayHold);
-          if (found === null) return refuse("memory");
+          const fits = (bytes: number) => bytes <= bytesMax && call.mayHold?.(bytes) !== false;
+          const found = await rows.getMany(family, keys, fits);
+          if (found === null) return refusePairs(request, tooLargeReason({ ...limits, bytesMax }));
           const pairs = keys.map((key, index) => ({ key, value: found[index]?.value }));
           return { pairs: pairs.filter(({ value }) => value !== undefined) };
         },
