@@ -42,7 +42,9 @@ const badBoundary: Draft<errorpb.RegionError> = { message: reason, serverIsBusy:
 
 export class StoreRegions implements RegionGuard {
   readonly held: HeldRegions;
-  readonly growth = new RegionGrowth();
+  readonly growth: RegionGrowth;
+  /** The regions whose start is not an encoded key. */
+  readonly #undecodable = new Set<RegionId>();
   readonly #watch: StoreRegionsDeps["watch"];
   readonly #options: StoreRegionsOptions;
 
@@ -50,6 +52,15 @@ export class StoreRegions implements RegionGuard {
     this.held = held;
     this.#watch = watch;
     this.#options = options;
+    this.growth = new RegionGrowth(held);
+    const checkStart = (id: RegionId): void => {
+      const start = held.byId(id)?.startKey;
+      if (start !== undefined && userKey("memcomparable", start) === undefined)
+        this.#undecodable.add(id);
+      else this.#undecodable.delete(id);
+    };
+    for (const { id } of held.values()) checkStart(id);
+    held.onChange(checkStart);
   }
 
   get storeId(): StoreId {
@@ -106,10 +117,7 @@ export class StoreRegions implements RegionGuard {
 
   /** Returns whether all region boundaries decode in this mode. Raw boundaries may be any bytes. */
   areReadableAs(mode: KeyMode): boolean {
-    const coding = this.coding(mode);
-    return this.held.all.every(({ startKey }) => {
-      return startKey.length === 0 || decodeRegionKey(coding, startKey).ok;
-    });
+    return this.coding(mode) === "plain" || this.#undecodable.size === 0;
   }
 
   /**

@@ -1,5 +1,6 @@
 // The client's region cache. All keys here are region keys (core/region-key.ts).
 
+import { SortedRegions } from "../../core/region/sorted-regions.ts";
 import type * as metapb from "../../proto/metapb.ts";
 
 export interface KnownRegion {
@@ -32,20 +33,28 @@ export function knownRegion(region: metapb.Region, leader: metapb.Peer | null): 
   };
 }
 
+interface Entry {
+  readonly startKey: Uint8Array;
+  readonly region: KnownRegion;
+}
+
 export class RegionCache {
-  /** Sorted by key and non-overlapping. */
-  #regions: KnownRegion[] = [];
+  /** They do not overlap. */
+  #sorted = new SortedRegions<Entry>();
+  readonly #byLeader = new Map<bigint, Set<KnownRegion>>();
+  #size = 0;
 
   get size(): number {
-    return this.#regions.length;
+    return this.#size;
   }
 
+  /** A copy, in key order. */
   get all(): readonly KnownRegion[] {
-    return this.#regions;
+    return Array.from(this.#sorted.from(Buffer.alloc(0)), ({ region }) => region);
   }
 
   find(key: Uint8Array): KnownRegion | null {
-    const region = this.#regions[this.#indexAfter(key) - 1];
+    const region = this.#sorted.floor(key)?.region;
     return region !== undefined && isWithin(key, region) ? region : null;
   }
 
@@ -53,53 +62,43 @@ export class RegionCache {
    * Returns the region with the keys just before `end`. A null `end` is the end of the key space.
    */
   findBefore(end: Uint8Array | null): KnownRegion | null {
-    if (end === null) {
-      const last = this.#regions.at(-1);
-      return last?.end === null ? last : null;
-    }
-    const position = this.#indexAfter(end) - 1;
-    const region = this.#regions[position];
-    if (region === undefined) return null;
-    if (Buffer.compare(region.start, end) < 0) return isWithin(end, region, true) ? region : null;
-    const previous = this.#regions[position - 1];
-    return previous !== undefined && isWithin(end, previous, true) ? previous : null;
+    const region = this.#lastBefore(end);
+    if (region === null) return null;
+    return (end === null ? region.end === null : isWithin(end, region, true)) ? region : null;
   }
 
   /** Adds a region, replacing all that it overlaps. */
   add(region: KnownRegion): void {
-    if (this.#regions.length >= regionsMax) this.#regions = [];
-    let from = this.#indexAfter(region.start);
-    const before = this.#regions[from - 1];
-    if (before !== undefined && isWithin(region.start, before)) from -= 1;
-    let to = from;
-    for (let next = this.#regions[to]; next !== undefined; next = this.#regions[++to]) {
-      if (region.end !== null && Buffer.compare(next.start, region.end) >= 0) break;
+    if (this.#size >= regionsMax) {
+      this.#sorted = new SortedRegions();
+      this.#byLeader.clear();
+      this.#size = 0;
     }
-    this.#regions.splice(from, to - from, region);
+    const { end, leader, start } = region;
+    for (let other = this.#lastBefore(end); other !== null; other = this.#lastBefore(end)) {
+      if (other.end !== null && Buffer.compare(other.end, start) <= 0) break;
+      this.drop(other);
+    }
+    this.#sorted.set({ startKey: start, region });
+    const led = this.#byLeader.get(leader.storeId) ?? new Set();
+    this.#byLeader.set(leader.storeId, led.add(region));
+    this.#size += 1;
   }
 
   /** Removes a region, unless it was already replaced. */
   drop(region: KnownRegion): void {
-    const position = this.#indexAfter(region.start) - 1;
-    if (this.#regions[position] === region) this.#regions.splice(position, 1);
+    if (this.#byLeader.get(region.leader.storeId)?.delete(region) !== true) return;
+    this.#sorted.delete(region.start);
+    this.#size -= 1;
   }
 
   /** Removes the regions that the store leads. */
   dropLedBy(storeId: bigint): void {
-    this.#regions = this.#regions.filter(({ leader }) => leader.storeId !== storeId);
+    for (const region of this.#byLeader.get(storeId) ?? []) this.drop(region);
   }
 
-  /** Returns the index after the last region that starts at or before the key. */
-  #indexAfter(key: Uint8Array): number {
-    let low = 0;
-    let high = this.#regions.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const region = this.#regions[middle];
-      if (region !== undefined && Buffer.compare(region.start, key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  #lastBefore(end: Uint8Array | null): KnownRegion | null {
+    return (end === null ? this.#sorted.last : this.#sorted.before(end))?.region ?? null;
   }
 }
 

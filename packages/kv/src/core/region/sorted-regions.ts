@@ -5,22 +5,24 @@ import type { Region } from "./region.ts";
 
 const runLengthMax = 512;
 
-export class SortedRegions {
-  /** No run is empty. */
-  readonly #runs: Region[][] = [];
+type Start = Pick<Region, "startKey">;
 
-  get last(): Region | null {
+export class SortedRegions<Item extends Start = Region> {
+  /** No run is empty. */
+  readonly #runs: Item[][] = [];
+
+  get last(): Item | null {
     return this.#runs.at(-1)?.at(-1) ?? null;
   }
 
   /** Returns the last region that starts at or before the key. */
-  floor(key: Uint8Array): Region | null {
+  floor(key: Uint8Array): Item | null {
     const run = this.#runs[this.#runOf(key)] ?? [];
     return run[countUpTo(run, key) - 1] ?? null;
   }
 
   /** Returns the last region that starts before the key. */
-  before(key: Uint8Array): Region | null {
+  before(key: Uint8Array): Item | null {
     const index = this.#runOf(key);
     const run = this.#runs[index] ?? [];
     const at = countUpTo(run, key) - 1;
@@ -29,7 +31,7 @@ export class SortedRegions {
   }
 
   /** Yields the regions from `floor(key)` on, or all if there is none. They must not change meanwhile. */
-  *from(key: Uint8Array): Generator<Region> {
+  *from(key: Uint8Array): Generator<Item> {
     let index = this.#runOf(key);
     let at = Math.max(0, countUpTo(this.#runs[index] ?? [], key) - 1);
     for (let run = this.#runs[index]; run !== undefined; run = this.#runs[++index]) {
@@ -39,7 +41,7 @@ export class SortedRegions {
   }
 
   /** Adds a region, or replaces the one with the same start key. */
-  set(region: Region): void {
+  set(region: Item): void {
     const index = this.#runOf(region.startKey);
     const run = this.#runs[index] ?? [];
     this.#runs[index] = run;
@@ -71,12 +73,12 @@ export class SortedRegions {
   }
 }
 
-function startsAt(region: Region | undefined, key: Uint8Array): boolean {
+function startsAt(region: Start | undefined, key: Uint8Array): boolean {
   return region !== undefined && Buffer.compare(region.startKey, key) === 0;
 }
 
 /** Counts the regions that start at or before the key. */
-function countUpTo(run: readonly Region[], key: Uint8Array): number {
+function countUpTo(run: readonly Start[], key: Uint8Array): number {
   let low = 0;
   let high = run.length;
   while (low < high) {

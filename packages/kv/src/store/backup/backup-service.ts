@@ -3,7 +3,7 @@
 // reported, and asks again until it has every range, so a split or a new leader only costs a round.
 
 import { createHash } from "node:crypto";
-import { type Env, IoError } from "@sampan/env";
+import { type Env, IoError, withAnySignal } from "@sampan/env";
 import { RateLimiter, Semaphore, unlessAborted } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import {
@@ -150,9 +150,7 @@ export class BackupService {
       for (const { startKey, endKey } of subRanges.length > 0 ? subRanges : [request]) {
         const boundary = (key: Key) => encodeRegionKey(regions.coding(mode), key);
         const [lower, upper] = [boundary(startKey), endKey.length === 0 ? null : boundary(endKey)];
-        for (const region of regions.held.all) {
-          if (upper !== null && Buffer.compare(region.startKey, upper) >= 0) break;
-          if (region.endKey !== null && Buffer.compare(region.endKey, lower) <= 0) continue;
+        for (const region of regions.held.scan(lower, upper)) {
           yield* this.#backUpRegion(job, region, [startKey, endKey]);
         }
       }
@@ -208,8 +206,9 @@ export class BackupService {
       deadline.abort(new IoError("io", "the store's disk or the destination does not respond")),
     );
     try {
-      const signal = AbortSignal.any([job.signal, deadline.signal]);
-      return await unlessAborted(task({ ...job, signal }), deadline.signal);
+      return await withAnySignal([job.signal, deadline.signal], (signal) =>
+        unlessAborted(task({ ...job, signal }), deadline.signal),
+      );
     } finally {
       timer.cancel();
     }

@@ -110,7 +110,6 @@ export class RegionChanges {
       await engine.write(batch, { sync: true });
       regions.held.delete(source.id);
       regions.held.put([merged]);
-      regions.growth.forget(source.id);
       await placement.report([merged], regions.storeId);
     });
   }
@@ -122,7 +121,7 @@ export class RegionChanges {
       const { all } = regions.held;
       const last = all.at(-1);
       if (last === undefined || all.length === 1) return;
-      const version = 1 + Math.max(...all.map(({ epoch }) => epoch.version));
+      const version = 1 + all.reduce((max, { epoch }) => Math.max(max, epoch.version), 0);
       const whole = { ...last, startKey: noKey, epoch: { ...last.epoch, version } };
       const batch = regionsBatch([whole]);
       for (const { id } of all) if (id !== whole.id) deleteRegion(batch, id);

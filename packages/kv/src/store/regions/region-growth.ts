@@ -1,7 +1,13 @@
 // Approximate region sizes: the size at the last scan plus the writes since. Overwrites count
 // twice, so while the store is running an estimate is never too small.
 
-import type { RegionId, SplitLimits } from "../../core/index.ts";
+import {
+  type ActivityCursor,
+  type HeldRegions,
+  RegionActivity,
+  type RegionId,
+  type SplitLimits,
+} from "../../core/index.ts";
 
 export interface RegionSize {
   readonly bytes: number;
@@ -30,9 +36,23 @@ const worthCounting = 1 / 8;
 
 export class RegionGrowth {
   readonly #byId = new Map<RegionId, Growth>();
+  readonly #writes: RegionActivity;
+
+  constructor(held: HeldRegions) {
+    this.#writes = new RegionActivity(held);
+    held.onChange((id) => {
+      if (held.byId(id) === null) this.forget(id);
+    });
+  }
+
+  /** Follows the regions that are written to or change, in a standalone store too. */
+  follow(): ActivityCursor {
+    return this.#writes.follow();
+  }
 
   // hot path
   add(id: RegionId, rows: number, bytes: number): void {
+    this.#writes.touch(id);
     const growth = this.#byId.get(id);
     if (growth === undefined)
       this.#byId.set(id, { counted: null, isUncounted: false, rows, bytes, earlier: nothing });
@@ -82,15 +102,16 @@ export class RegionGrowth {
       const isKnown =
         isOver(counted) && Math.abs(size.bytes - counted.bytes) < counted.bytes * worthCounting;
       growth.isUncounted ||= !isKnown;
-    } else if (isOver(counted)) growth.counted = null;
+    } else if (isOver(counted)) {
+      growth.counted = null;
+      this.#writes.touch(id);
+    }
   }
 
-  /** Returns the regions that may have reached a limit. */
-  due({ regionBytesMax: bytes, regionRowsMax: rows }: SplitLimits): readonly RegionId[] {
-    const limits = { bytes, rows };
-    const ids: RegionId[] = [];
-    for (const [id, growth] of this.#byId) if (isDue(growth, limits)) ids.push(id);
-    return ids;
+  /** Returns whether the region may have reached a limit. */
+  isDue(id: RegionId, { regionBytesMax: bytes, regionRowsMax: rows }: SplitLimits): boolean {
+    const growth = this.#byId.get(id);
+    return growth !== undefined && isDue(growth, { bytes, rows });
   }
 
   forget(id: RegionId): void {

@@ -7,6 +7,7 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
 import { type Region, type RegionId, SplitCheck, type SplitLimits } from "../../core/index.ts";
+import { Sweep } from "../../core/sweep.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { StoreRegions } from "../store-regions.ts";
 import type { RegionBackend } from "./region-backend.ts";
@@ -16,6 +17,8 @@ import type { RegionSize } from "./region-growth.ts";
 
 /** How often the splitter looks for regions that have grown. */
 const intervalMs = 250;
+/** The limits can be lowered, so each round also looks at this many regions that have not grown. */
+const sweptMax = 16;
 const retries: BackoffPolicy = { firstMs: 500, maxMs: 30_000 };
 /** A part may miss its size by one of this many spans in each column family. */
 const spansPerPart = 128;
@@ -58,8 +61,16 @@ export async function splitRegions(
       });
     }
   };
+  const grown = growth.follow();
+  const sweep = new Sweep(() => held.values());
   const run = async (): Promise<void> => {
-    for (const id of growth.due(limits)) {
+    for (const { id } of sweep.take(sweptMax)) grown.retry(id);
+    for (const id of grown.take()) {
+      if (!growth.isDue(id, limits)) {
+        failed.delete(id);
+        continue;
+      }
+      grown.retry(id);
       const region = held.byId(id);
       if (region === null || !deps.backend.leads(region)) {
         // The next leader measures the region itself.
@@ -69,6 +80,7 @@ export async function splitRegions(
     }
   };
   await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
+  grown.close();
 }
 
 /** One split uses a limited number of keys. The remainder keeps the region's ID, and stays due. */

@@ -70,7 +70,12 @@ export class LoadSampler {
     return last?.version === epoch.version ? last.load : noLoad;
   }
 
-  /** Ends the window. `written` has the regions that the store leads, and their writes in it. */
+  /** The regions that have had a load in this window or the last. */
+  get loaded(): readonly RegionId[] {
+    return [...this.#windows.keys(), ...this.#last.keys()];
+  }
+
+  /** Ends the window. `written` has the leaders that may have had a load, and their writes in it. */
   endWindow(written: ReadonlyMap<Region, RegionSize>): void {
     const before = this.#last;
     this.#last = new Map();

@@ -20,15 +20,15 @@ export function measureRegions(
   signal: AbortSignal,
 ): Promise<void> {
   const { backend, placement, storeId } = store;
-  const { held, isReplicated, statistics } = backend;
+  const { activity, held, isReplicated, statistics } = backend;
   const leads = (region: Region) => backend.leads(region);
   const mayMerge = () => backend.isEnabled("merge");
   // A replicated store adds the figures to the reports of its leaders.
   const changed = async (region: Region): Promise<void> => {
-    if (isReplicated) backend.activity.touch(region.id);
+    if (isReplicated) activity.touch(region.id);
     if (isReplicated || held.byId(region.id) !== region) return;
     const { size, stats } = statistics.of(region);
     await placement.report([region], storeId, { ...standaloneLeading, size, stats });
   };
-  return statistics.run(env, { ...store, held, leads, mayMerge, changed }, signal);
+  return statistics.run(env, { ...store, activity, held, leads, mayMerge, changed }, signal);
 }

@@ -1,11 +1,20 @@
 // Measures the regions that the store leads. A region that is new to this leader, or has changed much, is
 // measured promptly: it is read as far as the store's allowance goes, and the rest is estimated from its
 // files. Spare allowance replaces estimates with exact sizes, and follows small changes.
+// Regions that change wait in a queue, and a sweep with a fixed budget visits the others.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { type BackoffPolicy, backoffMs } from "@sampan/env/backoff";
-import type { HeldRegions, Region, RegionId, SmallSize, SplitLimits } from "../../core/index.ts";
+import type {
+  HeldRegions,
+  Region,
+  RegionActivity,
+  RegionId,
+  SmallSize,
+  SplitLimits,
+} from "../../core/index.ts";
+import { Sweep } from "../../core/sweep.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Applier, UnsizedChange } from "../apply.ts";
 import { type CountedKeys, measureRegion } from "../regions/region-count.ts";
@@ -30,12 +39,17 @@ const pauseMsPerMebibyte = 30_000;
 const regionsMax = 200;
 const largeRegionsMax = 16;
 const tinyBytes = mebibyte / 4;
+/** The regions per interval among which one is sought for the spare allowance. */
+const sweptMax = 16;
+/** Tiny regions use up no allowance, so the sweep measures only one of them in this time. */
+const tinyPauseMs = 1_000;
 
 export interface MeasureDeps {
   readonly engine: Engine;
   readonly applier: Pick<Applier, "onUnsized">;
   readonly held: HeldRegions;
-  readonly growth: Pick<RegionGrowth, "measured" | "written">;
+  readonly activity: RegionActivity;
+  readonly growth: Pick<RegionGrowth, "follow" | "measured" | "written">;
   readonly kind: () => Promise<CountedKeys>;
   readonly limits: SplitLimits | undefined;
   readonly leads: (region: Region) => boolean;
@@ -51,6 +65,8 @@ interface Measured {
   readonly written: RegionSize;
   /** How many measurements in a row have found no change. */
   readonly repeats: number;
+  /** True if nothing was written between the previous measurement and this one. */
+  readonly isQuiet: boolean;
   /** True if only a change is a reason to measure it again. */
   readonly isFinal: boolean;
   readonly atMs: number;
@@ -64,6 +80,10 @@ export class RegionSizes {
   readonly #unsized = new Map<RegionId, number>();
   /** When each region's last measurement failed. */
   readonly #failedMs = new Map<RegionId, number>();
+  /** The regions that may need a prompt measurement, those that have waited longest first. */
+  readonly #queue = new Set<RegionId>();
+  readonly #sweep = new Sweep(() => this.#byId.entries());
+  #nextTinyMs = 0;
   #allowanceBytes = allowanceBytesMax;
 
   /** Returns undefined if the region is too large to merge, or this version is not measured yet. */
@@ -88,7 +108,9 @@ export class RegionSizes {
   async run(env: Env, deps: MeasureDeps, signal: AbortSignal): Promise<void> {
     const { clock } = env;
     deps.applier.onUnsized = (change) => this.#note(deps.held, change);
+    const cursors = [deps.activity.follow(), deps.growth.follow()];
     const run = async (): Promise<void> => {
+      for (const cursor of cursors) for (const id of cursor.take()) this.#enqueue(deps, id);
       const allowed = this.#allowanceBytes + intervalMs * allowanceBytesPerMs;
       this.#allowanceBytes = Math.min(allowed, allowanceBytesMax);
       let large = 0;
@@ -103,55 +125,78 @@ export class RegionSizes {
           this.#failedMs.set(region.id, clock.monotonic());
           env.log.debug("cannot measure a region", { error: errorMessage(error) });
         }
+        this.#queue.add(region.id);
         if (signal.aborted || large === largeRegionsMax) return;
       }
     };
     await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
+    for (const cursor of cursors) cursor.close();
   }
 
   #note(held: HeldRegions, { lower, upper }: UnsizedChange): void {
     const add = (id: RegionId, rows: number): void => {
       const before = this.#unsized.get(id);
-      if (before !== undefined) this.#unsized.set(id, before + rows);
+      if (before === undefined) return;
+      this.#unsized.set(id, before + rows);
+      this.#queue.add(id);
     };
     if (upper === null) add(held.byKey(lower.subarray(1))?.id ?? 0, 1);
     else for (const { id } of regionsWithin(held, lower, upper)) add(id, Infinity);
   }
 
-  /** Returns the regions to measure now, those that have waited longest first. */
-  #due({ growth, held, leads }: MeasureDeps, nowMs: number): Region[] {
+  #enqueue({ held, leads }: MeasureDeps, id: RegionId): void {
+    const region = held.byId(id);
+    if (region !== null && leads(region)) this.#queue.add(id);
     // A follower does not count writes, so a region is measured again when the store leads it again.
-    for (const id of this.#unsized.keys()) {
-      const region = held.byId(id);
-      if (region !== null && leads(region)) continue;
-      for (const map of [this.#byId, this.#unsized, this.#failedMs]) map.delete(id);
+    else for (const map of [this.#byId, this.#unsized, this.#failedMs]) map.delete(id);
+  }
+
+  /** Yields the regions to measure now. Those that the caller does not take keep their places. */
+  *#due(deps: MeasureDeps, nowMs: number): Generator<Region> {
+    const spare = this.#allowanceBytes === allowanceBytesMax ? this.#nextSpare(deps, nowMs) : null;
+    if (spare !== null) yield spare;
+    let visits = Math.min(this.#queue.size, regionsMax);
+    for (const id of this.#queue) {
+      if (visits-- === 0) return;
+      this.#queue.delete(id);
+      const region = measurable(deps, id);
+      if (region === null) continue;
+      const dueMs = this.#promptMs(deps, region);
+      if (dueMs <= nowMs) yield region;
+      else if (dueMs !== Infinity) this.#queue.add(id);
     }
-    const urgent: { region: Region; sinceMs: number }[] = [];
-    const others: { region: Region; sinceMs: number }[] = [];
-    const isSpare = this.#allowanceBytes === allowanceBytesMax;
-    for (const region of held.all) {
-      const { epoch, id, mergingInto } = region;
-      if (mergingInto !== undefined || !leads(region)) continue;
-      if (nowMs < (this.#failedMs.get(id) ?? -Infinity) + pauses.firstMs) continue;
-      const known = this.#byId.get(id);
-      if (known?.version !== epoch.version) {
-        urgent.push({ region, sinceMs: 0 });
-        continue;
+  }
+
+  /** Returns when the region must be measured, or Infinity if it can wait for the sweep. */
+  #promptMs(deps: MeasureDeps, { epoch, id }: Region): number {
+    const failedMs = this.#failedMs.get(id);
+    if (failedMs !== undefined) return failedMs + pauses.firstMs;
+    const known = this.#byId.get(id);
+    if (known?.version !== epoch.version) return -Infinity;
+    const share = this.#shareChanged(deps, id, known);
+    if (share >= changedShare) return known.atMs + pauses.firstMs;
+    const isSettled = share === 0 && known.isQuiet && known.repeats > 0;
+    return known.estimate.bytes <= tinyBytes && !isSettled ? known.dueMs : Infinity;
+  }
+
+  #nextSpare(deps: MeasureDeps, nowMs: number): Region | null {
+    for (let visits = 0; visits < sweptMax; visits++) {
+      for (const [id, known] of this.#sweep.take(1)) {
+        const isTiny = known.estimate.bytes <= tinyBytes;
+        if (nowMs < known.dueMs || this.#failedMs.has(id)) continue;
+        if (isTiny && nowMs < this.#nextTinyMs) continue;
+        if (known.isFinal && this.#shareChanged(deps, id, known) === 0) continue;
+        if (isTiny) this.#nextTinyMs = nowMs + tinyPauseMs;
+        return measurable(deps, id);
       }
-      const share = shareChanged(
-        known.estimate,
-        growth.written(id, known.written),
-        this.#unsized.get(id),
-      );
-      const isDue = nowMs >= known.dueMs && (share > 0 || !known.isFinal);
-      const hasChanged = share >= changedShare && nowMs >= known.atMs + pauses.firstMs;
-      if (hasChanged || (isDue && known.estimate.bytes <= tinyBytes))
-        urgent.push({ region, sinceMs: known.atMs });
-      else if (isDue && isSpare) others.push({ region, sinceMs: known.dueMs });
     }
-    const oldest = (some: typeof urgent, count: number) =>
-      some.sort((a, b) => a.sinceMs - b.sinceMs).slice(0, count);
-    return [...oldest(others, 1), ...oldest(urgent, regionsMax)].map(({ region }) => region);
+    return null;
+  }
+
+  #shareChanged({ growth }: MeasureDeps, id: RegionId, { estimate, written }: Measured): number {
+    const since = growth.written(id, written);
+    const rows = since.rows + (this.#unsized.get(id) ?? 0);
+    return Math.max(since.bytes / (estimate.bytes + 1), rows / (estimate.rows + 1));
   }
 
   /** Returns the region's bytes. */
@@ -178,25 +223,37 @@ export class RegionSizes {
     const repeats = isSame ? before.repeats + 1 : 0;
     const isBest = estimate.isExact || allowance === allowanceBytesMax;
     // A write is counted before it is applied, so a measurement may have missed the latest ones.
-    const isFinal = isBest && bytes > tinyBytes && written.bytes === (before?.written.bytes ?? 0);
+    const isQuiet = written.bytes === (before?.written.bytes ?? 0);
+    const isFinal = isBest && bytes > tinyBytes && isQuiet;
     const atMs = clock.monotonic();
     const costMs = isBest ? (bytes / mebibyte) * pauseMsPerMebibyte : 0;
     const dueMs = atMs + Math.max(backoffMs(pauses, repeats), costMs);
     const size = smallSizeOf(estimate, limits);
-    this.#byId.set(id, { version, size, estimate, written, repeats, isFinal, atMs, dueMs });
+    this.#byId.set(id, {
+      version,
+      size,
+      estimate,
+      written,
+      repeats,
+      isQuiet,
+      isFinal,
+      atMs,
+      dueMs,
+    });
     await changed(region);
     return bytes;
   }
 }
 
-function shareChanged(size: RegionSize, written: RegionSize, unsizedRows = 0): number {
-  return Math.max(written.bytes / (size.bytes + 1), (written.rows + unsizedRows) / (size.rows + 1));
+function measurable({ held, leads }: MeasureDeps, id: RegionId): Region | null {
+  const region = held.byId(id);
+  return region !== null && region.mergingInto === undefined && leads(region) ? region : null;
 }
 
 /** Yields the regions that overlap a range of data keys. The end of all data lacks their prefix. */
 function* regionsWithin(held: HeldRegions, lower: Buffer, upper: Buffer): Generator<Region> {
   const start = lower.subarray(1);
-  let region = upper[0] === lower[0] ? held.previous(upper.subarray(1)) : (held.all.at(-1) ?? null);
+  let region = upper[0] === lower[0] ? held.previous(upper.subarray(1)) : held.last;
   while (region !== null && (region.endKey === null || Buffer.compare(start, region.endKey) < 0)) {
     yield region;
     region = held.previous(region.startKey);

@@ -9,6 +9,7 @@ import {
   type RegionId,
   type RegionStats,
 } from "../../core/index.ts";
+import { Sweep } from "../../core/sweep.ts";
 import type { RegionSize } from "../regions/region-growth.ts";
 import type { LoadSampler } from "./load-sampler.ts";
 import { type MeasureDeps, RegionSizes } from "./region-sizes.ts";
@@ -24,13 +25,15 @@ export interface Figures extends Pick<Leading, "size" | "stats"> {
   readonly revision: number;
 }
 
+/** Merges can become allowed, so each window also updates this many idle regions. */
+const sweptMax = 128;
 const noFigures: Figures = { revision: 0 };
 
 export class RegionStatistics {
   readonly #sizes = new RegionSizes();
   readonly #byId = new Map<RegionId, Figures & { readonly version: number }>();
   /** Each region's total writes at the start of the window. */
-  #written = new Map<RegionId, RegionSize>();
+  readonly #written = new Map<RegionId, RegionSize>();
   #revision = 0;
 
   /** A region has no figures just after a split or a merge. */
@@ -42,8 +45,12 @@ export class RegionStatistics {
   /** Runs until the signal is aborted. Calls `deps.changed` when a region's figures have changed. */
   async run(env: Env, deps: StatisticsDeps, signal: AbortSignal): Promise<void> {
     const changed = (region: Region) => this.#update(deps, region);
+    const cursors = [deps.activity.follow(), deps.growth.follow()];
+    const sweep = new Sweep(() => this.#byId.keys());
     const run = async (): Promise<void> => {
-      const led = this.#endWindow(deps);
+      const ids = new Set([...deps.sampler.loaded, ...sweep.take(sweptMax)]);
+      for (const cursor of cursors) for (const id of cursor.take()) ids.add(id);
+      const led = this.#endWindow(deps, ids);
       // A failed report is a failed disk, which the store reports elsewhere.
       for (const region of led) await changed(region).catch(ignoreIoError);
     };
@@ -51,17 +58,26 @@ export class RegionStatistics {
       this.#sizes.run(env, { ...deps, changed }, signal),
       runPeriodically(env.clock, { intervalMs: loadWindowMs, delayMs: loadWindowMs, run }, signal),
     ]);
+    for (const cursor of cursors) cursor.close();
   }
 
-  /** Returns the regions that the store leads. */
-  #endWindow({ growth, held, leads, sampler }: StatisticsDeps): readonly Region[] {
-    const before = this.#written;
-    this.#written = new Map(held.all.map(({ id }) => [id, growth.written(id)]));
-    const led = held.all.filter(leads);
-    sampler.endWindow(new Map(led.map((one) => [one, growth.written(one.id, before.get(one.id))])));
-    const ids = new Set(led.map(({ id }) => id));
-    for (const id of this.#byId.keys()) if (!ids.has(id)) this.#byId.delete(id);
-    return led;
+  /** Returns those of the regions that the store leads. */
+  #endWindow(
+    { growth, held, leads, sampler }: StatisticsDeps,
+    ids: Iterable<RegionId>,
+  ): Iterable<Region> {
+    const led = new Map<Region, RegionSize>();
+    for (const id of ids) {
+      const region = held.byId(id);
+      if (region !== null && leads(region))
+        led.set(region, growth.written(id, this.#written.get(id)));
+      else this.#byId.delete(id);
+      const total = growth.written(id);
+      if (total.bytes === 0) this.#written.delete(id);
+      else this.#written.set(id, total);
+    }
+    sampler.endWindow(led);
+    return led.keys();
   }
 
   async #update(deps: StatisticsDeps, region: Region): Promise<void> {
