@@ -120,15 +120,29 @@ export class Cluster {
   ): Promise<Response | null> {
     const send = async (leader: metapb.Peer) => {
       const context = contextOf(space, region, { peer: leader, backoffer });
-      const connection = await this.#stores.connection(leader.storeId, backoffer);
-      const limit = { ms: requestTimeoutMs(null, backoffer), outer: backoffer.signal };
-      return withTimeLimit(this.#env.clock, limit, (signal) =>
-        call(connection.client(Tikv), context, { signal }).catch((error: unknown) => {
-          throw signal.aborted ? new RequestTimeout() : error;
-        }),
+      return this.callStore(
+        leader.storeId,
+        (store, options) => call(store, context, options),
+        backoffer,
       );
     };
     return this.#untilAnswered(region, send, backoffer);
+  }
+
+  /** Makes one attempt at a call to a store. */
+  async callStore<Response>(
+    storeId: bigint,
+    call: (store: Client<typeof Tikv.methods>, options: CallOptions) => Promise<Response>,
+    backoffer: Backoffer,
+  ): Promise<Response> {
+    const connection = await this.#stores.connection(storeId, backoffer);
+    const limit = { ms: requestTimeoutMs(null, backoffer), outer: backoffer.signal };
+    return withTimeLimit(this.#env.clock, limit, (signal) =>
+      call(connection.client(Tikv), { signal }).catch((error: unknown) => {
+        this.#stores.lose(storeId);
+        throw signal.aborted ? new RequestTimeout() : error;
+      }),
+    );
   }
 
   /** Returns null to fall back to the leader, which also has more recent region information. */

@@ -22,6 +22,7 @@ import {
   transactionGoneMs,
 } from "../../txn/txn.ts";
 import { nameOf } from "../keys.ts";
+import type { Cluster } from "../routing/cluster.ts";
 import type { Placement } from "../routing/placement.ts";
 import { type ReadTimestamp, safePointView, watchSafePoint } from "../txn/safe-point-view.ts";
 import type { TransactionDeps } from "../txn/transaction.ts";
@@ -33,6 +34,7 @@ import { readSafePoint } from "./safe-point.ts";
 import { keepServiceSafePoint, type ServiceSafePoint } from "./service-safe-point.ts";
 
 export interface ClusterStoreDeps extends TransactionDeps {
+  readonly cluster: Cluster;
   readonly placement: Placement;
 }
 

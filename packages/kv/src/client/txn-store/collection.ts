@@ -13,13 +13,9 @@ import { collectorServiceId } from "../../core/collector-service.ts";
 import { composeTimestamp, latest, physicalMs, type Timestamp } from "../../core/index.ts";
 import { watchLeaps } from "../../txn/recent-leaps.ts";
 import { snapshotAgeMsMax } from "../../txn/txn.ts";
-import { keyAfter } from "../keys.ts";
 import { Backoffer } from "../routing/backoffer.ts";
-import { walkRegions } from "../routing/by-region.ts";
-import type { Placement } from "../routing/placement.ts";
 import { statusOf, unimplemented } from "../transport.ts";
-import { failureOf } from "../txn/key-errors.ts";
-import type { TransactionDeps } from "../txn/transaction.ts";
+import { type OldLocksDeps, resolveOldLocks } from "./old-locks.ts";
 import { readSafePoint } from "./safe-point.ts";
 import {
   createLegacySafePointApi,
@@ -28,9 +24,7 @@ import {
 } from "./safe-point-api.ts";
 import { TidbCollection } from "./tidb-collection.ts";
 
-export interface CollectionDeps extends TransactionDeps {
-  readonly placement: Placement;
-}
+export type CollectionDeps = OldLocksDeps;
 
 export interface CollectionOptions {
   /**
@@ -47,7 +41,6 @@ const intervalMs = 60_000;
 const clientCacheMs = 100_000;
 /** The service safe point outlasts a round and a restart. */
 const serviceTimeToLiveS = 900n;
-const locksMax = 1_024;
 
 /** Runs garbage collection periodically until the signal is aborted. */
 export async function runCollection(
@@ -105,38 +98,8 @@ async function collect(
   if (physicalMs(target) - physicalMs(safePoint) > gcLifeTimeMsMin) {
     env.log.info("garbage collection is held back by another service", { blocker });
   }
-  if (!(await resolveLocks(env, deps, safePoint))) return;
+  if (!(await resolveOldLocks(env, deps, safePoint))) return;
   if (await sleepUnlessAborted(env.clock, clientCacheMs, signal)) {
     await safePoints.advanceGc(safePoint);
   }
-}
-
-/** Resolves the locks below the safe point. Returns false if one belongs to a live transaction. */
-async function resolveLocks(
-  env: Env,
-  { commands, locks, retryTimeoutMs }: CollectionDeps,
-  safePoint: Timestamp,
-): Promise<boolean> {
-  let areSettled = true;
-  const { cluster } = commands.scope;
-  const space = commands.scope.space.ofAllKeyspaces();
-  const backoffer = () => new Backoffer(env, { forMs: retryTimeoutMs });
-  const walk = { range: space.all, reverse: false, backoffer };
-  await walkRegions({ cluster, space }, walk, async ({ region, start, end }, until) => {
-    const value = {
-      maxVersion: safePoint,
-      startKey: start,
-      endKey: end ?? Buffer.alloc(0),
-      limit: locksMax,
-    };
-    const answer = await cluster.command(space, region, { type: "scanLock", value }, until);
-    if (answer === null) return "again";
-    if (answer.error !== null) throw failureOf(answer.error);
-    areSettled = (await locks.clearDead(answer.locks, until)) && areSettled;
-    const last = answer.locks.at(-1);
-    return last === undefined || answer.locks.length < locksMax
-      ? "next-region"
-      : keyAfter(last.key);
-  });
-  return areSettled;
 }

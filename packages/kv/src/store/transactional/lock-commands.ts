@@ -1,6 +1,6 @@
 // The ScanLock and ResolveLock commands, which find leftover locks and commit or roll them back.
 
-import { assert } from "@sampan/env";
+import { assert, IoError } from "@sampan/env";
 import {
   dataRange,
   decodeDataKey,
@@ -10,7 +10,7 @@ import {
 } from "../../core/index.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { RegionError } from "../../proto/errorpb.ts";
-import type { Context, LockInfo } from "../../proto/kvrpcpb.ts";
+import type { Context, LockInfo, ScanLockRequest, ScanLockResponse } from "../../proto/kvrpcpb.ts";
 import { checkLeaderAfter, clipRange } from "../regions/region-guard.ts";
 import { lockInfo } from "./key-errors.ts";
 import type { KeyLock } from "./read-times.ts";
@@ -69,6 +69,21 @@ export const scanLock: TxnCommand<"scanLock"> = async (scheduler, request) => {
     return { error: { abort: `the lock scan found more than ${locksMax} locks; set a limit` } };
   return { locks: found.map(({ key, lock }): Draft<LockInfo> => lockInfo(key, lock)) };
 };
+
+/** Returns the first old lock from the key on, in any of the store's replicas. It wakes no region. */
+export async function findLock(
+  scheduler: TxnScheduler,
+  { maxVersion, startKey: start }: ScanLockRequest,
+): Promise<Draft<ScanLockResponse>> {
+  const isOne = ({ lock }: KeyLock) => lock.startTs <= maxVersion;
+  try {
+    const found = await nextLocks(scheduler, { start, end: null }, { limit: 1, isOne });
+    return { locks: found.map(({ key, lock }) => lockInfo(key, lock)) };
+  } catch (error) {
+    if (!(error instanceof IoError)) throw error;
+    return { error: { abort: error.message } };
+  }
+}
 
 /** Passes the region's matching locks to `settle` in batches, and stops at the first failure. */
 export async function resolveRegionLocks<Failure>(
