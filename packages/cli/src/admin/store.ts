@@ -91,7 +91,7 @@ async function checkAll(
     const page = body as ApiStoreCheck;
     checked += page.checked;
     bytes += page.bytes;
-    findings.push(...page.findings);
+    for (const finding of page.findings) findings.push(finding);
     if (page.next === null) return { checked, bytes, findings };
     after = page.next;
     onProgress({ checked, bytes, findings });

@@ -13,6 +13,7 @@ import type { ListedStore } from "./hosts.ts";
 import { addPdOptions, callPd, type PdRequest, required } from "./pd-api.ts";
 import { printSites, readSites } from "./sites.ts";
 import { printUsage, readUsage, type UsageStatus } from "./store-usage.ts";
+import { listVoters, type Voters } from "./voters.ts";
 
 const storeHelp = "the store ID, as shown by `kv cluster status`";
 const memberHelp = "a store ID or PD member name, as shown by `kv cluster status`";
@@ -177,23 +178,11 @@ function showState({ slow, state }: { readonly slow: boolean; readonly state: st
   return slow ? `${state} (slow disk)` : state;
 }
 
-interface RegionsResponse {
-  readonly regions: readonly {
-    readonly id: number;
-    readonly peers: readonly { readonly store_id: number; readonly role_name: string }[];
-  }[];
-}
-
-/** Returns, for each region, the stores that have a voter. */
-export async function readVoters(
+export function readVoters(
   terminal: Terminal,
   options: ClusterOptions,
-): Promise<readonly { readonly region: number; readonly stores: readonly number[] }[]> {
-  const { regions } = await read<RegionsResponse>(terminal, options, "regions");
-  return regions.map(({ id, peers }) => {
-    const voters = peers.filter(({ role_name }) => role_name !== "Learner");
-    return { region: id, stores: voters.map(({ store_id }) => store_id) };
-  });
+): Promise<readonly Voters[]> {
+  return listVoters((path) => callPd(terminal, options, { method: "GET", path }));
 }
 
 /** The number of `Tombstone` in metapb.StoreState. */

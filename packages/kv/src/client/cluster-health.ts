@@ -144,7 +144,7 @@ async function countPeers(
   const regions = { count: 0, withoutQuorum: 0, isComplete: true };
   const peers = new Map<bigint, number>();
   const leaders = new Map<bigint, number>();
-  for await (const page of scanRegions(placement, backoffer)) {
+  for await (const page of scanRegions(placement, () => backoffer)) {
     if (regions.count >= regionsMax) {
       regions.isComplete = false;
       break;

@@ -66,7 +66,7 @@ export async function readClusterStatus(env: Env, deps: StatusDeps): Promise<Clu
       const { id, address, version } = store;
       return { id, address, version, state: stateOf(store, Number(timestamp?.physical ?? 0n)) };
     }),
-    regionCount: await countRegions(placement, backoffer),
+    regionCount: await countRegions(placement, () => new Backoffer(env, { forMs: retryTimeoutMs })),
     unfinishedRestore: (await readRestoreMarks(env, deps))[0]?.backupId ?? null,
   };
 }
@@ -90,11 +90,11 @@ const pageRegions = 1_024;
 /** Yields all regions in key order, one page at a time. */
 export async function* scanRegions(
   placement: Placement,
-  backoffer: Backoffer,
+  backoffer: () => Backoffer,
 ): AsyncGenerator<readonly Region[]> {
   let startKey: Uint8Array = Buffer.alloc(0);
   for (;;) {
-    const { regions } = await placement.ask(backoffer, ({ pd, header }, signal) =>
+    const { regions } = await placement.ask(backoffer(), ({ pd, header }, signal) =>
       pd.ScanRegions({ header, startKey, limit: pageRegions }, { signal }),
     );
     yield regions;
@@ -104,7 +104,7 @@ export async function* scanRegions(
   }
 }
 
-async function countRegions(placement: Placement, backoffer: Backoffer): Promise<number> {
+async function countRegions(placement: Placement, backoffer: () => Backoffer): Promise<number> {
   let count = 0;
   for await (const regions of scanRegions(placement, backoffer)) count += regions.length;
   return count;

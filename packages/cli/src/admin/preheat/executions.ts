@@ -134,7 +134,7 @@ const logs = verb({
     const lines = summaryOf(execution).split("\n");
     for (const task of tasks) {
       lines.push("", `${task.extra_attrs?.artifact} ${stateOf(task)}`);
-      lines.push(...task.log.split("\n").flatMap((line) => (line === "" ? [] : `  ${line}`)));
+      for (const line of task.log.split("\n")) if (line !== "") lines.push(`  ${line}`);
     }
     terminal.out(`${lines.map(printable).join("\n")}\n`);
   },

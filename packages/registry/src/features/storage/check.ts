@@ -80,7 +80,7 @@ export function createStoreCheck(
         }
         if (record.kind === "manifest" && !sparseIndexes) {
           const missing = await missingChildren(deps.store, record.digest);
-          findings.push(...missing);
+          for (const each of missing) findings.push(each);
           if (missing.length > 0) suspects.push({ position, isIncomplete: true });
         }
         checked += 1;

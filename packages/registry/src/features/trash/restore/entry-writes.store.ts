@@ -109,7 +109,7 @@ export async function* entryWrites(
       continue;
     }
     yield* memberWrites(reader, job, { member, tags: own, isLive: false, deletedMs });
-    others.push(...keys);
+    for (const key of keys) others.push(key);
   }
   if (artifact === null) throw new RestoreError({ code: "content-unknown" });
   for await (const write of memberWrites(reader, job, {

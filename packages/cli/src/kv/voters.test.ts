@@ -1,0 +1,31 @@
+import { deepEqual, equal } from "node:assert/strict";
+import { test } from "node:test";
+import { listVoters } from "./voters.ts";
+
+const peers = [
+  { store_id: 1, role_name: "Voter" },
+  { store_id: 2, role_name: "Learner" },
+];
+
+test("the voters of 150,000 regions are read in pages", async () => {
+  const count = 150_000;
+  const voters = await listVoters(async (path) => {
+    const [, limit, key = ""] = /^regions\/key\?limit=(\d+)&key=((?:%\w\w)*)$/.exec(path) ?? [];
+    const first = Number(`0x0${key.replaceAll("%", "")}`);
+    const regions = Array.from({ length: Math.min(Number(limit), count - first) }, (_, at) => {
+      const id = first + at + 1;
+      return { id, peers, end_key: id === count ? "" : id.toString(16).padStart(6, "0") };
+    });
+    return { status: 200, text: JSON.stringify({ regions }) };
+  });
+  equal(voters.length, count);
+  deepEqual(voters.at(-1), { region: count, stores: [1] });
+});
+
+test("a PD without pages is asked for the whole list", async () => {
+  const text = JSON.stringify({ regions: [{ id: 7, peers, end_key: "" }] });
+  const voters = await listVoters(async (path) =>
+    path === "regions" ? { status: 200, text } : { status: 404, text: "" },
+  );
+  deepEqual(voters, [{ region: 7, stores: [1] }]);
+});
