@@ -4,6 +4,7 @@ import { PD } from "../../proto/pdpb.ts";
 import { Tikv } from "../../proto/tikvpb.ts";
 import { openClient } from "../client.ts";
 import { CallFailed } from "../testing/handler-transport.ts";
+import { withReplicatedCluster } from "../testing/replicated-cluster.ts";
 import { withSimulatedCluster } from "../testing/simulated-cluster.ts";
 import { type Transport, unimplemented } from "../transport.ts";
 
@@ -60,3 +61,25 @@ for (const [name, status, regions] of [
       await client.close();
     }));
 }
+
+test("a round of GC wakes no region, even if a store is out of reach", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    cluster.network.isCalm = true;
+    const { clock } = cluster.world.env;
+    const splitter = await cluster.connect();
+    await splitter.regions("transactional").split(["g", "p"]);
+    await splitter.close();
+    await clock.sleep(20_000);
+    const transport = cluster.transport((address) => !address.startsWith("store-2"));
+    const client = await cluster.connect({}, transport);
+    const stop = new AbortController();
+    const running = client.store().run(stop.signal);
+    for (let seconds = 0; (await cluster.pd?.safePoint()) === 0n; seconds++) {
+      assert.ok(seconds < 200, "the safe point advances");
+      for (const { running } of cluster.stores) assert.equal(running?.store.countAwake?.(), 0);
+      await clock.sleep(1_000);
+    }
+    stop.abort();
+    await running;
+    await client.close();
+  }));
