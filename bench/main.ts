@@ -23,6 +23,7 @@ import { benchKvData } from "./kv/data/data.ts";
 import { benchKv } from "./kv/kv.ts";
 import { benchKvOverload } from "./kv/overload.ts";
 import { benchKvProfile } from "./kv/profile.ts";
+import { benchKvRegions } from "./kv/regions/regions.ts";
 import { benchKvRestart } from "./kv/restart.ts";
 import { benchRocksdb } from "./kv/rocksdb.ts";
 import { benchKvSize } from "./kv/size.ts";
@@ -71,6 +72,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "kv-data": benchKvData,
   "kv-overload": benchKvOverload,
   "kv-profile": benchKvProfile,
+  "kv-regions": benchKvRegions,
   "kv-restart": benchKvRestart,
   "kv-size": benchKvSize,
   "kv-wire": benchKvWire,
@@ -131,6 +133,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
                  and cgroup v1); peers: 0.5.0 (--only one-phase or two-phase)
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
+  kv-regions     three stores with 1 GiB of memory and many regions, beside 300 regions: idle, through a
+                 store's failure and return, and under load (--only failure or load)
   kv-restart     failed and delayed writes while each store and PD member is restarted with SIGTERM
   kv-size        startup time and memory of a store, idle and with 1,000 regions
   kv-wire        the store's protobuf codec, in frames of 128 requests
@@ -191,6 +195,7 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                blob size (100), link rate (50); for lazy: 4, 500 and 100
   --size MIB, --row-size BYTES  for kv-data: all rows (8192) and one (4096); it needs three times the
                disk space
+  --regions N  for kv-regions: number of regions (20000)
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --nodes N, --size MB  for p2p-rollout: number of agents (4) and image size (300); each pull needs
                disk space for N + 3 copies
@@ -220,6 +225,7 @@ function readArguments() {
         nodes: { type: "string" },
         size: { type: "string" },
         "row-size": { type: "string", default: "4096" },
+        regions: { type: "string" },
         layer: { type: "string" },
         rate: { type: "string" },
         images: { type: "string", default: "1000" },
@@ -256,6 +262,7 @@ const kvData = {
   bytes: Math.ceil(Number(values.size ?? 8192) * 2 ** 20),
   rowBytes: Number(values["row-size"]),
 };
+const regions = Number(values.regions ?? 20_000);
 const replication = {
   smallImages: Number(values.images),
   largeImageMiB: Number(values["image-size"]),
@@ -276,6 +283,7 @@ const counts = [
   rounds,
   artifacts,
   tableRows,
+  regions,
   seconds,
   ...Object.values(kvData),
   ...Object.values(swarm),
@@ -315,6 +323,7 @@ try {
     tableRows,
     longLoadSeconds: seconds,
     kvData,
+    regions,
     swarm,
     replication,
     production,

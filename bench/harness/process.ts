@@ -17,7 +17,7 @@ export interface Running {
   memory(): Memory;
   /** Resets `memory().recent`. */
   startRecentPeak(): void;
-  stop(): Promise<void>;
+  stop(signal?: NodeJS.Signals): Promise<void>;
 }
 
 /** Resident memory in MB (10^6 bytes). */
@@ -66,12 +66,12 @@ export async function startServer(command: Command): Promise<Running> {
   // Some peers log every request on standard output.
   const child = launch(file, args, { environment, directory, stdout: "ignore" });
   let isStopped = false;
-  const stop = async (): Promise<void> => {
+  const stop = async (signal: NodeJS.Signals = "SIGTERM"): Promise<void> => {
     isStopped = true;
     if (cgroup !== null && child.process.signalCode === "SIGKILL") {
       console.error(`${command.name} was killed, probably because it reached its memory limit`);
     }
-    await child.kill("SIGTERM");
+    await child.kill(signal);
     await cgroup?.remove();
   };
   const { pid } = child.process;

@@ -41,6 +41,8 @@ export interface BenchOptions {
   readonly longLoadSeconds: number;
   /** The size of all rows in the benchmark `kv-data`, and that of one. */
   readonly kvData: { readonly bytes: number; readonly rowBytes: number };
+  /** The number of regions in the benchmarks of many regions. */
+  readonly regions: number;
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
   readonly production: ProductionOptions;

@@ -16,7 +16,7 @@ import {
 } from "../../harness/process.ts";
 import { type BenchOptions, isChosen, type Row, row } from "../../harness/result.ts";
 import { Counters, type DataSize, loadRows, readAll } from "./content.ts";
-import { type Site, withSite } from "./site.ts";
+import { type Site, withSite } from "../site.ts";
 
 /** Less is better. */
 type Figure = readonly [work: string, unit: string, value: number];

@@ -6,10 +6,10 @@ import { createNodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { createGrpcTransport, type KvClient, openClient } from "@sampan/kv/client";
 import { waitFor } from "#harness/wait";
-import type { Build } from "../../contenders/sampan.ts";
-import { commandsOf, untilReplicated } from "../../contenders/sampan-kv-cluster.ts";
-import type { MemoryLimit } from "../../harness/memory-limit.ts";
-import { measureCommand, type Running, startServer, type Usage } from "../../harness/process.ts";
+import type { Build } from "../contenders/sampan.ts";
+import { commandsOf, untilReplicated } from "../contenders/sampan-kv-cluster.ts";
+import type { MemoryLimit } from "../harness/memory-limit.ts";
+import { type Command, measureCommand, type Running, startServer, type Usage } from "../harness/process.ts";
 
 export interface SiteOptions {
   readonly build: Build;
@@ -21,12 +21,16 @@ export interface SiteOptions {
 
 export interface Site {
   readonly client: KvClient;
+  /** PD's host and port. */
+  readonly pd: string;
   /** The running stores, oldest first. */
   readonly stores: readonly Running[];
   addStore(): Promise<Running>;
   /** Resolves once the oldest store's regions have moved. It runs until `stopOldest`. */
   drainOldest(): Promise<void>;
   stopOldest(): Promise<void>;
+  /** Sends SIGKILL to the oldest store, and returns a function that starts it again. */
+  killOldest(): Promise<() => Promise<Running>>;
   /** Runs `sampan kv` with these arguments. */
   command(...args: string[]): Promise<Usage>;
   /** Returns the sizes that PD has for the regions, in MiB. */
@@ -60,19 +64,19 @@ export async function withSite<T>(
   const unlessCrashed = <Value>(work: Promise<Value>): Promise<Value> =>
     Promise.race([work, failure.then(() => Promise.reject(signal.reason))]);
   let starting: Promise<unknown> = Promise.resolve();
-  const startNext = (): Promise<Running> => {
-    const command = commands.shift();
+  const unused = [...commands];
+  const start = (command: Command | undefined): Promise<Running> => {
     if (command === undefined) throw new Error("only one store can be added");
     return startServer({ ...command, onCrash: (error) => ended.abort(error) });
   };
-  const pd = await startNext();
-  const endpoints = [new URL(pd.url).host];
+  const pd = await start(unused.shift());
+  const { host } = new URL(pd.url);
   const regions = async () =>
     ((await readJson(`${pd.url}/pd/api/v1/regions`)) as RegionsPage).regions;
   const stores: Running[] = [];
-  const addStore = (): Promise<Running> => {
+  const addStore = (command = unused.shift()): Promise<Running> => {
     signal.throwIfAborted();
-    const started = startNext();
+    const started = start(command);
     starting = started.then(
       (store) => stores.push(store),
       () => null,
@@ -97,18 +101,24 @@ export async function withSite<T>(
     const client = await openClient(
       env,
       { transport: createGrpcTransport() },
-      { endpoints, retryTimeoutMs },
+      { endpoints: [host], retryTimeoutMs },
     );
     const work = use({
       client,
+      pd: host,
       stores,
       addStore,
       drainOldest,
       stopOldest: async () => await stores.shift()?.stop(),
+      async killOldest() {
+        const oldest = stores.shift();
+        await oldest?.stop("SIGKILL");
+        return () => addStore(commands.find(({ name }) => name === oldest?.name));
+      },
       command: (...args) =>
         measureCommand(
           process.execPath,
-          [build.program, "kv", ...args, "--pd", ...endpoints],
+          [build.program, "kv", ...args, "--pd", host],
           build.settings,
           signal,
         ),
@@ -125,6 +135,6 @@ export async function withSite<T>(
   }
 }
 
-async function readJson(url: string): Promise<unknown> {
+export async function readJson(url: string): Promise<unknown> {
   return await (await fetch(url)).json();
 }
