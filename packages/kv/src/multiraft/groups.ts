@@ -35,8 +35,8 @@ export interface ReplicationDeps {
    * node never steps down by itself.
    */
   readonly healthOf?: (group: GroupId, peer: PeerId) => NodeHealth | null;
-  /** Returns whether a peer's node is down. Call `reviewHibernating` whenever that changes. */
-  readonly isDown?: (group: GroupId, peer: PeerId) => boolean;
+  /** Returns the state of a peer's node. Call `reviewHibernating` whenever that changes. */
+  readonly stateOf?: HibernationDeps["stateOf"];
   /** Called when a group is opened, wakes, begins to hibernate or is closed. */
   readonly onAwake?: (group: GroupId, isAwake: boolean) => void;
   /** If absent, every snapshot is one message. */
@@ -111,9 +111,9 @@ export class Groups {
     this.#leaseMs = leaseShare * electionTicks * options.tickMs;
     this.#mayVoteMs = env.clock.monotonic() + (electionTicks - 1) * options.tickMs;
     const { clock } = env;
-    const { data, isDown = () => false, logs, send } = deps;
+    const { data, logs, send, stateOf = () => "up" } = deps;
     this.#awake = new AwakeGroups(clock, options.wakesPerTick);
-    this.#hibernation = { clock, isDown, onChange: (id) => this.#track(id) };
+    this.#hibernation = { clock, stateOf, onChange: (id) => this.#track(id) };
     this.#longLogs = new LongLogs(options);
     const onFailure = (error: IoError) => this.#stopGroups(error);
     this.#engines = new GroupEngines({ clock, data, logs, onFailure });
@@ -258,7 +258,7 @@ export class Groups {
       );
       return;
     }
-    if (this.#ignores(group, message)) return;
+    if (this.#ignores(group, message) || group.hibernation.ignores(message)) return;
     const isVoteRequest = message.type === "vote" || message.type === "pre-vote";
     if (isVoteRequest && this.#env.clock.monotonic() < this.#mayVoteMs) return;
     // Only a leader's messages count: peers that were removed together send each other votes

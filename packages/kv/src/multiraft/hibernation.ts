@@ -1,9 +1,9 @@
 // Decides when a Raft group stops ticking, and whether it must start again.
 //
-// A leader hibernates once all peers have its log, other than those whose nodes are down. It announces that
-// in a last heartbeat, and the followers hibernate with it. A peer without a leader hibernates while too
-// many nodes are down to elect one. Any request or message wakes a peer, so its term, role and log never
-// change while it hibernates.
+// A leader hibernates once all peers have its log, other than those whose nodes are down or stuck. It
+// announces that in a last heartbeat, and the followers hibernate with it. A peer without a leader
+// hibernates while too many nodes are down to elect one, or while it is stuck itself. Any request or
+// message wakes a peer, so its term, role and log never change while it hibernates.
 
 import type { Clock } from "@sampan/env";
 import {
@@ -16,10 +16,13 @@ import {
 } from "@sampan/raft";
 import type { GroupId } from "./group-records.ts";
 
+/** A node that is `stuck` answers, but takes no entries, because its disk is full or hung. */
+export type NodeState = "up" | "stuck" | "down";
+
 /** What the groups of one node share. */
 export interface HibernationDeps {
   readonly clock: Clock;
-  readonly isDown: (group: GroupId, peer: PeerId) => boolean;
+  readonly stateOf: (group: GroupId, peer: PeerId) => NodeState;
   readonly onChange: (group: GroupId) => void;
 }
 
@@ -72,10 +75,10 @@ export class Hibernation {
   /** True if the group has something to do, given the nodes that are down now. */
   get hasWork(): boolean {
     const { leader, progress, role } = this.#node.status;
-    if (leader === noPeer) return this.#state === "unstarted" || this.#hasQuorum();
+    if (leader === noPeer) return this.#state === "unstarted" || this.#needsLeader();
     if (role !== "leader") return this.#isDown(leader);
     for (const [peer, { state }] of progress) {
-      if (state === "snapshot" || !(this.hasWholeLog(peer) || this.#isDown(peer))) return true;
+      if (state === "snapshot" || this.#awaits(peer)) return true;
     }
     // The leader must step down: its own keepalives may still arrive, and its followers would sleep on.
     return !this.#hasQuorum();
@@ -86,6 +89,19 @@ export class Hibernation {
     const { lastIndex, progress } = this.#node.status;
     const known = progress.get(peer);
     return known?.match === lastIndex && known.state === "replicate";
+  }
+
+  /** Returns true if this leader must stay awake until the peer has caught up. */
+  #awaits(peer: PeerId): boolean {
+    return !this.hasWholeLog(peer) && !this.#isDown(peer) && !this.#canLeaveBehind(peer);
+  }
+
+  /** Returns true for a message with which a stuck peer looks for the leader that has left it behind. */
+  ignores({ from, type }: Message): boolean {
+    if (this.#state !== "hibernating" || (type !== "pre-vote" && type !== "read-index")) return false;
+    const { leader } = this.#node.status;
+    if (leader === noPeer || leader === from) return false;
+    return this.#canLeaveBehind(from) && !this.hasWholeLog(from) && !this.hasWork;
   }
 
   /** Records activity and ends hibernation. */
@@ -117,7 +133,7 @@ export class Hibernation {
         .map((to) => newMessage("heartbeat", to, { from: id, term, commit }));
     }
     if (this.#mayFollow(this.#announcement)) this.#become("hibernating");
-    else if (idleMs >= leaderlessMsMax && !this.#hasQuorum()) {
+    else if (idleMs >= leaderlessMsMax && !this.#needsLeader()) {
       this.#node.forgetLeader();
       this.#become("hibernating");
     }
@@ -164,14 +180,23 @@ export class Hibernation {
   }
 
   #isDown(peer: PeerId): boolean {
-    return this.#deps.isDown(this.#id, peer);
+    return this.#deps.stateOf(this.#id, peer) === "down";
   }
 
-  #hasQuorum(): boolean {
+  #needsLeader(): boolean {
+    return this.#hasQuorum() && !this.#canLeaveBehind(this.#node.status.id);
+  }
+
+  /** Returns true if the peer is stuck, and the healthy peers are a quorum. */
+  #canLeaveBehind(peer: PeerId): boolean {
+    const stateOf = (each: PeerId) => this.#deps.stateOf(this.#id, each);
+    return stateOf(peer) === "stuck" && this.#hasQuorum((each) => stateOf(each) !== "up");
+  }
+
+  #hasQuorum(isOut = (peer: PeerId) => this.#isDown(peer)): boolean {
     const { incoming, outgoing } = this.#node.status.configuration;
     return [incoming, outgoing].every((voters) => {
-      const down = [...voters].filter((peer) => this.#isDown(peer));
-      return voters.size === 0 || 2 * down.length < voters.size;
+            return voters.size === 0 || 2 * [...voters].filter(isOut).length < voters.size;
     });
   }
 

@@ -299,7 +299,7 @@ export async function openReplicatedBackend(
     awaitWrites: (range) => awaitWrites(env.clock, replicas, range),
     run: async (signal) => {
       await Promise.all([
-        replicas.run(signal),
+        replicas.run(signal, fullDisks.isFull),
         generation.run(replicas, signal),
         stranded.run(env.clock, signal),
         merges.run(signal),

@@ -73,6 +73,8 @@ export class FullDisks {
     return this.#isOwnFull() ? { id: this.#storeId, isResigning: true } : null;
   }
 
+  readonly isFull = (store: StoreId): boolean => this.#stateOf(store) === "full";
+
   /** Holds back the entries for full followers, and gives up the leaders of a full store. */
   async run(replicas: Replicas, signal: AbortSignal): Promise<void> {
     const { awake, held } = replicas;

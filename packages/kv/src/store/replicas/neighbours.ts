@@ -7,6 +7,7 @@ import { runPeriodically } from "@sampan/env/async";
 import { newMessage } from "@sampan/raft";
 import type { StoreId } from "../../core/index.ts";
 import { healthyNode, type NodeHealth, type PdLink } from "../../multiraft/fitness.ts";
+import type { NodeState } from "../../multiraft/hibernation.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
 import { PdLinkMeter } from "./pd-link.ts";
 
@@ -23,7 +24,9 @@ export function keepalive(from: StoreId, health: NodeHealth): Envelope {
 
 export interface NeighbourWorld {
   readonly all: () => Iterable<StoreId>;
-  /** Called when a store has gone down or has returned. */
+  /** The stores with a full or hung disk. This store may be one of them. */
+  readonly stuck: () => readonly StoreId[];
+  /** Called when the state of a store has changed. */
   readonly changed: () => void;
   /** Called with the state of this store's link, before each round of keepalives. */
   readonly setPdLink: (link: PdLink) => void;
@@ -36,7 +39,8 @@ export class Neighbours {
   readonly #sendKeepalive: (store: StoreId) => void;
   /** Each store's last keepalive, and when it arrived on the monotonic clock. */
   readonly #last = new Map<StoreId, { readonly health: NodeHealth; readonly atMs: number }>();
-  #down: ReadonlySet<StoreId> = new Set();
+  /** The stores that are not up. */
+  #states: ReadonlyMap<StoreId, NodeState> = new Map();
 
   constructor({ clock, log }: Env, sendKeepalive: (store: StoreId) => void) {
     this.#clock = clock;
@@ -58,9 +62,9 @@ export class Neighbours {
     return (this.#last.get(store)?.atMs ?? 0) < this.#clock.monotonic() - silentMs;
   }
 
-  /** Like `isSilent`, but it changes only together with a call of `changed`. */
-  isDown(store: StoreId): boolean {
-    return this.#down.has(store);
+  /** Unlike `isSilent`, it changes only together with a call of `changed`. */
+  stateOf(store: StoreId): NodeState {
+    return this.#states.get(store) ?? "up";
   }
 
   /** The stores that say that they cannot reach PD, which they cannot tell PD themselves. */
@@ -69,16 +73,18 @@ export class Neighbours {
   }
 
   /** Sends keepalives and reports silent stores until the signal is aborted. */
-  async run({ all, changed, setPdLink }: NeighbourWorld, signal: AbortSignal): Promise<void> {
+  async run({ all, changed, setPdLink, stuck }: NeighbourWorld, signal: AbortSignal): Promise<void> {
     const run = (): undefined => {
       // A store that has missed a membership change does not know all the leaders that wait for it.
       const heard = [...this.#last.keys()].filter((store) => !this.isSilent(store));
       const stores = new Set([...all(), ...heard]);
       setPdLink(this.#checkPdLink(stores));
       for (const store of stores) this.#sendKeepalive(store);
-      const silent = [...stores].filter((store) => this.isSilent(store));
-      if (silent.length === this.#down.size && silent.every((store) => this.isDown(store))) return;
-      this.#down = new Set(silent);
+      const states = new Map<StoreId, NodeState>(stuck().map((store) => [store, "stuck"]));
+      for (const store of stores) if (this.isSilent(store)) states.set(store, "down");
+      const areKnown = [...states].every(([store, state]) => this.stateOf(store) === state);
+      if (areKnown && states.size === this.#states.size) return;
+      this.#states = states;
       changed();
     };
     await runPeriodically(this.#clock, { intervalMs: keepaliveMs, run }, signal);

@@ -29,6 +29,7 @@ import type { Group } from "../../multiraft/group.ts";
 import { appliedKey, logOf, putNewGroup } from "../../multiraft/group-records.ts";
 import { Groups, type ReplicationOptions } from "../../multiraft/groups.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
+import { isHungScore } from "../../multiraft/slow-score.ts";
 import { deleteRows } from "../../multiraft/state-machine.ts";
 import { MergeSources } from "../merge/merge-sources.ts";
 import {
@@ -124,17 +125,16 @@ export class Replicas {
       parts.send(to, { group: id, message, about: this.#routes.about(id, message), rests });
     };
     this.neighbours = new Neighbours(env, (store) => this.#sendKeepalive(store));
-    const healthOf = (id: RegionId, peer: PeerId) => {
-      const store = this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId;
-      return store === undefined ? null : this.neighbours.healthOf(store);
-    };
-    const isDown = (id: RegionId, peer: PeerId) =>
-      this.neighbours.isDown(this.#routes.storeOf(id, peer) ?? this.storeId);
+    // No store has the ID 0.
+    const storeOf = (id: RegionId, peer: PeerId) =>
+      this.held.byId(id)?.peers.find((each) => each.id === peer)?.storeId ?? 0;
+    const healthOf = (id: RegionId, peer: PeerId) => this.neighbours.healthOf(storeOf(id, peer));
+    const stateOf = (id: RegionId, peer: PeerId) => this.neighbours.stateOf(storeOf(id, peer));
     const onAwake = (id: RegionId, isAwake: boolean) => this.activity.setAwake(id, isAwake);
     const tables = parts.tables && createTableSender(env, parts.tables, this.#routes);
     this.#groups = new Groups(
       env,
-      { logs, data, send, healthOf, isDown, onAwake, tables },
+      { logs, data, send, healthOf, stateOf, onAwake, tables },
       options,
     );
   }
@@ -187,12 +187,14 @@ export class Replicas {
   }
 
   /** Drives the Raft groups and the keepalives until the signal is aborted. */
-  async run(signal: AbortSignal): Promise<void> {
+  async run(signal: AbortSignal, isFull?: (store: StoreId) => boolean): Promise<void> {
+    const isHung = (store: StoreId) => isHungScore(this.#healthOf(store)?.slowScore ?? 0);
+    const stuck = () => [...this.held.stores].filter((store) => isHung(store) || isFull?.(store));
     const changed = () => this.#groups.reviewHibernating();
     const setPdLink = (link: PdLink) => this.#groups.setPdLink(link);
     await Promise.all([
       this.#groups.run(signal),
-      this.neighbours.run({ all: () => this.#storesOfRegions(), changed, setPdLink }, signal),
+      this.neighbours.run({ all: () => this.#storesOfRegions(), changed, setPdLink, stuck }, signal),
     ]);
   }
 
@@ -232,7 +234,7 @@ export class Replicas {
   /** Returns whether every peer has caught up on a healthy store. Only the leader can tell. */
   areAllPeersUp({ id, peers }: Region): boolean {
     return peers.every(({ id: peer, storeId }) => {
-      const health = storeId === this.storeId ? this.health : this.neighbours.healthOf(storeId);
+      const health = this.#healthOf(storeId);
       return health !== null && isFit(health) && this.isCurrent(id, peer);
     });
   }
@@ -412,6 +414,10 @@ export class Replicas {
     const { group, machine } = replica;
     const isStale = machine.region?.epoch.version !== region.epoch.version;
     return isStale ? Promise.reject(staleRegion(region)) : this.#groups.propose(group, entry());
+  }
+
+  #healthOf(store: StoreId): NodeHealth | null {
+    return store === this.storeId ? this.health : this.neighbours.healthOf(store);
   }
 
   #storesOfRegions(): readonly StoreId[] {
