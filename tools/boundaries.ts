@@ -237,6 +237,7 @@ export const areas: readonly Area[] = [
   {
     path: "packages/kv/src/multiraft",
     values: [
+      "packages/kv/src/core/sweep.ts",
       "packages/kv/src/engine",
       "packages/kv/src/proto",
       "packages/kv/src/rpc",

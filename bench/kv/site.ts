@@ -9,7 +9,13 @@ import { waitFor } from "#harness/wait";
 import type { Build } from "../contenders/sampan.ts";
 import { commandsOf, untilReplicated } from "../contenders/sampan-kv-cluster.ts";
 import type { MemoryLimit } from "../harness/memory-limit.ts";
-import { type Command, measureCommand, type Running, startServer, type Usage } from "../harness/process.ts";
+import {
+  type Command,
+  measureCommand,
+  type Running,
+  startServer,
+  type Usage,
+} from "../harness/process.ts";
 
 export interface SiteOptions {
   readonly build: Build;

@@ -15,8 +15,8 @@ import {
   untilQuiet,
 } from "../../harness/process.ts";
 import { type BenchOptions, isChosen, type Row, row } from "../../harness/result.ts";
-import { Counters, type DataSize, loadRows, readAll } from "./content.ts";
 import { type Site, withSite } from "../site.ts";
+import { Counters, type DataSize, loadRows, readAll } from "./content.ts";
 
 /** Less is better. */
 type Figure = readonly [work: string, unit: string, value: number];

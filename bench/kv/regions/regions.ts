@@ -6,8 +6,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { launch } from "#harness/command";
 import { advanceSafePoint } from "#clients/tidb/timestamps";
+import { launch } from "#harness/command";
 import { waitFor } from "#harness/wait";
 import { ownBuild } from "../../contenders/sampan.ts";
 import { createMemoryLimit } from "../../harness/memory-limit.ts";
@@ -45,13 +45,20 @@ export async function benchKvRegions(options: BenchOptions): Promise<Row[]> {
 async function measure(regions: number, options: BenchOptions): Promise<Figure[]> {
   const directory = await mkdtemp(join(tmpdir(), "sampan-bench-"));
   const memoryLimit = createMemoryLimit(storeMegabytes);
-  const setup = { build: ownBuild, memoryLimit, directory: join(directory, "cluster"), replicas: 3 };
+  const setup = {
+    build: ownBuild,
+    memoryLimit,
+    directory: join(directory, "cluster"),
+    replicas: 3,
+  };
   return await withSite(setup, async (site) => {
     const run = new Run(site, regions, options);
     await run.create();
     if (isChosen("failure", options.only)) await run.failStore();
     if (isChosen("load", options.only)) await run.load(join(directory, "backup"));
-    run.add("store, peak memory", "MB", [Math.max(...site.stores.map((each) => each.memory().peak))]);
+    run.add("store, peak memory", "MB", [
+      Math.max(...site.stores.map((each) => each.memory().peak)),
+    ]);
     return run.figures;
   }).finally(() => rm(directory, { recursive: true }));
 }
@@ -110,7 +117,9 @@ class Run {
     const name = "read-modify-write";
     await this.#options.warmUp.run(name, [this], () => this.#table.load(1));
     await this.#throughput(name);
-    await this.#throughput(`${name}, during GC`, async () => advanceSafePoint(pd, await client.timestamp()));
+    await this.#throughput(`${name}, during GC`, async () =>
+      advanceSafePoint(pd, await client.timestamp()),
+    );
     const lap = this.#stopwatch();
     const args = [ownBuild.program, "kv", "backup", destination, "--continuous", "--pd", pd];
     const backup = launch(process.execPath, args, { environment: ownBuild.settings });
@@ -143,7 +152,9 @@ class Run {
     while (shares.length < this.#options.rounds) {
       const before = this.#cpuSeconds();
       await sleep(idleRoundSeconds * 1000);
-      shares.push((100 * (this.#cpuSeconds() - before)) / idleRoundSeconds / this.#site.stores.length);
+      shares.push(
+        (100 * (this.#cpuSeconds() - before)) / idleRoundSeconds / this.#site.stores.length,
+      );
     }
     return shares;
   }
@@ -163,14 +174,21 @@ class Run {
   }
 
   async #untilBalanced(): Promise<void> {
-    const until = (count: number) => count >= (leaderShareMin * this.#regions) / this.#site.stores.length;
-    await waitFor("the leaders to be balanced", () => this.#fewestLeaders(), { ...patience, until });
+    const until = (count: number) =>
+      count >= (leaderShareMin * this.#regions) / this.#site.stores.length;
+    await waitFor("the leaders to be balanced", () => this.#fewestLeaders(), {
+      ...patience,
+      until,
+    });
   }
 
   /** A few regions may be awake at any time, because they check on a store that is down. */
   async #untilHibernating(): Promise<void> {
     const count = () => Promise.all(this.#site.stores.map(countAwake));
-    await waitFor("the regions to hibernate", count, { ...patience, until: (all) => Math.max(...all) <= 3 });
+    await waitFor("the regions to hibernate", count, {
+      ...patience,
+      until: (all) => Math.max(...all) <= 3,
+    });
   }
 }
 

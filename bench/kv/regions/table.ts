@@ -39,7 +39,9 @@ export class Table {
 
   /** Writes to this many regions at once, all over the table. */
   async touch(count: number): Promise<void> {
-    await Promise.all(Array.from({ length: count }, (_, at) => this.#increment(at / count, "probe")));
+    await Promise.all(
+      Array.from({ length: count }, (_, at) => this.#increment(at / count, "probe")),
+    );
   }
 
   /** Keeps a few regions busy, and returns the number of transactions. */

@@ -98,7 +98,8 @@ export class Hibernation {
 
   /** Returns true for a message with which a stuck peer looks for the leader that has left it behind. */
   ignores({ from, type }: Message): boolean {
-    if (this.#state !== "hibernating" || (type !== "pre-vote" && type !== "read-index")) return false;
+    if (this.#state !== "hibernating" || (type !== "pre-vote" && type !== "read-index"))
+      return false;
     const { leader } = this.#node.status;
     if (leader === noPeer || leader === from) return false;
     return this.#canLeaveBehind(from) && !this.hasWholeLog(from) && !this.hasWork;
@@ -196,7 +197,7 @@ export class Hibernation {
   #hasQuorum(isOut = (peer: PeerId) => this.#isDown(peer)): boolean {
     const { incoming, outgoing } = this.#node.status.configuration;
     return [incoming, outgoing].every((voters) => {
-            return voters.size === 0 || 2 * [...voters].filter(isOut).length < voters.size;
+      return voters.size === 0 || 2 * [...voters].filter(isOut).length < voters.size;
     });
   }
 

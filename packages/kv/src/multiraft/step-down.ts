@@ -6,7 +6,7 @@
 
 import type { Env } from "@sampan/env";
 import { type Index, noPeer, type PeerId } from "@sampan/raft";
-import { Sweep } from "../core/index.ts";
+import { Sweep } from "../core/sweep.ts";
 import {
   isBetterLeader,
   isFasterVoter,

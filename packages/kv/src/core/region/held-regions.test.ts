@@ -64,3 +64,29 @@ test("held regions: the parts of a split replace the parent", () => {
   assert.equal(held.byId(5), null);
   assert.deepEqual(held.all, [parts.value[1], high]);
 });
+
+test("held regions: thousands that come and go in any order are found as in a sorted list", () => {
+  const keyOf = (at: number) => `${at}`.padStart(4, "0");
+  const held = new HeldRegions();
+  const shuffled = Array.from({ length: 3_001 }, (_, at) => (at * 1_237) % 3_001);
+  const stays = (id: number) => id % 3 > 0 && (id < 500 || id > 1_800);
+  for (const id of shuffled) held.put([regionOf(id, keyOf(id), keyOf(id + 1))]);
+  for (const id of shuffled) if (!stays(id)) held.delete(id);
+  const ids = shuffled.filter(stays).sort((a, b) => a - b);
+  for (const at of shuffled) {
+    const key = Buffer.from(keyOf(at));
+    assert.equal(held.byKey(key)?.id, stays(at) ? at : undefined);
+    assert.equal(
+      held.previous(key)?.id,
+      ids.findLast((id) => id < at),
+    );
+    assert.equal(
+      held.scan(key, null, 1)[0]?.id,
+      ids.find((id) => id >= at),
+    );
+  }
+  assert.deepEqual(
+    held.all.map(({ id }) => id),
+    ids,
+  );
+});

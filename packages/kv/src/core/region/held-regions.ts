@@ -22,7 +22,7 @@ export class HeldRegions implements RegionTable {
     return this.#byId.size;
   }
 
-  /** Sorted by start key. It is built anew after a change, so timers and requests must not use it. */
+  /** Sorted by start key. It is rebuilt after a change, so timers and requests must not use it. */
   get all(): readonly Region[] {
     this.#all ??= this.scan(Buffer.alloc(0), null);
     return this.#all;

@@ -73,7 +73,10 @@ export class Neighbours {
   }
 
   /** Sends keepalives and reports silent stores until the signal is aborted. */
-  async run({ all, changed, setPdLink, stuck }: NeighbourWorld, signal: AbortSignal): Promise<void> {
+  async run(
+    { all, changed, setPdLink, stuck }: NeighbourWorld,
+    signal: AbortSignal,
+  ): Promise<void> {
     const run = (): undefined => {
       // A store that has missed a membership change does not know all the leaders that wait for it.
       const heard = [...this.#last.keys()].filter((store) => !this.isSilent(store));

@@ -194,7 +194,10 @@ export class Replicas {
     const setPdLink = (link: PdLink) => this.#groups.setPdLink(link);
     await Promise.all([
       this.#groups.run(signal),
-      this.neighbours.run({ all: () => this.#storesOfRegions(), changed, setPdLink, stuck }, signal),
+      this.neighbours.run(
+        { all: () => this.#storesOfRegions(), changed, setPdLink, stuck },
+        signal,
+      ),
     ]);
   }
 
