@@ -47,8 +47,11 @@ export function regionHandlers({ facts, headers, regions, scatters, split }: Reg
     GetRegion: headers.checked(({ regionKey }) =>
       found(() => responseFor(regions.byKey(regionKey))),
     ),
+    // Clients pass a region's start key, and want the keys below it. If a merge has just removed that
+    // boundary, they are in the merged region. TiKV's PD names the one before it, or none, and
+    // client-go then skips keys or repeats the call until it times out.
     GetPrevRegion: headers.checked(({ regionKey }) =>
-      found(() => responseFor(regions.previous(regionKey))),
+      found(() => responseFor(regions.before(regionKey))),
     ),
     GetRegionByID: headers.checked(({ regionId }) =>
       found(() => responseFor(regions.byId(Number(regionId)))),
@@ -157,7 +160,7 @@ interface RegionQuery {
 /** Returns each region once, and for each key in order its region's ID, or 0 if there is none. */
 function query(regions: Regions, { ids, keys, prevKeys }: RegionQuery) {
   const byKeys = keys.map((key) => regions.byKey(key));
-  const byPrevKeys = prevKeys.map((key) => regions.previous(key));
+  const byPrevKeys = prevKeys.map((key) => regions.before(key));
   const byIds = ids.map((id) => regions.byId(Number(id)));
   const all = new Set([...byKeys, ...byPrevKeys, ...byIds]);
   all.delete(null);

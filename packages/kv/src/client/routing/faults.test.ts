@@ -235,3 +235,31 @@ test("after a store has not responded, all of its regions are looked up again", 
     await client.close();
     assert.equal(lookups, before + 1);
   }));
+
+// TiKV's PD answers like this for as long as a boundary stays merged away.
+for (const [named, instead] of Object.entries({ "no region": "", "an earlier region": "c" })) {
+  test(`a reverse scan starts its lookup again if PD names ${named} below a boundary`, () =>
+    withSimulatedCluster({}, async (cluster) => {
+      const writer = await connectWith(cluster, {});
+      await writer.raw.batchPut([..."abcdef"].map((key) => [key, key] as const));
+      await writer.regions("raw").split(["c", "e"]);
+      let lookups = 0;
+      const GetRegion =
+        (call: Call): Call =>
+        (request, options) => {
+          lookups += 1;
+          return call(request, options);
+        };
+      const GetPrevRegion =
+        (call: Call): Call =>
+        (request: object, options) => {
+          const sent = lookups === 1 ? { ...request, regionKey: Buffer.from(instead) } : request;
+          return call(sent as never, options);
+        };
+      const reader = await connectWith(cluster, { calls: { GetRegion, GetPrevRegion } });
+      lookups = 0;
+      const keys = await keysOf(reader.raw.scan({ start: "a", end: "e" }, { reverse: true }));
+      assert.equal(keys.join(""), "dcba");
+      await Promise.all([reader.close(), writer.close()]);
+    }));
+}

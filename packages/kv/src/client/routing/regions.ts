@@ -87,15 +87,18 @@ export class Regions {
 
   async #loadBefore(end: Uint8Array | null, backoffer: Backoffer): Promise<KnownRegion> {
     if (end === null) return this.#loadLast(backoffer);
-    for (;;) {
-      const region = await this.#load(end, backoffer);
-      if (Buffer.compare(region.start, end) < 0) return region;
-      const previous = await this.#get(backoffer, ({ pd, header }, signal) =>
-        pd.GetPrevRegion({ header, regionKey: end }, { signal }),
-      );
-      // After a merge between the two calls, the previous region ends too early.
-      if (previous.end === null || Buffer.compare(previous.end, end) >= 0) return previous;
-    }
+    return this.#get(backoffer, async ({ pd, header }, signal) => {
+      const request = { header, regionKey: end };
+      const found = await pd.GetRegion(request, { signal });
+      if (found.region === null || Buffer.compare(found.region.startKey, end) < 0) return found;
+      const previous = await pd.GetPrevRegion(request, { signal });
+      // After a merge between the calls, TiKV's PD names no region, or one that ends too early. Both
+      // calls are then repeated.
+      const endKey = previous.region?.endKey;
+      const endsEarly =
+        endKey !== undefined && endKey.length > 0 && Buffer.compare(endKey, end) < 0;
+      return endsEarly ? { ...previous, region: null } : previous;
+    });
   }
 
   /** There is no greatest key, so start from a very high one and follow the regions to the end. */

@@ -49,18 +49,18 @@ export class RawRequests {
     });
   }
 
-  /** Calls `run` with the part of the range that is inside the region. */
+  /** Calls `run` with the part of the range that is inside the region, and the region's range. */
   onRange<Reply>(
     request: RawRequest,
     { range, from }: { readonly range: KeyRange; readonly from: Uint8Array },
     refuse: (reason: string) => Reply,
-    run: (family: Family, range: KeyRange) => Maybe<Reply | Rejected>,
+    run: (family: Family, range: KeyRange, region: KeyRange) => Maybe<Reply | Rejected>,
   ): Maybe<Reply | Rejected> {
     return this.#admit(request, refuse, (family) => {
       const region = this.#regions.range(request.context, "raw", from);
       if (!("start" in region)) return { regionError: region };
       const common = commonRange(range, region);
-      return run(family, this.#version === "v2" ? commonRange(common, rawSpace) : common);
+      return run(family, this.#version === "v2" ? commonRange(common, rawSpace) : common, region);
     });
   }
 

@@ -6,13 +6,14 @@ import type { Call } from "../../rpc/handlers.ts";
 import type { Commands, Rejected } from "../commands.ts";
 import { PairsWriter } from "../encoded-pairs.ts";
 import type { KeyRange } from "../regions/region-guard.ts";
+import { checkScanStart, unboundedReason } from "../regions/scan-start.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import type { RawRequest, RawRequests } from "./raw-requests.ts";
 import type { RawRows } from "./raw-rows.ts";
 
 type Response = Draft<RawScanResponse>;
 
-const noValue = Buffer.alloc(0);
+const noBytes = Buffer.alloc(0);
 
 export function createRawScans(rows: RawRows, requests: RawRequests, storeLimits: ResponseLimits) {
   /** Adds the rows of one range to `found`. Returns null, or the response if the scan fails. */
@@ -21,13 +22,17 @@ export function createRawScans(rows: RawRows, requests: RawRequests, storeLimits
     const { reverse, keyOnly, limit } = request;
     return requests.onRange<Response | null>(
       request,
-      { range: scanRange(request), from: request.startKey },
+      { range: scanRange(request), from: noBytes },
       (reason) => refusePairs(request, reason),
-      async (family, range) => {
+      async (family, range, region) => {
+        const outside = checkScanStart(region, request);
+        if (outside === "unbounded") return refusePairs(request, unboundedReason);
+        const misplaced = outside && requests.misplaced(request, [outside]);
+        if (misplaced !== null) return misplaced;
         if (limit === 0) return null;
         const lengthMax = found.rows + limit;
         await rows.scan(family, { range, reverse, keyOnly }, (key, value) => {
-          found.add(key, keyOnly ? noValue : value);
+          found.add(key, keyOnly ? noBytes : value);
           return found.rows < lengthMax && found.fits(limits);
         });
         return found.fits(limits) ? null : refusePairs(request, tooLargeReason(limits));

@@ -21,8 +21,8 @@ export interface RegionGuard {
     keys: Iterable<Uint8Array>,
   ): Draft<RegionError> | null;
   /**
-   * Returns the region's key range, to which a scan clips its own. `from` is where the scan starts,
-   * in either direction. It must be inside the region, equal to its end key, or empty for its edge.
+   * Returns the region's key range, to which a command clips its own. `from` is where the command
+   * starts. It must be inside the region, equal to its end key, or empty.
    */
   range(context: Context | null, mode: KeyMode, from: Uint8Array): Draft<RegionError> | KeyRange;
   /**

@@ -10,6 +10,7 @@ import type { Context, KeyError, ScanResponse } from "../../proto/kvrpcpb.ts";
 import type { Rejected, ResponseOf } from "../commands.ts";
 import { PairsWriter } from "../encoded-pairs.ts";
 import { checkLeaderAfter, clipRange, type KeyRange } from "../regions/region-guard.ts";
+import { checkScanStart, unboundedReason } from "../regions/scan-start.ts";
 import { type ResponseLimits, tooLargeReason } from "../response-limits.ts";
 import { checksNewer, findNewer } from "./check-newer.ts";
 import { EngineView, locksFor } from "./engine-view.ts";
@@ -112,7 +113,7 @@ export const batchGet: TxnCommand<"batchGet"> = (scheduler, request, { mayHold }
   const respond = (reader: SnapshotReader) =>
     andThen(
       runSteps(readPairs(reader, page, limits)),
-      (pairs) => pairs ?? tooLarge(scheduler.limits),
+      (pairs) => pairs ?? aborted(tooLargeReason(scheduler.limits)),
     );
   return read(
     scheduler,
@@ -126,14 +127,22 @@ export const scan: TxnCommand<"scan"> = (scheduler, request, { mayHold }) => {
   const { context, startKey, endKey, reverse, keyOnly: keysOnly, version: readTs } = request;
   // One row past the limit of a response shows that the result does not fit.
   const limit = Math.min(request.limit, limits.rowsMax + 1);
-  const region = scheduler.regions.range(context, "transactional", reverse ? noKey : startKey);
+  const region = scheduler.regions.range(context, "transactional", noKey);
   if (!("start" in region)) return { regionError: region };
+  // A forward scan without a start key reads the region from its start.
+  const outside = reverse || startKey.length > 0 ? checkScanStart(region, request) : null;
+  if (outside === "unbounded") return aborted(unboundedReason);
+  const regionError = outside && scheduler.regions.check(context, "transactional", [outside]);
+  if (regionError !== null) return { regionError };
   // A reverse scan starts below `startKey` and includes `endKey`.
   const range = clipRange(region, reverse ? [endKey, startKey] : [startKey, endKey]);
   if (range === null || limit === 0) return {};
   const page = { limit, entriesPerRow: 1, withCommitTs: false };
   const respond = (reader: SnapshotReader) =>
-    andThen(runSteps(readPairs(reader, page, limits)), (pairs) => pairs ?? tooLarge(limits));
+    andThen(
+      runSteps(readPairs(reader, page, limits)),
+      (pairs) => pairs ?? aborted(tooLargeReason(limits)),
+    );
   return read(
     scheduler,
     { context, readTs, ranges: [range], reverse, keysOnly, withCommitTs: false, respond },
@@ -184,7 +193,7 @@ function nameOf(key: Key): string {
 }
 
 /** Older clients look for the error only in the pairs. */
-function tooLarge(limits: ResponseLimits): Draft<ScanResponse> {
-  const error = { abort: tooLargeReason(limits) };
+function aborted(abort: string): Draft<ScanResponse> {
+  const error = { abort };
   return { pairs: [{ error }], error };
 }
