@@ -7,6 +7,7 @@ import { createIdleRegions } from "./idle-regions.ts";
 import { createLongLocks } from "./long-locks.ts";
 import { createMerges } from "./merges.ts";
 import { createReadiness } from "./readiness.ts";
+import { createReverseScans } from "./reverse-scans.ts";
 import { createRuleChanges } from "./rule-changes.ts";
 import { createSickMembers } from "./sick-members.ts";
 import { createSiteLoss } from "./site-loss.ts";
@@ -17,6 +18,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   rules: createRuleChanges,
   "stale-reads": createStaleBank,
   merges: createMerges,
+  "reverse-scans": createReverseScans,
   "contended-keys": createContendedKeys,
   "long-locks": createLongLocks,
   readiness: createReadiness,

@@ -104,7 +104,7 @@ export class Cluster {
 
   /** Returns the region that contains the key or, with `before`, the keys just before it. */
   async region(key: Uint8Array, before = false): Promise<Region> {
-    const regionKey = encodeRegionKey(this.#options.coding, key);
+    const regionKey = this.regionKey(key);
     const isEndless = before && key.length === 0;
     const isAbove = (bound: Uint8Array) => {
       const order = Buffer.compare(regionKey, bound);
@@ -117,6 +117,15 @@ export class Cluster {
       if (found !== undefined) return found;
       await this.#reload();
     }
+  }
+
+  /** Asks PD for one region, without the cache. */
+  async lookUp(
+    method: "GetPrevRegion" | "GetRegion",
+    regionKey: Uint8Array,
+  ): Promise<Region | null> {
+    const found = await this.#ask((placement, header) => placement[method]({ header, regionKey }));
+    return this.#regionOf(found.region, found.leader);
   }
 
   /** Returns the context for a read, which is sometimes a follower read. */
@@ -204,6 +213,10 @@ export class Cluster {
     };
   }
 
+  regionKey(key: Uint8Array): Uint8Array {
+    return encodeRegionKey(this.#options.coding, key);
+  }
+
   /** Decodes a region boundary. */
   userKey(boundary: Uint8Array): Uint8Array {
     const key = decodeRegionKey(this.#options.coding, boundary);
@@ -241,18 +254,17 @@ export class Cluster {
 
   async #reload(): Promise<void> {
     const { regions } = await this.#ask((placement, header) => placement.ScanRegions({ header }));
-    const { apiVersion } = this.#options;
-    this.#regions = regions.flatMap(({ region, leader: peer }) => {
-      if (region === null) return [];
-      const { id: regionId, regionEpoch, startKey, endKey } = region;
-      const followers =
-        region.peers.length < 2 ? [] : region.peers.filter(({ id }) => id !== peer?.id);
-      return [
-        { startKey, endKey, followers, context: { regionId, regionEpoch, peer, apiVersion } },
-      ];
-    });
+    this.#regions = regions.flatMap(({ region, leader }) => this.#regionOf(region, leader) ?? []);
     this.isReplicated ||= this.#regions.some(({ followers }) => followers.length > 0);
     if (this.#regions.length === 0) await this.#pause(1);
+  }
+
+  #regionOf(region: metapb.Region | null, peer: metapb.Peer | null): Region | null {
+    if (region === null) return null;
+    const { apiVersion } = this.#options;
+    const { id: regionId, regionEpoch, startKey, endKey, peers } = region;
+    const followers = peers.length < 2 ? [] : peers.filter(({ id }) => id !== peer?.id);
+    return { startKey, endKey, followers, context: { regionId, regionEpoch, peer, apiVersion } };
   }
 
   async #ask<Answer>(

@@ -1,0 +1,98 @@
+// Reverse scans of constant keys whose regions keep splitting and merging. Like client-go, the scanner
+// finds the region below a boundary with two calls to PD, and does not check the result.
+
+import { errorMessage } from "@sampan/env";
+import type { Timestamp } from "@sampan/kv/core";
+import type { Cluster, Region } from "../kv-node/reference-client/cluster.ts";
+import { prefixOf } from "../kv-node/target.ts";
+import type { ClusterFeature, SimulatedCluster } from "./feature.ts";
+import { openProbeClient } from "./probe-client.ts";
+
+const folder = "reversed/";
+const descending = "fedcba";
+/** The pause between the two calls, in which the boundary may be merged away. */
+const lookupPauseMsMax = 3_000;
+const retryPauseMs = 300;
+
+export function createReverseScans(simulated: SimulatedCluster): ClusterFeature | null {
+  const { operations, problem, random, settings } = simulated;
+  if (settings.merge.regionBytesMax === 0 || random.int(2) === 0) return null;
+  const isRawKv = settings.keys === "raw";
+  const prefix = prefixOf(settings.node.apiVersion, isRawKv ? "raw" : "transactional");
+  const keyOf = (name: string) => Buffer.concat([prefix, Buffer.from(folder + name)]);
+  const endKey = keyOf("");
+  let isStopping = false;
+  let running = Promise.resolve();
+
+  async function regionBelow(cluster: Cluster, key: Uint8Array): Promise<Region | null> {
+    const regionKey = cluster.regionKey(key);
+    const region = await cluster.lookUp("GetRegion", regionKey);
+    if (region === null || Buffer.compare(region.startKey, regionKey) !== 0) return region;
+    await cluster.env.clock.sleep(random.int(lookupPauseMsMax));
+    if (random.int(2) === 0) return cluster.lookUp("GetPrevRegion", regionKey);
+    // During an upgrade, an older PD names the region before the one that now contains the key.
+    const current = await cluster.lookUp("GetRegion", regionKey);
+    return current && cluster.lookUp("GetPrevRegion", current.startKey);
+  }
+
+  /** Returns the names of the keys, or null if the request must be repeated. */
+  async function read(
+    { tikv }: Cluster,
+    { context }: Region,
+    startKey: Uint8Array,
+    version: Timestamp,
+  ) {
+    const request = { context, startKey, endKey, version, reverse: true, limit: descending.length };
+    const response = await (isRawKv ? tikv.RawScan(request) : tikv.KvScan(request));
+    if (response.regionError?.keyNotInRegion) operations.add("reverse-scans wrong-region");
+    const pairs = "kvs" in response ? response.kvs : response.pairs;
+    if (response.regionError !== null || pairs.some(({ error }) => error !== null)) return null;
+    return pairs.map(({ key }) => Buffer.from(key.subarray(endKey.length))).join("");
+  }
+
+  async function splitAndScan(cluster: Cluster): Promise<void> {
+    for (const key of ["c", "e"].map(keyOf)) {
+      await cluster.once(key, (context) =>
+        cluster.tikv.SplitRegion({ context, splitKeys: [key], isRawKv }),
+      );
+    }
+    let found = "";
+    for (let from: Uint8Array = keyOf("z"); Buffer.compare(from, endKey) > 0; ) {
+      if (isStopping) return;
+      const region = await regionBelow(cluster, from);
+      // Each request has a new timestamp, so that it stays above the GC safe point.
+      const names = region && (await read(cluster, region, from, await cluster.timestamp()));
+      if (region === null || names === null) {
+        await cluster.env.clock.sleep(retryPauseMs);
+        continue;
+      }
+      found += names;
+      from = region.startKey.length === 0 ? endKey : cluster.userKey(region.startKey);
+    }
+    operations.add("reverse-scans complete");
+    if (found !== descending) problem(`a reverse scan read "${found}" instead of "${descending}"`);
+  }
+
+  async function run(cluster: Cluster): Promise<void> {
+    while (!isStopping) {
+      await splitAndScan(cluster).catch(cluster.ifUnanswered(null));
+      await cluster.env.clock.sleep(retryPauseMs);
+    }
+  }
+
+  return {
+    setUp: async () => {
+      const { write } = await openProbeClient(simulated, "scan-writer", "client-1");
+      for (const name of descending) await write(folder + name);
+    },
+    start: ({ target }) => {
+      running = run(target.cluster).catch((error) =>
+        problem(`a reverse scan failed: ${errorMessage(error)}`),
+      );
+    },
+    stop: () => {
+      isStopping = true;
+      return running;
+    },
+  };
+}
