@@ -1,5 +1,5 @@
 // Splits a cluster into many regions and empties them. They must merge to a few while clients work
-// and stores are killed, and no write may be lost.
+// and stores are killed. No write may be lost, and no scan may skip a key.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNodeEnv } from "@sampan/env/node";
@@ -10,6 +10,7 @@ import { waitFor } from "../../harness/wait.ts";
 import type { PlainOptions } from "../command-line.ts";
 import { LocalCluster } from "./cluster.ts";
 import { runRounds, underLoad } from "./cluster-series.ts";
+import { buildScanner, scanDuring, writeScannedKeys } from "./reverse-scans.ts";
 import type { KvSeriesResult } from "./series.ts";
 
 export interface MergeReport {
@@ -33,13 +34,15 @@ const keyOf = (region: number) => `merge/${String(region).padStart(6, "0")}`;
 /** How PD shows those keys: the raw keyspace's prefix and the rest of the first eight bytes, in hex. */
 const regionKeyStart = Buffer.from("r\0\0\0merg").toString("hex").toUpperCase();
 
-export function runMergeSeries(
+export async function runMergeSeries(
   options: Pick<PlainOptions, "regions" | "rounds" | "seed">,
   report: (round: MergeReport) => void,
 ): Promise<KvSeriesResult> {
+  const scanner = await buildScanner();
   return runRounds(options, {
     start: (directory) => LocalCluster.start(directory, storeCount),
-    runRound: (cluster, round, seed) => runRound(cluster, { round, seed }, options.regions),
+    runRound: (cluster, round, seed) =>
+      runRound(cluster, { round, seed }, options.regions, scanner),
     report,
   });
 }
@@ -48,6 +51,7 @@ async function runRound(
   cluster: LocalCluster,
   { round, seed }: Pick<MergeReport, "round" | "seed">,
   regions: number,
+  scanner: string,
 ): Promise<MergeReport> {
   const random = createSimulatedRandom(seed, "round");
   const log = { level: "error", format: "json", stream: process.stderr } as const;
@@ -56,8 +60,19 @@ async function runRound(
   const client = await openClient(env, { transport: createGrpcTransport() }, options);
   const operations = new Count();
   const notes: string[] = [];
+  const killWhileMerging = async () => {
+    for (const share of killShares) {
+      await untilRegions(cluster, (count) => count <= regions * share);
+      const store = cluster.stores[random.int(storeCount)];
+      if (store === undefined) throw new Error("the cluster lacks a store");
+      await store.server?.kill();
+      await cluster.start(store);
+    }
+    await untilRegions(cluster, (count) => count <= regionsAtEndMax);
+  };
   const failures = await underLoad(cluster, { seed, operations }, async () => {
     if (round > 1) await restartPd(cluster, "1h");
+    await writeScannedKeys(client);
     await splitAndEmpty(client, regions);
     await untilRegions(cluster, (count) => count > regions);
     const before = await countRegions(cluster);
@@ -68,14 +83,7 @@ async function runRound(
     // The failure is thrown below.
     writing.catch(() => undefined);
     try {
-      for (const share of killShares) {
-        await untilRegions(cluster, (count) => count <= regions * share);
-        const store = cluster.stores[random.int(storeCount)];
-        if (store === undefined) throw new Error("the cluster lacks a store");
-        await store.server?.kill();
-        await cluster.start(store);
-      }
-      await untilRegions(cluster, (count) => count <= regionsAtEndMax);
+      notes.push(await scanDuring(scanner, cluster, killWhileMerging));
     } finally {
       isMerging = false;
     }

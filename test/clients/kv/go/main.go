@@ -46,8 +46,11 @@ func main() {
 	}
 }
 
-// run accepts `list KIND`, `run KIND INDEX`, or `die HOW`, which the crash checks use.
+// run accepts `list KIND`, `run KIND INDEX`, or `die HOW` and `scan KEY...`, which the crash checks use.
 func run(words []string) error {
+	if len(words) > 1 && words[0] == "scan" {
+		return scanUnderMerges(clusterOfEnvironment(), words[1:])
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), timesLonger()*checkTimeout)
 	defer cancel()
 	if len(words) == 2 && words[0] == "die" {

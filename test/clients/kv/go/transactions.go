@@ -19,6 +19,7 @@ var transactionChecks = []check{
 	{"reads from followers what was just committed", withTransactions(readFromFollowers)},
 	{"reads stale data from any replica", withTransactions(readStale)},
 	{"goes on when regions are split under it", splitUnder},
+	{"scans several regions in reverse, or fails if it cannot", withTransactions(scanInReverse)},
 	{"sees a conflict of two transactions", withTransactions(conflict)},
 	{"counts right with optimistic transactions that conflict", withTransactions(countOptimistic)},
 	{"counts right with pessimistic transactions that wait", withTransactions(countPessimistic)},
