@@ -121,6 +121,9 @@ const pdSettings = {
   join,
   replicas,
   storeDownTime,
+  maxMergeRegionSize: kvSettings.maxMergeRegionSize,
+  maxMergeRegionKeys: kvSettings.maxMergeRegionKeys,
+  splitMergeInterval: kvSettings.splitMergeInterval,
   labels: {
     ...kvSettings.labels,
     description: "Site of this member, such as `zone=east`, for `sampan kv cluster status`.",
