@@ -11,6 +11,7 @@ import {
   loadWindowMs,
   planHotRegions,
   type Region,
+  type RegionId,
   type ReportedRegion,
   type StoreId,
   withPeerMoved,
@@ -24,6 +25,7 @@ import type { Settings } from "./settings/settings.ts";
 
 export interface HotDeps {
   readonly regions: Regions;
+  readonly hot: ReadonlySet<RegionId>;
   readonly rules: Rules;
   readonly settings: Pick<Settings, "limitOf">;
   readonly scheduler: Pick<Scheduler, "isSettled" | "operators" | "storeStates">;
@@ -34,6 +36,16 @@ export interface HotDeps {
 const intervalMs = 2_000;
 /** A new leader's first window is partial, and its second ends within this time. */
 const settleMs = 2 * loadWindowMs + intervalMs;
+
+/** Returns the set of the hot regions, which the reports keep up to date. */
+export function followHotRegions(regions: Regions): ReadonlySet<RegionId> {
+  const hot = new Set<RegionId>();
+  regions.onChange((before, after) => {
+    if (after !== null && hotDegreeOf(after.stats) > 0) hot.add(after.region.id);
+    else if (before !== null) hot.delete(before.region.id);
+  });
+  return hot;
+}
 
 /** Runs until the signal is aborted. */
 export function scheduleHotRegions(env: Env, deps: HotDeps, signal: AbortSignal): Promise<void> {
@@ -52,11 +64,18 @@ export function scheduleHotRegions(env: Env, deps: HotDeps, signal: AbortSignal)
   return runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
 }
 
-function plansOf({ isMovable, regions, rules, scheduler, settings }: HotDeps): readonly HotPlan[] {
-  const loaded = regions.scan(Buffer.alloc(0), null, null).flatMap((region): LoadedRegion[] => {
-    const load = regions.statsOf(region);
-    const reported = hotDegreeOf(load) > 0 ? regions.reportedRegion(region) : null;
-    return reported === null ? [] : [{ ...reported, load }];
+function plansOf({
+  hot,
+  isMovable,
+  regions,
+  rules,
+  scheduler,
+  settings,
+}: HotDeps): readonly HotPlan[] {
+  const loaded = [...hot].flatMap((id): LoadedRegion[] => {
+    const region = regions.byId(id);
+    const reported = region && regions.reportedRegion(region);
+    return reported === null ? [] : [{ ...reported, load: regions.statsOf(reported.region) }];
   });
   if (loaded.length === 0) return [];
   const stores = scheduler.storeStates();

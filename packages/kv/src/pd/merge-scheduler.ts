@@ -17,6 +17,7 @@ import {
   type StoreId,
 } from "../core/index.ts";
 import type { Ids } from "./ids.ts";
+import type { RegionState } from "./region-totals.ts";
 import type { Regions } from "./regions.ts";
 import type { Rules } from "./rules/rules.ts";
 import type { StoreCommands } from "./scheduler.ts";
@@ -60,11 +61,11 @@ interface Merge {
   sent: { readonly state: string; readonly atMs: number } | null;
 }
 
+type Pair = readonly [source: Region, target: Region];
+
 /** How long a region must wait before it may merge. */
 interface Wait {
-  /** The region as last seen. */
-  readonly region: Region;
-  /** When the region was split off, or first seen. */
+  /** When the region was split off, or else when PD started. */
   readonly splitAtMs: number;
   /** The end of the pause after an aborted merge. */
   readonly untilMs: number;
@@ -73,8 +74,10 @@ interface Wait {
 }
 
 const intervalMs = 200;
-/** While nothing merges, all regions are checked only this often. */
+/** While nothing merges, regions are checked only this often. */
 const idleIntervalMs = 1_000;
+/** A check takes at most this many changed regions, and patrols this many more in key order. */
+const checkedMax = 512;
 /** The limit of merges at once that move peers. */
 const movesMax = 8;
 /** A merge that has not ended after this long is dropped. The scheduler then repairs its source. */
@@ -89,11 +92,18 @@ export class MergeScheduler {
   readonly #deps: MergeDeps;
   readonly #merges = new Set<Merge>();
   readonly #reserved = new Set<RegionId>();
-  #waits = new Map<RegionId, Wait>();
+  /** The regions that have not changed since PD started share `#firstWait`. */
+  readonly #waits = new Map<RegionId, Wait>();
+  readonly #firstWait: Wait;
+  /** The regions that could merge when they last changed. The patrol finds those whose wait ends. */
+  readonly #changed = new Set<RegionId>();
+  #patrolKey: Uint8Array = Buffer.alloc(0);
 
   constructor(env: Env, deps: MergeDeps) {
     this.#env = env;
     this.#deps = deps;
+    this.#firstWait = { splitAtMs: env.clock.monotonic(), untilMs: 0, pauseMs: 0 };
+    deps.regions.onChange((before, after) => this.#noteChange(before, after));
   }
 
   /** Returns whether the region is part of a merge, so that no other operator may move it. */
@@ -138,39 +148,59 @@ export class MergeScheduler {
         this.#reserved.delete(merge.source);
         this.#reserved.delete(merge.target);
       }
-      this.#pickBadBoundaries();
-      if (this.#deps.settings.get("max-merge-region-size") > 0) this.#pickPairs();
+      this.#pick();
       for (const merge of this.#merges) await this.#advance(merge);
     };
     await runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
   }
 
+  #pick(): void {
+    const { regions, settings } = this.#deps;
+    const page = regions.scan(this.#patrolKey, null, checkedMax);
+    const pairs = page.flatMap((target, at) =>
+      pairOf(page[at - 1] ?? regions.previous(target.startKey), target),
+    );
+    let left = checkedMax;
+    for (const id of this.#changed) {
+      if (left-- === 0) break;
+      this.#changed.delete(id);
+      const region = regions.byId(id);
+      if (region === null) continue;
+      pairs.push(...pairOf(regions.previous(region.startKey), region));
+      pairs.push(...pairOf(region, region.endKey && regions.byKey(region.endKey)));
+    }
+    this.#pickBadBoundaries(pairs);
+    const mergesMax =
+      settings.get("max-merge-region-size") > 0 ? settings.get("merge-schedule-limit") : 0;
+    if (mergesMax > 0) this.#pickPairs(pairs, mergesMax);
+    // At the limit, the patrol stays where it has found work.
+    if (
+      mergesMax > 0 &&
+      this.#merges.size >= mergesMax &&
+      page.some(({ id }) => this.isReserved(id))
+    )
+      return;
+    this.#patrolKey = page.at(-1)?.endKey ?? Buffer.alloc(0);
+  }
+
   /** Such regions merge whatever their sizes, rules and labels are, and even if merging is off. */
-  #pickBadBoundaries(): void {
-    const { isBadBoundary, regions } = this.#deps;
-    const all = regions.scan(Buffer.alloc(0), null, null);
+  #pickBadBoundaries(pairs: readonly Pair[]): void {
     const isFree = (region: Region) =>
       !this.isReserved(region.id) && !isJoint(region.peers) && this.#hasUsableStores(region);
-    for (const [at, target] of all.entries()) {
+    for (const [source, target] of pairs) {
       if (this.#merges.size >= movesMax) return;
-      const source = all[at - 1];
-      if (source === undefined || !isBadBoundary(target.startKey)) continue;
+      if (!this.#deps.isBadBoundary(target.startKey)) continue;
       if (isFree(source) && isFree(target)) this.#begin(source, target);
     }
   }
 
-  #pickPairs(): void {
-    const mergesMax = this.#deps.settings.get("merge-schedule-limit");
-    const all = this.#deps.regions.scan(Buffer.alloc(0), null, null);
-    this.#updateWaits(all);
-    const candidates = all.map((region) => (this.#isCandidate(region) ? region : null));
+  #pickPairs(pairs: readonly Pair[], mergesMax: number): void {
+    const candidates = pairs.filter((pair) => pair.every((region) => this.#isCandidate(region)));
     let moves = [...this.#merges].filter(({ needsMove }) => needsMove).length;
     // Pairs that are already on the same stores come first.
     for (const needsMove of [false, true]) {
-      for (const [at, source] of candidates.entries()) {
+      for (const [source, target] of candidates) {
         if (this.#merges.size >= mergesMax || (needsMove && moves >= movesMax)) return;
-        const target = candidates[at + 1] ?? null;
-        if (source === null || target === null) continue;
         if (this.isReserved(source.id) || this.isReserved(target.id)) continue;
         if (source.peers.length !== target.peers.length) continue;
         if (needsMove === canMerge(source, target) || !this.#mayJoin(source, target)) continue;
@@ -192,28 +222,37 @@ export class MergeScheduler {
     this.#env.log.info("scheduling a region merge", pair);
   }
 
-  #updateWaits(all: readonly Region[]): void {
+  #noteChange(before: RegionState | null, after: RegionState | null): void {
+    if (after === null) {
+      for (const known of [this.#waits, this.#changed]) known.delete(before?.region.id ?? 0);
+      return;
+    }
+    const { region } = after;
+    if (before?.region.epoch.version !== region.epoch.version) {
+      this.#waits.set(region.id, this.#waitAfter(before?.region, region));
+    }
+    if (after.size !== undefined && this.#isCandidate(region)) this.#changed.add(region.id);
+  }
+
+  /** Returns the wait of a region that is new, or has a new version. */
+  #waitAfter(before: Region | undefined, region: Region): Wait {
     const now = this.#env.clock.monotonic();
-    const waitOf = (region: Region, known: Wait | undefined): Wait => {
-      if (known === undefined || Buffer.compare(region.startKey, known.region.startKey) > 0) {
-        return { region, splitAtMs: now, untilMs: 0, pauseMs: 0 };
-      }
-      const hasMerged = Buffer.compare(region.startKey, known.region.startKey) < 0;
-      if (hasMerged) return { ...known, region, pauseMs: 0 };
-      if (region.epoch.version === known.region.epoch.version) return known;
-      // Only a freeze, an abort or a rollback raises the version and leaves the range as it is.
-      const pauseMs = Math.min(Math.max(2 * known.pauseMs, abortPauseMsMin), abortPauseMsMax);
-      return { ...known, region, untilMs: Math.max(known.untilMs, now + pauseMs), pauseMs };
-    };
-    const before = this.#waits;
-    this.#waits = new Map(all.map((region) => [region.id, waitOf(region, before.get(region.id))]));
+    const order = before === undefined ? 1 : Buffer.compare(region.startKey, before.startKey);
+    if (order > 0) return { splitAtMs: now, untilMs: 0, pauseMs: 0 };
+    const known = this.#waits.get(region.id) ?? this.#firstWait;
+    if (order < 0) return { ...known, pauseMs: 0 };
+    // Only a freeze, an abort or a rollback raises the version and leaves the range as it is. One
+    // attempt can raise it twice, and doubles the pause only once.
+    const doubled = Math.min(Math.max(2 * known.pauseMs, abortPauseMsMin), abortPauseMsMax);
+    const pauseMs = now < known.untilMs ? Math.max(known.pauseMs, abortPauseMsMin) : doubled;
+    return { ...known, untilMs: Math.max(known.untilMs, now + pauseMs), pauseMs };
   }
 
   #isCandidate(region: Region): boolean {
     const { regions, settings } = this.#deps;
     const now = this.#env.clock.monotonic();
-    const wait = this.#waits.get(region.id);
-    if (wait === undefined || now < wait.untilMs) return false;
+    const wait = this.#waits.get(region.id) ?? this.#firstWait;
+    if (now < wait.untilMs) return false;
     if (now < wait.splitAtMs + settings.get("split-merge-interval")) return false;
     if (hotDegreeOf(regions.statsOf(region)) > 0) return false;
     const size = regions.smallSizeOf(region);
@@ -284,6 +323,10 @@ export class MergeScheduler {
       this.#env.log.debug("an operator for a region merge failed", what);
     });
   }
+}
+
+function pairOf(source: Region | null, target: Region | null): Pair[] {
+  return source === null || target === null ? [] : [[source, target]];
 }
 
 /**

@@ -43,15 +43,17 @@ export class Scatters {
     return this.#byRegion.get(region) ?? null;
   }
 
-  /** Forgets expired scatters and regions that no longer exist. Returns the running scatters. */
-  running(exists: (region: RegionId) => boolean): readonly Scatter[] {
+  /** Forgets a region that no longer exists. */
+  delete(region: RegionId): void {
+    this.#byRegion.get(region)?.regions.delete(region);
+    this.#byRegion.delete(region);
+  }
+
+  /** Forgets the expired scatters, and returns the running ones. */
+  running(): readonly Scatter[] {
     const nowMs = this.#clock.monotonic();
     for (const [group, { regions, untilMs }] of this.#byGroup) {
-      for (const id of regions) {
-        if (nowMs < untilMs && exists(id)) continue;
-        regions.delete(id);
-        this.#byRegion.delete(id);
-      }
+      if (nowMs >= untilMs) for (const id of regions) this.delete(id);
       if (regions.size === 0) this.#byGroup.delete(group);
     }
     return [...this.#byGroup.values()].filter(({ isRunning }) => isRunning);

@@ -1,48 +1,39 @@
-// PD's scheduler. It sends each region's leader one operator at a time, as chosen by
-// the `Planner`. The next region heartbeat shows the result, and a lost operator is sent again.
+// PD's scheduler. It sends each region's leader one step at a time, as chosen by the `Planner`. The next
+// region heartbeat shows the result, and a lost step is sent again.
+//
+// A tick plans for the regions in the queue, and does nothing if there are none. Every fifth tick is a
+// round, which also judges the stores and patrols a fixed number of regions.
 
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import {
-  type DiskSpace,
-  defaultLocationLabels,
-  diskSpaceOf,
-  hostOf,
   hotDegreeOf,
-  isJoint,
   type LabeledStore,
-  type Operator,
   type OperatorPlan,
-  type PeerId,
   type Region,
   type RegionId,
   type ReportedRegion,
   type RuleSet,
   type StoreId,
 } from "../core/index.ts";
-import { isHungScore, isSlowScore } from "../multiraft/slow-score.ts";
 import type { Ids } from "./ids.ts";
-import { Operators, type SplitPlan } from "./operators/operators.ts";
+import { Operators } from "./operators/operators.ts";
 import { StoreLimits } from "./operators/store-limits.ts";
 import type { Regions } from "./regions.ts";
 import { Planner } from "./rules/planner.ts";
 import type { Survey } from "./rules/rule-status.ts";
 import type { Rules } from "./rules/rules.ts";
-import { type Scatter, Scatters } from "./scatters.ts";
-import { evictLeader, type Settings } from "./settings/settings.ts";
-import type { StoreMessage, Stores } from "./stores.ts";
+import { Scatters } from "./scatters.ts";
+import { Balancer } from "./schedule/balancer.ts";
+import { hasOnlyNewFigures, RegionQueue } from "./schedule/region-queue.ts";
+import { runScatterRound } from "./schedule/scatter-round.ts";
+import { type SentStep, Steps, type StoreCommands, stepRetryMs } from "./schedule/steps.ts";
+import { StoreShares } from "./schedule/store-shares.ts";
+import { canCatchUp, silentMs, storeStates } from "./schedule/store-states.ts";
+import type { Settings } from "./settings/settings.ts";
+import type { Stores } from "./stores.ts";
 
-/** The commands that PD can send to a store. */
-export interface StoreCommands {
-  /** Splits a region at region keys. If that is not possible, the region is unchanged. */
-  split(region: Region, keys: readonly Uint8Array[]): Promise<void>;
-  /** Starts to split a region in the middle of its data. */
-  halve?(region: Region): Promise<void>;
-  /** Starts to merge a region that the store leads into its right neighbour. */
-  merge?(source: Region, target: Region): Promise<void>;
-  /** Applies an operator to a region that the store leads. Null for a standalone store. */
-  readonly applyOperator: ((region: Region, operator: Operator) => Promise<void>) | null;
-}
+export { type StoreCommands, silentMs };
 
 export interface SchedulerDeps {
   readonly settings: Settings;
@@ -64,14 +55,6 @@ interface SplitAttempt {
   readonly waitMs: number;
 }
 
-interface SentStep {
-  readonly region: RegionId;
-  readonly plan: OperatorPlan | SplitPlan;
-  /** The region's fingerprint, and the monotonic time. */
-  readonly name: string;
-  readonly at: number;
-}
-
 export interface SchedulerOptions {
   /** The number of replicas per region. */
   readonly replicas: number;
@@ -81,16 +64,11 @@ export interface SchedulerOptions {
   readonly storeDownMs: number;
 }
 
-const scheduleIntervalMs = 500;
-/**
- * A store that misses heartbeats for this long is disconnected and gets no new peers or leaders.
- */
-export const silentMs = 7_000;
-/** An operator that has had no effect is resent after this long. */
-const operatorRetryMs = 3_000;
+const tickMs = 100;
+const ticksPerRound = 5;
 const splitRetryMsMax = 60_000;
-/** After planning this many regions of a scatter, PD serves its requests. */
-const scatterFitsPerYield = 16;
+/** After surveying this many regions, PD serves its requests. */
+const surveyedPerYield = 2_048;
 
 export class Scheduler {
   readonly scatters: Scatters;
@@ -102,11 +80,11 @@ export class Scheduler {
   readonly #startedAt: number;
   /** The monotonic time of each store's last heartbeat. */
   readonly #heartbeatAt = new Map<StoreId, number>();
-  readonly #given = new Map<RegionId, SentStep>();
+  readonly #steps: Steps;
+  readonly #queue: RegionQueue;
+  readonly #balancer: Balancer;
   readonly #splits = new Map<RegionId, SplitAttempt>();
   readonly #planner: Planner;
-  /** Whether a region needed an operator in the last round. */
-  #wasRepairing = false;
   #lastStores: readonly LabeledStore[] = [];
 
   constructor(env: Env, deps: SchedulerDeps, options: SchedulerOptions) {
@@ -118,6 +96,26 @@ export class Scheduler {
     this.operators = new Operators(env, (region) => deps.regions.statsOf(region).mebibytes);
     this.#limits = new StoreLimits(env.clock, deps.settings);
     this.#startedAt = env.clock.monotonic();
+    const shares = new StoreShares(env.clock, deps.regions);
+    this.#steps = new Steps(env, { ...deps, shares });
+    this.#queue = new RegionQueue(
+      deps.regions,
+      (id) => this.#visit(id),
+      () => this.#planner.hasBudget,
+    );
+    this.#balancer = new Balancer(env.clock, {
+      ...deps,
+      shares,
+      steps: this.#steps,
+      limits: this.#limits,
+      planner: this.#planner,
+      isFree: (one) => this.#mayBalance(one),
+    });
+    deps.regions.onChange((before, after) => {
+      const id = (after ?? before)?.region.id;
+      if (id === undefined || hasOnlyNewFigures(before, after)) return;
+      this.#queue.add(id, this.#steps.copying.has(id));
+    });
   }
 
   /** Records a store heartbeat. */
@@ -131,26 +129,21 @@ export class Scheduler {
   }
 
   storeStates(): readonly LabeledStore[] {
-    const { regions } = this.#deps;
-    const all = regions.scan(Buffer.alloc(0), null, null);
-    return this.#storeStates(all.flatMap((region) => regions.reportedRegion(region) ?? []));
+    return storeStates({ ...this.#deps, silenceMs: (store) => this.silenceMs(store) });
   }
 
   /** Returns the steps that were sent and have not taken effect yet. */
   steps(): readonly SentStep[] {
-    const { regions } = this.#deps;
-    return [...this.#given.values()].filter((step) => {
-      const region = regions.byId(step.region);
-      const reported = region === null ? null : regions.reportedRegion(region);
-      return reported !== null && !this.#isDue(reported);
-    });
+    return this.#steps.running;
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const run = () => (this.#deps.regions.isBootstrapped ? this.#schedule() : undefined);
+    let ticks = 0;
+    const run = () =>
+      this.#deps.regions.isBootstrapped ? this.#tick(ticks++ % ticksPerRound === 0) : undefined;
     await runPeriodically(
       this.#env.clock,
-      { delayMs: scheduleIntervalMs, intervalMs: scheduleIntervalMs, run },
+      { delayMs: ticksPerRound * tickMs, intervalMs: tickMs, run },
       signal,
     );
   }
@@ -166,20 +159,20 @@ export class Scheduler {
       return stores.some(({ id, isLeaving, isUp }) => id === storeId && isUp && !isLeaving);
     });
     if (reported === null || !isHealthy || this.#splitKeys(region).length > 0) return false;
-    if (this.operators.has(region.id)) return false;
-    this.#planner.begin(stores);
+    if (this.operators.has(region.id) || this.#steps.copying.has(region.id)) return false;
     return this.#planner.repair(reported, stores) === null;
   }
 
   /** Compares regions, by default all, with their placement rules. */
   async survey(some?: readonly Region[]): Promise<Survey> {
     const { regions, rules } = this.#deps;
-    const all = regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : [];
-    const stores = this.#storeStates(all.flatMap((each) => regions.reportedRegion(each) ?? []));
+    const all = some ?? (regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : []);
+    const stores = this.storeStates();
     const planner = new Planner(rules);
     const surveyed: Survey["regions"][number][] = [];
-    for (const region of some ?? all) {
-      if (planner.shouldYield()) await this.#env.clock.sleep(0);
+    for (const region of all) {
+      if (planner.shouldYield() || (surveyed.length + 1) % surveyedPerYield === 0)
+        await this.#env.clock.sleep(0);
       const mustSplit = this.#deps.rules.current.splitKeys(region).length > 0;
       const one = mustSplit ? null : regions.reportedRegion(region);
       const { fits = false, operator = null } = one === null ? {} : planner.check(one, stores);
@@ -188,132 +181,142 @@ export class Scheduler {
     return { stores, regions: surveyed };
   }
 
-  async #schedule(): Promise<void> {
-    const { commands, isMovable, isReserved, regions, rules, settings } = this.#deps;
-    const all = regions.scan(Buffer.alloc(0), null, null);
-    const reported = all.flatMap((region) => regions.reportedRegion(region) ?? []);
-    let stores = this.#storeStates(reported);
-    this.#lastStores = stores;
-    this.#forgetOld();
-    // A store's peer count is known only after every region has been reported.
-    if (reported.length === all.length) await this.#buryEmpty(stores);
-    // Balance one operator at a time. Otherwise all would move to the same store, and then back.
-    let mayBalance = reported.every((one) => this.#isDue(one));
-    let adding = all.filter((region) => this.#isAdding(region, stores)).length;
-    // Each peer that is being added needs a snapshot of its region.
-    const addingMax = settings.get("max-snapshot-count");
-    const repairsMax = Math.min(addingMax, settings.get("replica-schedule-limit"));
-    const movesMax = Math.min(addingMax, settings.limitOf("balance-region-scheduler"));
-    const balances = {
-      peers: movesMax > 0,
-      leaders: settings.limitOf("balance-leader-scheduler") > 0,
-    };
-    const isQuiet = adding === 0 && !this.#wasRepairing;
-    this.#wasRepairing = false;
-    for (const scatter of this.scatters.running((id) => regions.byId(id) !== null)) {
-      adding += await this.#scatter(scatter, adding < addingMax);
-    }
-    const planner = this.#planner;
-    const ruleSet = rules.current;
-    planner.begin(stores, balances);
-    for (const one of reported) {
-      if (planner.shouldYield()) await this.#env.clock.sleep(0);
-      if (rules.current !== ruleSet) return;
-      const { leader, region } = one;
-      const store = commands.get(leader);
-      if (store === undefined || !this.#isDue(one) || isReserved?.(region.id)) continue;
-      if (this.operators.has(region.id)) {
-        await this.#advanceOperator(one, store, stores);
-        continue;
-      }
-      if (store.applyOperator === null) continue;
-      if (this.#splitAtRules(one, store)) continue;
-      const scatter = this.scatters.of(region.id);
-      if (scatter?.isRunning) continue;
-      const needed = planner.repair(one, stores);
-      if (needed !== null) this.#wasRepairing = true;
-      const isPinned = scatter !== null || this.operators.isPinned(region.id);
-      const mayMove = mayBalance && !isPinned && isMovable?.(region) !== false;
-      const plan = needed ?? (mayMove ? planner.balance(one, stores, isQuiet) : null);
-      if (plan === null) continue;
-      if (plan.type === "add" && adding >= (needed === null ? movesMax : repairsMax)) continue;
-      if (repairsMax === 0 && removesVoter(region, plan)) continue;
-      if (!this.#limits.take(region, plan)) continue;
-      if (needed === null) mayBalance = false;
-      if (plan.type === "add") adding += 1;
-      if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
-      this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
+  async #tick(isRound: boolean): Promise<void> {
+    const [balancer, queue, steps] = [this.#balancer, this.#queue, this.#steps];
+    if (isRound) await this.#beginRound();
+    for (const id of steps.takeEnded()) queue.add(id, true);
+    if (!isRound && queue.isEmpty && !balancer.isActive) return;
+    // No report arrives until the flush, so all plans of a tick see the same state.
+    steps.expect(this.#lastStores);
+    balancer.begin();
+    this.#planner.renewBudget(steps.stores.length);
+    queue.drain();
+    if (isRound) queue.patrol();
+    this.#planner.renewBudget(steps.stores.length);
+    balancer.moveLeaders();
+    // Scatters come before other moves, because clients wait for them.
+    const scatters = this.scatters.running();
+    balancer.moveReplicas(isRound, scatters.length);
+    await steps.flush();
+    for (const scatter of isRound ? scatters : []) {
+      const isIdle = (one: ReportedRegion) => this.#isIdle(one);
+      await runScatterRound(
+        this.#env.clock,
+        { ...this.#deps, steps, limits: this.#limits, isIdle },
+        scatter,
+      );
+      await steps.flush();
     }
   }
 
-  #forgetOld(): void {
-    const { regions } = this.#deps;
-    const exists = (id: RegionId) => regions.byId(id) !== null;
-    for (const sent of [this.#given, this.#splits]) {
-      for (const id of sent.keys()) if (!exists(id)) sent.delete(id);
+  async #beginRound(): Promise<void> {
+    const { regions, rules } = this.#deps;
+    const stores = this.storeStates();
+    this.#lastStores = stores;
+    this.#planner.begin(stores);
+    this.#queue.compare(stores, rules.current);
+    // This includes the operators that end now, whose regions may need a repair.
+    for (const { region } of this.operators.all) this.#queue.add(region.id, true);
+    this.operators.prune(
+      (id) => regions.byId(id) !== null,
+      (id) => {
+        const region = regions.byId(id);
+        return region !== null && hotDegreeOf(regions.statsOf(region)) > 0;
+      },
+    );
+    // A store's peer count is known only after every region has been reported.
+    if (regions.reportedCount === regions.count) await this.#buryEmpty(stores);
+  }
+
+  /** Plans the region's next step. Returns the name of the limit that it must wait for, or null. */
+  #visit(id: RegionId): string | null {
+    const { commands, isReserved, regions } = this.#deps;
+    const steps = this.#steps;
+    const region = regions.byId(id);
+    if (region === null) {
+      for (const known of [steps.copying, this.#splits, this.scatters]) known.delete(id);
+      return null;
     }
-    this.operators.prune(exists, (id) => {
-      const region = regions.byId(id);
-      return region !== null && hotDegreeOf(regions.statsOf(region)) > 0;
-    });
+    const one = regions.reportedRegion(region);
+    if (one === null || steps.has(id)) return null;
+    const isTaken = isReserved?.(id) === true || this.scatters.of(id)?.isRunning === true;
+    if (isTaken || this.operators.has(id) || !this.#isHeard(one.leader)) steps.endMove(id);
+    if (steps.moveOf(id) !== undefined || this.#isAdding(one)) steps.copying.add(id);
+    else steps.copying.delete(id);
+    if (isTaken || this.operators.has(id)) this.#queue.postpone(id);
+    if (!commands.has(one.leader) || isReserved?.(id)) return null;
+    if (this.operators.has(id)) return this.#advanceOperator(one);
+    if (!this.#isIdle(one)) return null;
+    if (!steps.hasRoom(one.leader)) return `steps ${one.leader}`;
+    return this.#splitAtRules(one) || isTaken ? null : this.#repair(one);
+  }
+
+  #repair(one: ReportedRegion): string | null {
+    const { settings } = this.#deps;
+    const { pending, region } = one;
+    const steps = this.#steps;
+    const move = steps.moveOf(region.id);
+    // Each peer that is being added needs a snapshot of its region.
+    const copiesMax = () =>
+      Math.min(settings.get("max-snapshot-count"), settings.get("replica-schedule-limit"));
+    const mustWait = (plan: OperatorPlan) =>
+      plan.type === "add"
+        ? steps.copying.size >= copiesMax()
+        : removesVoter(region, plan) && copiesMax() === 0;
+    // The stores' sizes do not decide whether a step is needed, so they are weighed only if one is.
+    let plan = move === undefined ? this.#planner.repair(one, steps.stores) : null;
+    if (move !== undefined || (plan !== null && plan.type !== "hand-over" && !mustWait(plan))) {
+      plan = this.#planner.repair(one, this.#balancer.storesFor(region));
+    }
+    const mayGoOn = plan === null ? pending.length > 0 : plan.type !== "add";
+    if (move !== undefined && !(mayGoOn && canCatchUp(steps.stores, move.to))) {
+      steps.endMove(region.id);
+      this.#queue.add(region.id, true);
+      return null;
+    }
+    if (plan === null) {
+      this.#balancer.offerLeader(one);
+      return null;
+    }
+    if (mustWait(plan)) return "copies";
+    const limit = move === undefined ? this.#limits.take(region, plan) : null;
+    if (limit === null) steps.add(one, plan);
+    return limit;
   }
 
   /** Sends the next step of the region's operator. Only the eviction of its leader comes first. */
-  async #advanceOperator(
-    one: ReportedRegion,
-    store: StoreCommands,
-    stores: readonly LabeledStore[],
-  ): Promise<void> {
-    const { leader, region } = one;
-    const isEvicted = stores.some((each) => each.id === leader && each.isEvicted);
-    const repair = isEvicted ? this.#planner.repair(one, stores) : null;
-    const plan = repair?.type === "hand-over" ? repair : this.operators.next(one, stores);
-    if (plan?.type === "split") {
-      const sending = plan.keys.length > 0 ? store.split(region, plan.keys) : store.halve?.(region);
-      this.#send(one, plan, sending ?? Promise.resolve());
-    } else if (plan !== null && store.applyOperator !== null && this.#limits.take(region, plan)) {
-      this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
-    }
+  #advanceOperator(one: ReportedRegion): string | null {
+    const steps = this.#steps;
+    const repair = steps.store(one.leader)?.isEvicted
+      ? this.#planner.repair(one, steps.stores)
+      : null;
+    const plan = repair?.type === "hand-over" ? repair : this.operators.next(one, steps.stores);
+    if (plan === null) return null;
+    const limit = plan.type === "split" ? null : this.#limits.take(one.region, plan);
+    if (limit === null) steps.add(one, plan);
+    return limit;
   }
 
-  /**
-   * Runs one round of a scatter: repairs and balances its regions, counting only them as the stores'
-   * load. One peer moves at a time, but many leaders. Returns the number of peers that it added.
-   */
-  async #scatter(scatter: Scatter, mayAdd: boolean): Promise<number> {
-    const { commands, isReserved, regions, rules } = this.#deps;
-    const { size } = scatter.regions;
-    const own = [...scatter.regions].flatMap((id) => regions.byId(id) ?? []);
-    const reported = own.flatMap((region) => regions.reportedRegion(region) ?? []);
-    let stores = this.#storeStates(reported);
-    const isMoving = (region: Region) => isJoint(region.peers) || this.#isAdding(region, stores);
-    const isQuiet = reported.every((one) => this.#isDue(one) && !isMoving(one.region));
-    // A peer that is catching up, as after a split, cannot take its share of the leaders yet.
-    const isCatchingUp = ({ pending, region }: ReportedRegion) =>
-      region.peers.some(({ id, storeId }) => pending.includes(id) && canCatchUp(stores, storeId));
-    let isDone = isQuiet && reported.length === own.length && !reported.some(isCatchingUp);
-    let added = 0;
-    for (const [at, one] of reported.entries()) {
-      if (at % scatterFitsPerYield === scatterFitsPerYield - 1) await this.#env.clock.sleep(0);
-      const { leader, region } = one;
-      const store = commands.get(leader);
-      if (store?.applyOperator == null || !this.#isDue(one) || isReserved?.(region.id)) continue;
-      if (this.operators.has(region.id)) continue;
-      // The shared planner caches results for the load of the whole cluster.
-      const planner = new Planner(rules);
-      const mayBalance = isQuiet && added === 0;
-      const plan =
-        planner.repair(one, stores) ?? (mayBalance ? planner.balance(one, stores, true) : null);
-      if (plan === null) continue;
-      isDone = false;
-      if (plan.type === "add" && (added > 0 || !mayAdd)) continue;
-      if (!this.#limits.take(region, plan)) continue;
-      if (plan.type === "add") added += 1;
-      if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);
-      this.#send(one, plan, store.applyOperator(region, await this.#operatorFor(plan)));
-    }
-    if (isDone && scatter.regions.size === size) scatter.isRunning = false;
-    return added;
+  /** Returns whether the region's leader can be sent a step, and nothing else is changing the region. */
+  #isIdle({ leader, region: { id } }: ReportedRegion): boolean {
+    const { commands, isReserved } = this.#deps;
+    if (commands.get(leader)?.applyOperator == null || !this.#isHeard(leader)) return false;
+    return !this.#steps.has(id) && !this.operators.has(id) && !isReserved?.(id);
+  }
+
+  /** The steps for a silent leader would only use up the limits. */
+  #isHeard(store: StoreId): boolean {
+    return this.#steps.store(store)?.isUp === true || this.silenceMs(store) < silentMs;
+  }
+
+  #mayBalance(one: ReportedRegion): boolean {
+    const { leader, region } = one;
+    const steps = this.#steps;
+    if (!this.#isIdle(one) || !steps.hasRoom(leader) || steps.copying.has(region.id)) return false;
+    if (this.scatters.of(region.id) !== null || this.operators.isPinned(region.id)) return false;
+    return (
+      this.#deps.isMovable?.(region) !== false && this.#planner.repair(one, steps.stores) === null
+    );
   }
 
   /**
@@ -321,32 +324,20 @@ export class Scheduler {
    * refuses a boundary inside a key. So retries back off, and in between the region is repaired by
    * the rules for its first key.
    */
-  #splitAtRules(one: ReportedRegion, store: StoreCommands): boolean {
+  #splitAtRules(one: ReportedRegion): boolean {
     const { region } = one;
     const keys = this.#splitKeys(region);
     if (keys.length === 0) return false;
+    this.#queue.postpone(region.id);
     const now = this.#env.clock.monotonic();
     const { current: rules } = this.#deps.rules;
     const last = this.#splits.get(region.id);
     const isRetry = last?.rules === rules && last.version === region.epoch.version;
     if (isRetry && now < last.at + last.waitMs) return false;
-    const waitMs = isRetry ? Math.min(2 * last.waitMs, splitRetryMsMax) : 2 * operatorRetryMs;
+    const waitMs = isRetry ? Math.min(2 * last.waitMs, splitRetryMsMax) : 2 * stepRetryMs;
     this.#splits.set(region.id, { rules, version: region.epoch.version, at: now, waitMs });
-    this.#send(one, { type: "split", keys }, store.split(region, keys));
+    this.#steps.add(one, { type: "split", keys });
     return true;
-  }
-
-  /** Records an operator as sent. Its result arrives in a region heartbeat. */
-  #send(one: ReportedRegion, plan: OperatorPlan | SplitPlan, sending: Promise<void>): void {
-    const env = this.#env;
-    const region = one.region.id;
-    this.#given.set(region, { region, plan, name: fingerprintOf(one), at: env.clock.monotonic() });
-    const fields = plan.type === "split" ? { ...plan, keys: plan.keys.length } : plan;
-    env.log.info("scheduling an operator for a region", { region, leader: one.leader, ...fields });
-    sending.catch((error: unknown) => {
-      if (!(error instanceof IoError)) throw error;
-      env.log.debug("an operator for a region failed", { region, error: errorMessage(error) });
-    });
   }
 
   #splitKeys(region: Region): readonly Uint8Array[] {
@@ -354,8 +345,9 @@ export class Scheduler {
   }
 
   /** Returns whether the region counts towards `max-snapshot-count`. */
-  #isAdding(region: Region, stores: readonly LabeledStore[]): boolean {
-    const { regions, rules } = this.#deps;
+  #isAdding({ pending, region }: ReportedRegion): boolean {
+    const { rules } = this.#deps;
+    const { stores } = this.#steps;
     // A learner on a full store gets no snapshot, and may wait for good.
     const peers = region.peers.filter(({ role, storeId }) => {
       return role !== "learner" || stores.find(({ id }) => id === storeId)?.space !== "full";
@@ -365,7 +357,6 @@ export class Scheduler {
       return peers.length > this.#options.replicas || learners.length > 0;
     }
     // Under other rules a learner may be permanent. It counts only while it is catching up.
-    const pending = regions.reportedRegion(region)?.pending ?? [];
     return learners.some(({ id, storeId }) => pending.includes(id) && canCatchUp(stores, storeId));
   }
 
@@ -376,107 +367,10 @@ export class Scheduler {
       this.#env.log.info("a store left the cluster", { store: id });
     }
   }
-
-  /**
-   * Returns true if the region's last operator has taken effect or timed out, or if it had none.
-   */
-  #isDue(reported: ReportedRegion): boolean {
-    const given = this.#given.get(reported.region.id);
-    if (given === undefined || given.name !== fingerprintOf(reported)) return true;
-    return this.#env.clock.monotonic() - given.at >= operatorRetryMs;
-  }
-
-  async #operatorFor(wish: OperatorPlan): Promise<Operator> {
-    if (wish.type !== "add") return wish;
-    const [id = 0] = await this.#deps.ids.allocate(1);
-    return { type: "add", peer: { id, storeId: wish.storeId } };
-  }
-
-  #storeStates(reported: readonly ReportedRegion[]): readonly LabeledStore[] {
-    const peers = new Map<StoreId, number>();
-    const leaders = new Map<StoreId, number>();
-    for (const { leader, region } of reported) {
-      leaders.set(leader, (leaders.get(leader) ?? 0) + 1);
-      for (const { storeId } of region.peers) peers.set(storeId, (peers.get(storeId) ?? 0) + 1);
-    }
-    const present = this.#deps.stores.all().filter(({ id }) => !this.#deps.stores.hasLeft(id));
-    const { settings } = this.#deps;
-    const evicted = settings.pauseOf(evictLeader) === null ? this.#deps.stores.evicted() : [];
-    const spaceOf = this.#diskSpaces(present);
-    return present.map((store) => {
-      const id = Number(store.id);
-      const labels = new Map(store.labels?.map(({ key = "", value = "" }) => [key, value]));
-      const silence = this.silenceMs(id);
-      const slowScore = this.#deps.stores.slowScoreOf(store.id);
-      // A slow store moves its own leaders, if others are faster. PD only gives it none back.
-      const isAvoided = !leaders.has(id) && isSlowScore(slowScore);
-      const space = spaceOf(store);
-      const { leaderWeight, regionWeight } = settings.ofStore(id);
-      return {
-        id,
-        peers: peers.get(id) ?? 0,
-        leaders: leaders.get(id) ?? 0,
-        isUp: silence < silentMs && !isHungScore(slowScore),
-        isLeaving:
-          this.#deps.stores.isLeaving(id) || silence >= settings.get("max-store-down-time"),
-        isEvicted: evicted.includes(store.id) || isAvoided || space === "full",
-        space,
-        leaderWeight,
-        regionWeight,
-        host: hostOf(id, store.labels),
-        place: defaultLocationLabels.flatMap((name) => labels.get(name) ?? []),
-        labels,
-      };
-    });
-  }
-
-  /** A store that reports no disk, or no longer responds, counts as having ample space. */
-  #diskSpaces(present: readonly StoreMessage[]): (store: StoreMessage) => DiskSpace {
-    const { settings, stores } = this.#deps;
-    const fillOf = ({ id }: StoreMessage) => {
-      const disk = this.silenceMs(Number(id)) < silentMs ? stores.diskOf(id) : null;
-      if (disk === null) return null;
-      return {
-        used: 1 - Number(disk.available) / Number(disk.capacity),
-        isFull: disk.isFull === true,
-      };
-    };
-    const staying = present.filter(({ id }) => !stores.isLeaving(Number(id)));
-    const leastUsed = Math.min(...staying.map((store) => fillOf(store)?.used ?? 1));
-    const ratios = { high: settings.get("high-space-ratio"), low: settings.get("low-space-ratio") };
-    return (store) => {
-      const fill = fillOf(store);
-      return fill === null ? "ample" : diskSpaceOf(fill, leastUsed, ratios);
-    };
-  }
-}
-
-function canCatchUp(stores: readonly LabeledStore[], store: StoreId): boolean {
-  return stores.some(({ id, isUp, space }) => id === store && isUp && space !== "full");
 }
 
 function removesVoter({ peers }: Region, plan: OperatorPlan): boolean {
   return (
     plan.type === "remove" && peers.some(({ id, role }) => id === plan.peer && role === "voter")
   );
-}
-
-/**
- * Counts a transfer in advance, or all leaders of an evicted store would move to the same store.
- */
-function afterLeaderTransfer(
-  stores: readonly LabeledStore[],
-  { leader, region }: ReportedRegion,
-  heir: PeerId,
-): readonly LabeledStore[] {
-  const to = region.peers.find(({ id }) => id === heir)?.storeId;
-  return stores.map((store) => {
-    const gain = Number(store.id === to) - Number(store.id === leader);
-    return { ...store, leaders: store.leaders + gain };
-  });
-}
-
-/** A fingerprint of the region's state, which changes when an operator takes effect. */
-function fingerprintOf({ leader, pending, region }: ReportedRegion): string {
-  return [region.epoch.confVersion, region.epoch.version, leader, ...pending].join(" ");
 }

@@ -5,7 +5,7 @@ import type { Region, RegionId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Features } from "./features.ts";
-import { scheduleHotRegions } from "./hot-scheduler.ts";
+import { followHotRegions, scheduleHotRegions } from "./hot-scheduler.ts";
 import { openRegionLabels, type RegionLabels } from "./labels/region-labels.ts";
 import { type MergeOptions, MergeScheduler } from "./merge-scheduler.ts";
 import { openRules, type Rules } from "./rules/rules.ts";
@@ -95,11 +95,16 @@ export async function openScheduling(
     isSettled: (region) =>
       isStandalone() ? !scheduler.operators.has(region.id) : scheduler.isSettled(region),
   });
+  const hot = followHotRegions(regions);
   const run = async (signal: AbortSignal): Promise<void> => {
     const isMovable = (region: Region) =>
       labels.mayBalance(region) && !merges.isReserved(region.id);
-    const hot = scheduleHotRegions(env, { regions, rules, settings, scheduler, isMovable }, signal);
-    await Promise.all([scheduler.run(signal), merges.run(signal), hot]);
+    const relief = scheduleHotRegions(
+      env,
+      { hot, regions, rules, settings, scheduler, isMovable },
+      signal,
+    );
+    await Promise.all([scheduler.run(signal), merges.run(signal), relief]);
   };
   return {
     replicas: options.replicas,

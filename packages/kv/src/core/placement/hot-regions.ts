@@ -40,6 +40,12 @@ const hotDegreeMin = 2;
 /** Only this many of a store's busiest regions are considered. */
 const candidatesMax = 16;
 
+/** Returns the work from which a store needs relief, given the work of each store. */
+export function busyWork(works: readonly number[]): number {
+  const mean = works.reduce((sum, each) => sum + each, 0) / Math.max(1, works.length);
+  return Math.max(busyWorkMin, tolerance * mean);
+}
+
 /** Returns at most `limit` plans, each for another region. */
 export function planHotRegions(input: HotInput, limit: number): readonly HotPlan[] {
   const stores = input.stores.filter((each) => each.isUp && !each.isLeaving && !each.isEvicted);
@@ -47,8 +53,7 @@ export function planHotRegions(input: HotInput, limit: number): readonly HotPlan
   const workAt = (store: StoreId) => work.get(store) ?? 0;
   const add = (store: StoreId, more: number) => work.set(store, workAt(store) + more);
   for (const { leader, load } of input.regions) if (work.has(leader)) add(leader, workOf(load));
-  const mean = [...work.values()].reduce((sum, each) => sum + each, 0) / work.size;
-  const busyMin = Math.max(busyWorkMin, tolerance * mean);
+  const busyMin = busyWork([...work.values()]);
   const plans: HotPlan[] = [];
   while (plans.length < limit) {
     const busiest = least(stores, ({ id }) => [-workAt(id), id]);

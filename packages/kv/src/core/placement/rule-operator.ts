@@ -17,6 +17,7 @@ import {
   isReady,
   least,
   leaveJoint,
+  type Move,
   type OperatorPlan,
   type ReportedRegion,
   shareLeaders,
@@ -84,31 +85,36 @@ export function nextBalanceOperator(
   fit: RegionFit,
   balances: Balances = balancesAll,
 ): OperatorPlan | null {
-  const { layout, replicas, reported } = fit;
-  const isStable = replicas.every((each) => each.rule !== undefined && ready(fit, each));
-  const mayMove = balances.peers && isStable && layout.size === replicas.length;
-  const move = mayMove ? balancingStore(fit) : null;
-  if (move !== null) return { type: "add", storeId: move.id };
-  const leader = replicas.find(({ store }) => store.id === reported.leader);
-  if (leader === undefined || !balances.leaders) return null;
-  const equals = voters(fit).filter((each) => leaderRank(fit, each) === leaderRank(fit, leader));
-  return shareLeaders(reported, equals);
+  const move = balances.peers ? balancingRuleMove(fit) : null;
+  if (move !== null) return { type: "add", storeId: move.to };
+  return balances.leaders ? shareLeaders(fit.reported, equalLeaders(fit)) : null;
 }
 
-/** Returns an emptier store that the layout would retain once it has a learner. */
-function balancingStore({ layout, reported, rules, stores }: RegionFit): LabeledStore | null {
+/** Returns the voters that meet the rules as a leader just as well as the present one. */
+export function equalLeaders(fit: RegionFit): readonly Replica[] {
+  const leader = fit.replicas.find(({ store }) => store.id === fit.reported.leader);
+  if (leader === undefined) return [];
+  return voters(fit).filter((each) => leaderRank(fit, each) === leaderRank(fit, leader));
+}
+
+/** Returns a move to an emptier store that the layout would retain once it has a learner. */
+export function balancingRuleMove(fit: RegionFit): Move | null {
+  const { layout, replicas, reported, rules, stores } = fit;
+  const isStable = replicas.every((each) => each.rule !== undefined && ready(fit, each));
+  if (!isStable || layout.size !== replicas.length) return null;
   const { peers } = reported.region;
   const balanced = bestLayout({ rules, stores, peers, mayBalance: true });
-  const emptier = stores.filter(({ id }) => balanced.has(id) && !layout.has(id));
-  const isRetained = (store: LabeledStore) => {
-    return bestLayout({
+  for (const store of stores.filter(({ id }) => balanced.has(id) && !layout.has(id))) {
+    const after = bestLayout({
       rules,
       stores: stores.map((each) => (each === store ? { ...each, peers: each.peers + 1 } : each)),
       peers: [...peers, { id: 0, storeId: store.id, role: "learner" }],
       mayBalance: false,
-    }).has(store.id);
-  };
-  return emptier.find(isRetained) ?? null;
+    });
+    const old = peers.find(({ storeId }) => !after.has(storeId));
+    if (after.has(store.id) && old !== undefined) return { from: old.storeId, to: store.id };
+  }
+  return null;
 }
 
 const ready = ({ reported }: RegionFit, each: Replica): boolean => isReady(each, reported.pending);

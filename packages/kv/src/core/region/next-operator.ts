@@ -27,7 +27,7 @@ export interface StorePlacement extends HostedStore {
   readonly isLeaving: boolean;
   /** It retains its peers but must lead no region (PD's evict-leader). */
   readonly isEvicted?: boolean;
-  /** The number of peers on the store, and of the leaders among them. */
+  /** The number of peers on the store. To balance bytes, PD passes `peersLike` (placement/shares.ts). */
   readonly peers: number;
   readonly leaders: number;
   /** Balancing gives a store peers and leaders in proportion to these. The default is 1. */
@@ -37,6 +37,12 @@ export interface StorePlacement extends HostedStore {
   readonly space?: DiskSpace;
   /** Its location labels, widest first, such as zone, rack and host. */
   readonly place: readonly string[];
+}
+
+/** A replica on its way to another store. */
+export interface Move {
+  readonly from: StoreId;
+  readonly to: StoreId;
 }
 
 /** Transfers leadership to another peer. */
@@ -105,11 +111,7 @@ export function nextOperator(
   { balances = balancesAll, mayBalance, replicas }: PlacementRules,
 ): OperatorPlan | null {
   const { pending, region } = reported;
-  const storeOf = (peer: Peer) => stores.find(({ id }) => id === peer.storeId);
-  const placed = region.peers.flatMap((peer): PeerWithStore[] => {
-    const store = storeOf(peer);
-    return store === undefined ? [] : [{ peer, store }];
-  });
+  const placed = placedPeers(region, stores);
   const isEvicted = placed.some((each) => each.store.id === reported.leader && !mayLead(each));
   const eviction = isEvicted ? transferLeader(reported, placed.filter(mayLead)) : null;
   if (eviction !== null) return eviction;
@@ -141,6 +143,27 @@ export function nextOperator(
   return balances.leaders ? shareLeaders(reported, staying) : null;
 }
 
+/** Returns the region's peers that are on one of the stores. */
+export function placedPeers(
+  region: Region,
+  stores: readonly StorePlacement[],
+): readonly PeerWithStore[] {
+  const storeOf = (peer: Peer) => stores.find(({ id }) => id === peer.storeId);
+  return region.peers.flatMap((peer): PeerWithStore[] => {
+    const store = storeOf(peer);
+    return store === undefined ? [] : [{ peer, store }];
+  });
+}
+
+/** Returns a move that evens out the stores, or spreads the voters further. */
+export function balancingMove(region: Region, stores: readonly StorePlacement[]): Move | null {
+  if (region.peers.some(({ role }) => role !== "voter")) return null;
+  const staying = placedPeers(region, stores).filter(({ store }) => !store.isLeaving);
+  const to = betterStore(region, stores, staying, true);
+  const old = to && displacedBy(to, staying, true);
+  return to && old && { from: old.store.id, to: to.id };
+}
+
 /**
  * Returns a store to which a peer should move: to relieve a disk, to leave a host that has two, or for
  * balance if that may be.
@@ -154,14 +177,7 @@ function betterStore(
   const isShort = ({ store }: PeerWithStore) => spaceCost(store.space, false) > 0;
   const isDoubled = ({ store }: PeerWithStore) => replicaBeside(store, staying) !== undefined;
   if (!mayBalance && !staying.some(isShort) && !staying.some(isDoubled)) return null;
-  const free = freeStores(region, stores);
-  const freest = freestOf(onOtherHosts(free, staying), staying);
-  // With disk space to weigh, the store farthest from all peers may not be the one that helps.
-  const isAmple = [...free, ...staying.map(({ store }) => store)].every(
-    ({ space }) => spaceCost(space, true) === 0,
-  );
-  const better = free.filter((store) => {
-    if (isAmple && store !== freest && replicaBeside(store, staying) === undefined) return false;
+  const better = freeStores(region, stores).filter((store) => {
     const old = displacedBy(store, staying, true);
     if (old === null) return false;
     return mayBalance || isShort(old) || (isDoubled(old) && !isSibling(store, old.store));
@@ -348,14 +364,14 @@ export function regionScore({ peers, regionWeight }: StorePlacement, hasPeer: bo
   return scoreOf(peers, hasPeer, regionWeight);
 }
 
-function leaderScore({ leaders, leaderWeight }: StorePlacement, leads: boolean): number {
+export function leaderScore({ leaders, leaderWeight }: StorePlacement, leads: boolean): number {
   return scoreOf(leaders, leads, leaderWeight);
 }
 
 export function shareLeaders(
   { leader, pending }: ReportedRegion,
   staying: readonly PeerWithStore[],
-): OperatorPlan | null {
+): TransferLeader | null {
   const now = staying.find(({ store }) => store.id === leader);
   const ready = staying.filter((each) => mayLead(each) && isReady(each, pending));
   const next = least(ready, ({ store }) => [leaderScore(store, false), store.id]);
@@ -388,10 +404,15 @@ export function least<Item>(
   items: readonly Item[],
   rank: (item: Item) => readonly number[],
 ): Item | null {
-  const ranked = items.map((item) => ({ item, by: rank(item) }));
-  ranked.sort((a, b) => {
-    const differs = a.by.findIndex((value, at) => value !== b.by[at]);
-    return differs < 0 ? 0 : (a.by[differs] ?? 0) - (b.by[differs] ?? 0);
-  });
-  return ranked[0]?.item ?? null;
+  let best: { readonly item: Item; readonly by: readonly number[] } | null = null;
+  for (const item of items) {
+    const by = rank(item);
+    if (best === null || ranksLower(by, best.by)) best = { item, by };
+  }
+  return best?.item ?? null;
+}
+
+function ranksLower(one: readonly number[], other: readonly number[]): boolean {
+  const differs = one.findIndex((value, at) => value !== other[at]);
+  return differs >= 0 && (one[differs] ?? 0) < (other[differs] ?? 0);
 }

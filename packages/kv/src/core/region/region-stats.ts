@@ -28,6 +28,8 @@ export const noLoad: RegionLoad = { read: noFlow, write: noFlow, splitKey: null 
 export interface RegionStats extends RegionLoad {
   /** An estimate before compression, rounded up. It is 0 until the region has been measured. */
   readonly mebibytes: number;
+  /** The same estimate, more exactly. A store of an older release does not report it. */
+  readonly kibibytes?: number | undefined;
   /** Each version of a key counts. */
   readonly keys: number;
 }
@@ -59,4 +61,9 @@ const bytesPerQuery = 10 * 1024;
 /** Returns the leader's work for a region, in requests per second. */
 export function workOf({ read, write }: RegionLoad): number {
   return perSecond(read.queries + write.queries + (read.bytes + write.bytes) / bytesPerQuery);
+}
+
+/** Returns the part of that work that every replica has. */
+export function writeWorkOf({ write }: RegionLoad): number {
+  return perSecond(write.queries + write.bytes / bytesPerQuery);
 }

@@ -114,7 +114,7 @@ function regionOf({ regions }: OperatorsApiDeps, id: unknown): Region | null {
 }
 
 function list({ merges, scheduler }: OperatorsApiDeps): readonly Listed[] {
-  const steps = scheduler.steps().filter(({ region }) => !scheduler.operators.has(region));
+  const steps = scheduler.steps().filter(({ one }) => !scheduler.operators.has(one.region.id));
   return [
     ...scheduler.operators.all.map(listed),
     ...merges.pairs.map(({ source, target }) => {
@@ -125,9 +125,9 @@ function list({ merges, scheduler }: OperatorsApiDeps): readonly Listed[] {
         region: source,
       };
     }),
-    ...steps.map(({ plan, region }) => {
+    ...steps.map(({ one, plan }) => {
       const kind = plan.type === "hand-over" ? "leader" : "region";
-      return { name: "schedule", brief: stepNames[plan.type], kind, region };
+      return { name: "schedule", brief: stepNames[plan.type], kind, region: one.region.id };
     }),
   ];
 }

@@ -3,8 +3,6 @@
 // cached, and shared by all regions that have the same rules, stores and leader.
 
 import {
-  type Balances,
-  balancesAll,
   fitRegion,
   isSatisfied,
   type LabeledStore,
@@ -12,35 +10,52 @@ import {
   nextOperator,
   nextRuleOperator,
   type OperatorPlan,
+  type Peer,
   peerCount,
   type ReportedRegion,
   type RuleSet,
+  type StoreId,
 } from "../../core/index.ts";
+import { balancingRuleMove, equalLeaders } from "../../core/placement/rule-operator.ts";
+import {
+  balancingMove,
+  type Move,
+  placedPeers,
+  shareLeaders,
+} from "../../core/region/next-operator.ts";
 import type { Rules } from "./rules.ts";
 
 /** A cache that reaches this size is emptied. */
 const cachedMax = 50_000;
-/** The limit of regions fitted for balancing per round. Later rounds continue with the others. */
-const balanceFitsMax = 32;
+const balancedMax = 1_024;
+/** The cost of a fit grows with the stores. A budget is this many fits times stores, or `fitsMin` fits. */
+const fittedStoresMax = 256;
+const fitsMin = 4;
 const fitsPerYield = 16;
+
+/** What is known about a region that needs no repair. */
+interface Settled {
+  /** Whether it satisfies its rules. */
+  readonly fits: boolean;
+  /** The stores that could lead it just as well. */
+  readonly leaders: readonly StoreId[];
+}
 
 export class Planner {
   readonly #rules: Rules;
-  /** Regions that need no repair, and whether they satisfy their rules. */
-  readonly #settled = new Map<string, boolean>();
+  readonly #settled = new Map<string, Settled>();
   readonly #balanced = new Set<string>();
-  #cachedFor: { rules: RuleSet; states: string; loads: string } | null = null;
-  #balances = balancesAll;
-  #balanceFits = 0;
+  #cachedRules: RuleSet | null = null;
+  #cachedStates = "";
+  #fitsLeft = 0;
   #fitsSinceYield = 0;
 
   constructor(rules: Rules) {
     this.#rules = rules;
   }
 
-  /** Starts a round, and drops the results that changed stores or rules have invalidated. */
-  begin(stores: readonly LabeledStore[], balances: Balances = this.#balances): void {
-    this.#balances = balances;
+  /** Starts a round, and drops the results that changed stores have invalidated. */
+  begin(stores: readonly LabeledStore[]): void {
     const states = JSON.stringify(
       stores.map((each) => [
         each.id,
@@ -48,20 +63,21 @@ export class Planner {
         each.isLeaving,
         each.isEvicted,
         each.space,
+        each.regionWeight,
         ...each.labels,
       ]),
     );
-    const loads = JSON.stringify([
-      balances,
-      stores.map((each) => [each.peers, each.leaders, each.regionWeight, each.leaderWeight]),
-    ]);
-    const before = this.#cachedFor;
-    const isSame = before?.rules === this.#rules.current && before.states === states;
-    if (!isSame || this.#settled.size >= cachedMax) this.#settled.clear();
-    if (!isSame || before.loads !== loads) this.#balanced.clear();
-    if (this.#balanced.size >= cachedMax) this.#balanced.clear();
-    this.#cachedFor = { rules: this.#rules.current, states, loads };
-    this.#balanceFits = 0;
+    if (states !== this.#cachedStates || this.#settled.size >= cachedMax) this.#forget();
+    this.#cachedStates = states;
+  }
+
+  renewBudget(storeCount: number): void {
+    this.#fitsLeft = Math.max(fitsMin, fittedStoresMax / storeCount);
+  }
+
+  /** False once the fits since `renewBudget` have cost enough. */
+  get hasBudget(): boolean {
+    return this.#fitsLeft > 0;
   }
 
   /** Returns true after some fits, when a loop over regions should let PD serve its requests. */
@@ -92,40 +108,69 @@ export class Planner {
     }
     const key = this.#keyOf(one);
     const known = this.#settled.get(key);
-    if (known !== undefined) return { operator: null, fits: known };
+    if (known !== undefined) return { operator: null, fits: known.fits };
+    this.#fitsLeft -= 1;
     this.#fitsSinceYield += 1;
     const fit = fitRegion(one, stores, rules);
     const operator = nextRuleOperator(fit);
     const fits = isSatisfied(fit);
-    if (operator === null) this.#settled.set(key, fits);
+    if (operator === null)
+      this.#settled.set(key, { fits, leaders: equalLeaders(fit).map(({ store }) => store.id) });
     return { operator, fits };
   }
 
-  /** Call this only for a region that needs no repair. `isQuiet` means that no peer is moving. */
-  balance(
-    one: ReportedRegion,
-    stores: readonly LabeledStore[],
-    isQuiet: boolean,
-  ): OperatorPlan | null {
+  /** Returns a step that evens out the peers or leaders, for a region that needs no repair. */
+  balance(one: ReportedRegion, stores: readonly LabeledStore[]): OperatorPlan | null {
     const rules = this.#rules.current.rulesAt(one.region.startKey);
-    if (this.#rules.isBuiltIn(rules)) {
-      return nextOperator(one, stores, {
-        replicas: peerCount(rules),
-        mayBalance: true,
-        balances: this.#balances,
-      });
-    }
-    // A moving peer counts on both stores. Balancing by those counts would overshoot and be undone.
-    if (!isQuiet) return null;
-    const key = this.#keyOf(one);
-    if (this.#balanced.has(key) || this.#balanceFits >= balanceFitsMax) return null;
-    this.#balanceFits += 1;
-    const operator = nextBalanceOperator(fitRegion(one, stores, rules), this.#balances);
-    if (operator === null) this.#balanced.add(key);
-    return operator;
+    return this.#rules.isBuiltIn(rules)
+      ? nextOperator(one, stores, { replicas: peerCount(rules), mayBalance: true })
+      : nextBalanceOperator(fitRegion(one, stores, rules));
   }
 
+  /** Returns a peer on one of the `candidates` that would even out the leaders by taking over. */
+  nextLeader(
+    one: ReportedRegion,
+    candidates: readonly LabeledStore[],
+    stores: readonly LabeledStore[],
+  ): Peer | null {
+    const { region } = one;
+    const voters = placedPeers(region, candidates).filter(
+      ({ peer, store }) => peer.role === "voter" && !store.isLeaving,
+    );
+    let plan = shareLeaders(one, voters);
+    if (plan !== null && !this.#rules.isBuiltIn(this.#rules.current.rulesAt(region.startKey))) {
+      this.check(one, stores);
+      const leaders = this.#settled.get(this.#keyOf(one))?.leaders ?? [];
+      plan = shareLeaders(
+        one,
+        voters.filter(({ store }) => leaders.includes(store.id)),
+      );
+    }
+    return region.peers.find(({ id }) => id === plan?.peer) ?? null;
+  }
+
+  /** Returns a move that evens out the stores' peers, for a region that needs no repair. */
+  nextMove(one: ReportedRegion, stores: readonly LabeledStore[]): Move | null {
+    const rules = this.#rules.current.rulesAt(one.region.startKey);
+    if (this.#rules.isBuiltIn(rules)) return balancingMove(one.region, stores);
+    const key = `${this.#keyOf(one)} ${stores.map(({ peers }) => peers).join()}`;
+    if (this.#balanced.has(key)) return null;
+    this.#fitsLeft -= 2;
+    const move = balancingRuleMove(fitRegion(one, stores, rules));
+    if (this.#balanced.size >= balancedMax) this.#balanced.clear();
+    if (move === null) this.#balanced.add(key);
+    return move;
+  }
+
+  #forget(): void {
+    this.#settled.clear();
+    this.#balanced.clear();
+    this.#cachedRules = this.#rules.current;
+  }
+
+  /** A key is valid for one set of rules, so this drops the results for an earlier set. */
   #keyOf({ leader, pending, region }: ReportedRegion): string {
+    if (this.#cachedRules !== this.#rules.current) this.#forget();
     const peers = region.peers.map(({ id, role, storeId }) => {
       return `${storeId} ${role} ${pending.includes(id)}`;
     });

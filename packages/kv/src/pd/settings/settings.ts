@@ -27,6 +27,9 @@ export interface Pause {
   readonly untilMs: number;
 }
 
+export const limitTypes = ["add-peer", "remove-peer"] as const;
+export type LimitType = (typeof limitTypes)[number];
+
 export interface StoreSettings {
   readonly leaderWeight: number;
   readonly regionWeight: number;

@@ -5,13 +5,12 @@ import type { Reply, RouteTable } from "../route-table.ts";
 import type { StoreMessage, Stores } from "../stores.ts";
 import { withStore } from "../stores-api.ts";
 import { type ConfigApiDeps, refusal } from "./config-api.ts";
-import type { StoreSettings } from "./settings.ts";
+import { limitTypes, type StoreSettings } from "./settings.ts";
 
 export interface StoreSettingsApiDeps extends Pick<ConfigApiDeps, "features" | "settings"> {
   readonly stores: Stores;
 }
 
-const limitTypes = ["add-peer", "remove-peer"] as const;
 /** The same as for a store's `--labels`. */
 const labelPattern = /^[\w./-]{1,64}$/;
 const labelsMax = 64;
