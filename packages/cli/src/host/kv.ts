@@ -159,6 +159,8 @@ async function runPdProcess(terminal: Terminal, options: KvSettingsOptions): Pro
   const { config, warnings } = await resolveKvSettings(terminal, options);
   const env = await createProcessEnv(terminal, config, "pd");
   for (const warning of warnings) env.log.warn(warning);
+  // By default, V8 would let the heap grow to four times the size of the region map.
+  limitHeap({ heapGrowthPercent: 50, semiSpaceBytes: 16 * 2 ** 20 });
   const { runPd } = await import("@sampan/server/roles/kv");
   const data = pdDataPath(config.data, terminal.environment);
   // Under a service manager, the log line is enough.

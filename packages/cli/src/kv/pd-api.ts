@@ -26,6 +26,8 @@ export interface PdResponse {
 }
 
 export interface PdRequest {
+  /** How long PD may take to respond, if that is longer than usual. */
+  readonly waitMs?: number;
   readonly method: "GET" | "DELETE" | "POST";
   /** The default is v1. */
   readonly api?: "v1" | "v2";
@@ -83,7 +85,7 @@ const retryMs = 300;
 function callMember(
   address: string,
   tls: Tls,
-  { api = "v1", body, method, path }: PdRequest,
+  { api = "v1", body, method, path, waitMs = waitMsMax }: PdRequest,
 ): Promise<PdResponse> {
   const [host = "", port = ""] = address.split(/:(?=\d+$)/);
   const target = {
@@ -96,7 +98,7 @@ function callMember(
   return new Promise((resolve, reject) => {
     const send = isSecure ? secure : plain;
     const sent = send(
-      { ...target, ...tls, headers: userAgentHeaders(), timeout: waitMsMax, agent: false },
+      { ...target, ...tls, headers: userAgentHeaders(), timeout: waitMs, agent: false },
       (response) => {
         const parts: Buffer[] = [];
         response.on("data", (part: Buffer) => parts.push(part));

@@ -22,6 +22,8 @@ interface RecoverOptions extends ClusterOptions {
 const pollMs = 250;
 /** Every store reports within a few seconds, unless it is down. */
 const reportsMsMax = 15_000;
+/** A plan for a million regions takes minutes. */
+const planMsMax = 600_000;
 
 export function addRecover(kv: Command, terminal: Terminal): void {
   const recover = kv
@@ -64,7 +66,7 @@ async function recoverCluster(terminal: Terminal, options: RecoverOptions): Prom
     return JSON.parse(required(response).text) as Page;
   };
   const post = <Page>(path: string, body: object = { stores: lost }) =>
-    call<Page>({ method: "POST", path, body: JSON.stringify(body) });
+    call<Page>({ method: "POST", path, body: JSON.stringify(body), waitMs: planMsMax });
   const isText = options.json !== true;
 
   const plan = await untilPlanned(() => post<RecoveryPlan>("recovery/plan"));

@@ -205,6 +205,7 @@ export {
 } from "./region/next-operator.ts";
 export {
   containsKey,
+  hasQuorum,
   isBeforeEnd,
   isSameEnd,
   overlaps,
@@ -239,6 +240,7 @@ export {
   isHotFlow,
   loadWindowMs,
   noLoad,
+  noFlow,
   noStats,
   perSecond,
   type RegionLoad,

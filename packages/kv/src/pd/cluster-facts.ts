@@ -17,7 +17,6 @@ import {
   keyCoding,
   parseApiVersion,
   parseKeyMode,
-  type Region,
   type StoreId,
 } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
@@ -45,7 +44,7 @@ interface Vote {
   readonly id: number;
   readonly endMs: number;
   /** The regions' epochs at the start. Data that moves during a vote could be missed by all. */
-  readonly epochs: string;
+  readonly revision: number;
   readonly empty: Set<StoreId>;
 }
 
@@ -158,9 +157,8 @@ export class ClusterFacts {
       if (other !== null && this.#haveAllReported()) await this.#record({ mode: other });
       return;
     }
-    const isInformed = this.#regions().every(({ peers }) => {
-      return 2 * peers.filter((peer) => this.#held.has(peer.storeId)).length > peers.length;
-    });
+    if (!isWrite && this.#reportedMode() === null) return;
+    const isInformed = this.#isInformed();
     // Stores of an older release never report, so a first write waits for the others only briefly.
     const hasWaited = this.#env.clock.monotonic() - this.#openedMs > reportMsMax;
     if (isWrite && this.#reportedMode() === null && (isInformed || hasWaited)) {
@@ -176,7 +174,12 @@ export class ClusterFacts {
     if (mode === null || wanted === null || wanted === mode) return;
     if (this.#vote !== null || nowMs < this.#nextVoteMs) return;
     const [id = 0] = await this.#deps.ids.allocate(1);
-    this.#vote = { id, endMs: nowMs + reportMsMax, epochs: this.#epochs(), empty: new Set() };
+    this.#vote = {
+      id,
+      endMs: nowMs + reportMsMax,
+      revision: this.#deps.regions.revision,
+      empty: new Set(),
+    };
   }
 
   async #countVote(report: FactsReport): Promise<void> {
@@ -193,7 +196,7 @@ export class ClusterFacts {
     if (!isAnswer) return;
     vote.empty.add(report.storeId);
     if (!this.#present().every((id) => vote.empty.has(id))) return;
-    if (vote.epochs === this.#epochs()) {
+    if (vote.revision === this.#deps.regions.revision) {
       await this.#record({ mode: null });
       for (const id of this.#held.keys()) this.#held.set(id, null);
     }
@@ -224,12 +227,14 @@ export class ClusterFacts {
     return stores.all().flatMap(({ id }) => (stores.hasLeft(id) ? [] : Number(id)));
   }
 
-  #regions(): readonly Region[] {
-    return this.#deps.regions.scan(noKey, null, null);
-  }
-
-  #epochs(): string {
-    return JSON.stringify(this.#regions().map(({ epoch, id }) => [id, epoch.confVersion]));
+  /** Returns true if most stores of every region have reported. */
+  #isInformed(): boolean {
+    const { regions } = this.#deps;
+    for (const { peers } of regions.values()) {
+      if (2 * peers.filter((peer) => this.#held.has(peer.storeId)).length <= peers.length)
+        return false;
+    }
+    return regions.isBootstrapped;
   }
 
   async #record(changes: Partial<Facts>): Promise<void> {

@@ -26,34 +26,59 @@ interface PeerFlow {
 export const hotspotRoutes: RouteTable<HotspotApiDeps> = {
   "GET hotspot/regions/read": ({ regions }, request) => hotRegions(regions, "read", request),
   "GET hotspot/regions/write": ({ regions }, request) => hotRegions(regions, "write", request),
-  "GET hotspot/stores": ({ regions }) => {
+  "GET hotspot/stores": async ({ regions }) => {
     const figures = { bytes: "bytes", keys: "keys", query: "queries" } as const;
+    const all = {
+      write: await peerFlows(regions, "write"),
+      read: await peerFlows(regions, "read"),
+    };
     const rates = (["write", "read"] as const).flatMap((kind) => {
-      const flows = peerFlows(regions, kind);
       return Object.entries(figures).map(([name, figure]) => {
-        return [`${name}-${kind}-rate`, byStore(flows, (own) => rateOf(own, figure))];
+        return [`${name}-${kind}-rate`, byStore(all[kind], (own) => rateOf(own, figure))];
       });
     });
     return [200, Object.fromEntries(rates)];
   },
 };
 
-function hotRegions(regions: Regions, kind: FlowKind, { repeated }: RouteRequest): Reply {
+async function hotRegions(
+  regions: Regions,
+  kind: FlowKind,
+  { repeated }: RouteRequest,
+): Promise<Reply> {
   const wanted = repeated("store_id");
-  const flows = peerFlows(regions, kind).filter(({ peer }) => {
+  const flows = (await peerFlows(regions, kind)).filter(({ peer }) => {
     return wanted.length === 0 || wanted.includes(`${peer.storeId}`);
   });
   const leaders = flows.filter(({ isLeader }) => isLeader);
   return [200, { as_peer: byStore(flows, storePage), as_leader: byStore(leaders, storePage) }];
 }
 
-function peerFlows(regions: Regions, kind: FlowKind): readonly PeerFlow[] {
-  return regions.scan(Buffer.alloc(0), null, null).flatMap((region) => {
+/** The flows that are not hot are summed up: one for a store's leaders, and one for its other peers. */
+async function peerFlows(regions: Regions, kind: FlowKind): Promise<readonly PeerFlow[]> {
+  const flows: PeerFlow[] = [];
+  const leaderSums = new Map<StoreId, Record<keyof Flow, number>>();
+  const otherSums: typeof leaderSums = new Map();
+  await regions.walk((region) => {
     const flow = regions.statsOf(region)[kind];
     const leader = regions.leaderOf(region);
-    const peers = region.peers.filter((peer) => kind === "write" || peer === leader);
-    return peers.map((peer) => ({ region, peer, isLeader: peer === leader, flow }));
+    for (const peer of region.peers.filter((each) => kind === "write" || each === leader)) {
+      const isLeader = peer === leader;
+      const sums = isLeader ? leaderSums : otherSums;
+      const sum = sums.get(peer.storeId);
+      if (flow.hotDegree > 0) flows.push({ region, peer, isLeader, flow });
+      else if (sum === undefined) {
+        const first = { ...flow };
+        sums.set(peer.storeId, first);
+        flows.push({ region, peer, isLeader, flow: first });
+      } else {
+        sum.bytes += flow.bytes;
+        sum.keys += flow.keys;
+        sum.queries += flow.queries;
+      }
+    }
   });
+  return flows;
 }
 
 function byStore<Page>(

@@ -14,7 +14,7 @@ import { type OperatorsApiDeps, operatorRoutes } from "./operators/operators-api
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
 import { type RegionsApiDeps, regionRoutes } from "./regions-api.ts";
-import { callRoute, type RouteTable } from "./route-table.ts";
+import { BodyPart, callRoute, type RouteTable } from "./route-table.ts";
 import { groupRoutes } from "./rules/groups-api.ts";
 import { type RulesApiDeps, ruleRoutes } from "./rules/rules-api.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -22,7 +22,7 @@ import { configRoutes } from "./settings/config-api.ts";
 import { schedulerRoutes } from "./settings/schedulers-api.ts";
 import type { Settings } from "./settings/settings.ts";
 import { storeSettingsRoutes } from "./settings/store-settings-api.ts";
-import { type SiteDeps, siteStatuses } from "./sites.ts";
+import { type SiteDeps, siteRoutes } from "./sites.ts";
 import { release, type Stores } from "./stores.ts";
 import { storeRoutes } from "./stores-api.ts";
 
@@ -89,8 +89,6 @@ const pages: Readonly<Record<string, Page>> = {
     return { min_resolved_ts: resolved.of(Number(id)), is_real_time: true };
   },
   ping: () => ({}),
-  // A Sampan extension.
-  sites: siteStatuses,
   status: () => ({ version: `v${release}` }),
   version: () => ({ version: `v${release}` }),
 };
@@ -106,6 +104,7 @@ const routes = {
   ...operatorRoutes,
   ...hotspotRoutes,
   ...gcRoutes,
+  ...siteRoutes,
   ...configRoutes,
   ...schedulerRoutes,
 };
@@ -118,6 +117,8 @@ export interface HttpApiRequest {
   readonly body?: string;
   /** The `X-Caller-ID` header, by which PD's Go client names the program that uses it. */
   readonly caller?: string;
+  /** `firstPart` if the caller accepts a body in parts, and later the cursor of the previous part. */
+  readonly cursor?: string;
 }
 
 export interface HttpApiResponse {
@@ -125,6 +126,8 @@ export interface HttpApiResponse {
   readonly status: number;
   /** JSON. */
   readonly body: string;
+  /** Set if the body is only a part. The request is repeated with this cursor until it is `lastPart`. */
+  readonly cursor?: string;
 }
 
 export async function handleHttpApi(
@@ -134,6 +137,8 @@ export async function handleHttpApi(
   const reply = await callRoute({ ...routes, ...deps.healthRoutes }, deps, question);
   if (reply !== null) {
     const [status, value] = reply;
+    if (value instanceof BodyPart)
+      return { status, body: value.text, ...(value.cursor !== "" && { cursor: value.cursor }) };
     return status === 200
       ? { status, body: JSON.stringify(value) }
       : errorResponse(status, `${value}`);

@@ -46,7 +46,7 @@ import { localRestoreCalls } from "./local-restore-calls.ts";
 import { MinResolvedTs, safeTsHandlers } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
 import { regionHandlers } from "./region-handlers.ts";
-import { openRegions, type Regions } from "./regions.ts";
+import { type MapLoan, openRegions, type Regions } from "./regions.ts";
 import { handleResetTimestamp } from "./reset-timestamp.ts";
 import { ResourceGroups } from "./resource-groups/resource-groups.ts";
 import { resourceHandlers } from "./resource-groups/resource-handlers.ts";
@@ -61,6 +61,7 @@ export type { RecoveryPlan } from "../recovery/recovery-api.ts";
 export { readClusterId } from "./cluster-id.ts";
 export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
 export type { MergeOptions } from "./merge-scheduler.ts";
+export { firstPart, lastPart } from "./route-table.ts";
 export type { RuleStatus } from "./rules/rule-status.ts";
 export type { PlacementOptions } from "./scheduling.ts";
 export type { SiteStatus } from "./sites.ts";
@@ -76,6 +77,8 @@ export interface PlacementDriverOptions {
   readonly engine: Engine;
   /** The advertised `http://host:port` URLs. Clients switch to these after their first call. */
   readonly clientUrls: readonly string[];
+  /** If absent, the regions are read from the engine. */
+  readonly regionMap?: MapLoan;
   /** If absent, PD is standalone. */
   readonly members?: () => PdMembers;
   /** If absent, each region has one replica. */
@@ -146,7 +149,7 @@ const attachPollMs = 20;
 /** Passes a split to the store that leads the region. */
 function splitAtLeader(
   env: Env,
-  regions: Pick<Regions, "leaderOf">,
+  regions: Pick<Regions, "leaderOf" | "reportedRegion">,
   commands: ReadonlyMap<StoreId, Commands>,
 ): Commands["split"] {
   return async (region, keys) => {
@@ -156,7 +159,11 @@ function splitAtLeader(
     while (leading() === undefined && env.clock.monotonic() < until) {
       await env.clock.sleep(attachPollMs);
     }
-    await leading()?.split(region, keys);
+    if (regions.reportedRegion(region) !== null) return await leading()?.split(region, keys);
+    // A new PD leader takes a while to hear of every region, so any of the peers may lead it.
+    await Promise.all(
+      region.peers.map(({ storeId }) => commands.get(storeId)?.split(region, keys)),
+    );
   };
 }
 
@@ -169,12 +176,13 @@ export async function createPlacementDriver(
     members = standaloneMembers(clientUrls),
     persistFeatures = true,
     placement,
+    regionMap,
     replaceRecords,
   }: PlacementDriverOptions,
 ): Promise<LocalPlacementDriver> {
   const clusterId = await openClusterId(env, engine);
   const ids = await openIds(engine);
-  const regions = await openRegions(engine);
+  const regions = await openRegions(env.clock, engine, regionMap);
   const stores = await openStores(engine);
   const features = new Features(
     env,

@@ -5,9 +5,10 @@ import type { Draft } from "../proto/codec.ts";
 import { ErrorType } from "../proto/pdpb/header.ts";
 import { OperatorStatus } from "../proto/pdpb/region.ts";
 import type { PD, RegionResponse } from "../proto/pdpb.ts";
-import type { Handlers } from "../rpc/handlers.ts";
+import { CallRefused, type Handlers } from "../rpc/handlers.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Headers } from "./header.ts";
+import { responseRegionsMax } from "./region-list.ts";
 import { toPeerMessage, toRegionMessage } from "./region-message.ts";
 import type { Regions } from "./regions.ts";
 import type { Scatters } from "./scatters.ts";
@@ -60,7 +61,7 @@ export function regionHandlers({ facts, headers, regions, scatters, split }: Reg
 
     ScanRegions: headers.checked(({ startKey, endKey, limit }) =>
       found(() => {
-        const responses = scan(regions, { startKey, endKey }, limit).map(responseFor);
+        const responses = scan(regions, [{ startKey, endKey }], limit).map(responseFor);
         return {
           regionMetas: responses.map(({ region }) => region ?? {}),
           leaders: responses.map(({ leader }) => leader ?? {}),
@@ -69,12 +70,7 @@ export function regionHandlers({ facts, headers, regions, scatters, split }: Reg
       }),
     ),
     BatchScanRegions: headers.checked(({ ranges, limit }) =>
-      found(() => {
-        // Deduplicate: one region may contain the end of one range and the start of the next.
-        const all = new Set(ranges.flatMap((range) => scan(regions, range, limit)));
-        const wanted = limit > 0 ? [...all].slice(0, limit) : [...all];
-        return { regions: wanted.map(responseFor) };
-      }),
+      found(() => ({ regions: scan(regions, ranges, limit).map(responseFor) })),
     ),
 
     SplitRegions: headers.checked(({ splitKeys }) =>
@@ -121,7 +117,9 @@ async function splitAt(
   const keysOf = new Map<Region, Uint8Array[]>();
   for (const key of keys) {
     const region = regions.byKey(key);
-    keysOf.set(region, [...(keysOf.get(region) ?? []), key]);
+    const own = keysOf.get(region) ?? [];
+    keysOf.set(region, own);
+    own.push(key);
   }
   for (const [region, wanted] of keysOf) {
     const isInside = (key: Uint8Array) => Buffer.compare(key, region.startKey) !== 0;
@@ -184,8 +182,19 @@ interface WireRange {
   readonly endKey: Uint8Array;
 }
 
-/** A `limit` of 0 or less means no limit. */
-function scan(regions: Regions, range: WireRange, limit: number): readonly Region[] {
-  const end = range.endKey.length === 0 ? null : range.endKey;
-  return regions.scan(range.startKey, end, limit > 0 ? limit : null);
+/** A `limit` of 0 or less means no limit. Too long a list is refused, since a part would look complete. */
+function scan(regions: Regions, ranges: readonly WireRange[], limit: number): readonly Region[] {
+  const most = limit > 0 && limit <= responseRegionsMax ? limit : responseRegionsMax + 1;
+  // One region may contain the end of one range and the start of the next.
+  const found = new Set<Region>();
+  for (const { endKey, startKey } of ranges) {
+    if (found.size >= most) break;
+    for (const region of regions.scan(startKey, endKey.length === 0 ? null : endKey, most))
+      found.add(region);
+  }
+  if (Math.min(found.size, most) <= responseRegionsMax) return [...found].slice(0, most);
+  throw new CallRefused(
+    "invalid-argument",
+    `cannot return more than ${responseRegionsMax} regions at once: scan with a limit`,
+  );
 }

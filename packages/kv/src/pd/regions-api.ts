@@ -7,7 +7,8 @@ import {
   type RegionStats,
   type StoreId,
 } from "../core/index.ts";
-import type { Regions } from "./regions.ts";
+import { listRegions, type RegionList } from "./region-list.ts";
+import type { KeySpan, Regions } from "./regions.ts";
 import type { Reply, RouteTable } from "./route-table.ts";
 import type { Rules } from "./rules/rules.ts";
 import { type Scheduler, silentMs } from "./scheduler.ts";
@@ -24,6 +25,8 @@ export interface RegionsApiDeps {
 const noKey = Buffer.alloc(0);
 /** As in PD, for `regions/key` without a limit. */
 const limitDefault = 16;
+/** As in PD, a ranking is cut off here. */
+const rankedMax = 10_240;
 
 /** The states that `regions/check` lists. */
 const checks: Readonly<Record<string, (deps: RegionsApiDeps, region: Region) => boolean>> = {
@@ -73,37 +76,34 @@ export const regionRoutes: RouteTable<RegionsApiDeps> = {
     deps.regions.isBootstrapped
       ? [200, regionPage(deps, deps.regions.byKey(key))]
       : [404, "the cluster has no regions yet"],
-  "GET regions": (deps) => listed(deps, scan(deps.regions)),
-  "GET regions/check/hist-(size|keys)": ({ regions }, { parameters: [name], query }) => {
+  "GET regions": (deps, { cursor }) => list(deps, { cursor }),
+  "GET regions/check/hist-(size|keys)": async ({ regions }, { parameters: [name], query }) => {
     const bound = Number(query.get("bound")?.toString() || (name === "size" ? 10 : 10_000));
     if (!Number.isSafeInteger(bound) || bound < 1)
       return [400, '"bound" must be a whole number above 0'];
     const figure = name === "size" ? "mebibytes" : "keys";
-    const values = scan(regions).map((region) => regions.statsOf(region)[figure]);
-    return [200, histogram(values, bound)];
+    const counts = new Map<number, number>();
+    await regions.walk((region) => {
+      const start = bound * Math.floor(regions.statsOf(region)[figure] / bound);
+      counts.set(start, (counts.get(start) ?? 0) + 1);
+    });
+    const sorted = [...counts].sort(([a], [b]) => a - b);
+    return [200, sorted.map(([start, count]) => ({ start, end: start + bound - 1, count }))];
   },
-  "GET regions/check/{}": (deps, { parameters: [name = ""] }) => {
+  "GET regions/check/{}": (deps, { cursor, parameters: [name = ""] }) => {
     const check = Object.hasOwn(checks, name) ? checks[name] : undefined;
     if (check === undefined)
       return [404, `the checks are ${Object.keys(checks).join(", ")}, hist-size and hist-keys`];
-    return listed(
-      deps,
-      scan(deps.regions).filter((region) => check(deps, region)),
-    );
+    return list(deps, { cursor, isWanted: (region) => check(deps, region) });
   },
-  [`GET regions/(${Object.keys(rankings).join("|")})`]: (
+  [`GET regions/(${Object.keys(rankings).join("|")})`]: async (
     deps,
     { parameters: [name = ""], query },
   ) => {
     const limit = Number(query.get("limit")?.toString() || limitDefault);
     if (!Number.isSafeInteger(limit) || limit < 0) return [400, '"limit" must be a whole number'];
     const rank = (region: Region) => rankings[name]?.(deps.regions.statsOf(region), region) ?? 0;
-    return listed(
-      deps,
-      scan(deps.regions)
-        .toSorted((a, b) => rank(b) - rank(a))
-        .slice(0, limit),
-    );
+    return listed(deps, await highest(deps.regions, rank, Math.min(limit, rankedMax)));
   },
   "GET regions/sibling/{}": (deps, { parameters: [id] }) => {
     const { regions } = deps;
@@ -115,21 +115,25 @@ export const regionRoutes: RouteTable<RegionsApiDeps> = {
       [regions.previous(region.startKey), next].flatMap((each) => each ?? []),
     );
   },
-  "GET regions/count": ({ regions }) => [200, { count: scan(regions).length }],
-  "GET regions/key": (deps, { query }) => {
+  "GET regions/count": ({ regions }) => [200, { count: regions.count }],
+  "GET regions/key": (deps, { cursor, query }) => {
     const limit = Number(query.get("limit")?.toString() || limitDefault);
     if (!Number.isSafeInteger(limit)) return [400, '"limit" must be a whole number'];
-    const found = scan(deps.regions, query.get("key"), query.get("end_key"));
-    return listed(deps, limit > 0 ? found.slice(0, limit) : found);
+    return list(deps, {
+      cursor,
+      start: query.get("key"),
+      end: query.get("end_key"),
+      ...(limit > 0 && { limit }),
+    });
   },
-  "GET regions/store/{}": (deps, { parameters: [id], query }) => {
+  "GET regions/store/{}": (deps, { cursor, parameters: [id], query }) => {
     const type = query.get("type")?.toString() || "all";
     const peersOf = Object.hasOwn(peerTypes, type) ? peerTypes[type] : undefined;
     if (peersOf === undefined)
       return [400, `"type" must be one of ${Object.keys(peerTypes).join(", ")}`];
     const isOnStore = (region: Region) =>
       peersOf(deps, region).some(({ storeId }) => `${storeId}` === id);
-    return listed(deps, scan(deps.regions).filter(isOnStore));
+    return list(deps, { cursor, isWanted: isOnStore });
   },
   "GET regions/replicated": async ({ regions, scheduler }, { query }) => {
     const bounds = ["startKey", "endKey"].map((name) => query.get(name)?.toString() ?? "");
@@ -142,9 +146,12 @@ export const regionRoutes: RouteTable<RegionsApiDeps> = {
     if (unfit.length === 0) return [200, "REPLICATED"];
     return [200, unfit.some(({ isMoving }) => isMoving) ? "INPROGRESS" : "PENDING"];
   },
-  "GET stats/region": ({ regions }, { query }) => {
-    const found = scan(regions, query.get("start_key"), query.get("end_key"));
-    return [200, query.has("count") ? { count: found.length } : statistics(regions, found)];
+  "GET stats/region": async ({ regions }, { query }) => {
+    const found = await statistics(regions, {
+      start: query.get("start_key"),
+      end: query.get("end_key"),
+    });
+    return [200, query.has("count") ? { count: found.count } : found];
   },
 };
 
@@ -157,39 +164,58 @@ function listed(deps: RegionsApiDeps, found: readonly Region[]): Reply {
   return [200, { count: found.length, regions: found.map((each) => regionPage(deps, each)) }];
 }
 
-function statistics(regions: Regions, found: readonly Region[]): object {
-  const sizes = found
-    .map((region) => regions.statsOf(region))
-    .filter(({ mebibytes }) => mebibytes > 0);
-  return {
-    count: found.length,
-    empty_count: sizes.filter(isEmpty).length,
-    storage_size: sizes.reduce((sum, { mebibytes }) => sum + mebibytes, 0),
-    storage_keys: sizes.reduce((sum, { keys }) => sum + keys, 0),
-    store_leader_count: tally(found.flatMap((region) => regions.leaderOf(region) ?? [])),
-    store_peer_count: tally(found.flatMap(({ peers }) => peers)),
-    // A Sampan extension: the sums omit the regions whose leader has not measured them yet.
-    unmeasured_count: found.length - sizes.length,
-  };
+function list(deps: RegionsApiDeps, wanted: RegionList): Promise<Reply> {
+  return listRegions(deps.regions, wanted, (region) => regionPage(deps, region));
 }
 
-function histogram(values: readonly number[], width: number): readonly object[] {
-  const counts = new Map<number, number>();
-  for (const value of values.toSorted((a, b) => a - b)) {
-    const start = value - (value % width);
-    counts.set(start, (counts.get(start) ?? 0) + 1);
-  }
-  return [...counts].map(([start, count]) => ({ start, end: start + width - 1, count }));
+async function highest(
+  regions: Regions,
+  rankOf: (region: Region) => number,
+  limit: number,
+): Promise<readonly Region[]> {
+  let best: { readonly region: Region; readonly rank: number }[] = [];
+  let threshold = -1;
+  const trim = () => best.sort((a, b) => b.rank - a.rank).slice(0, limit);
+  await regions.walk((region) => {
+    const rank = rankOf(region);
+    if (rank <= threshold || best.push({ region, rank }) <= 2 * limit) return;
+    best = trim();
+    threshold = best.at(-1)?.rank ?? rank;
+  });
+  return trim().map(({ region }) => region);
+}
+
+async function statistics(regions: Regions, span: KeySpan) {
+  const sums = {
+    count: 0,
+    empty_count: 0,
+    storage_size: 0,
+    storage_keys: 0,
+    store_leader_count: {},
+    store_peer_count: {},
+    // A Sampan extension: the sums omit the regions whose leader has not measured them yet.
+    unmeasured_count: 0,
+  };
+  await regions.walk((region) => {
+    const stats = regions.statsOf(region);
+    const leader = regions.leaderOf(region);
+    sums.count += 1;
+    sums.storage_size += stats.mebibytes;
+    if (stats.mebibytes === 0) sums.unmeasured_count += 1;
+    else sums.storage_keys += stats.keys;
+    if (isEmpty(stats)) sums.empty_count += 1;
+    if (leader !== null) tally(sums.store_leader_count, leader);
+    for (const peer of region.peers) tally(sums.store_peer_count, peer);
+  }, span);
+  return sums;
 }
 
 function isEmpty({ keys, mebibytes }: RegionStats): boolean {
   return mebibytes === 1 && keys === 0;
 }
 
-function tally(peers: readonly { readonly storeId: StoreId }[]): Record<StoreId, number> {
-  const counts: Record<StoreId, number> = {};
-  for (const { storeId } of peers) counts[storeId] = (counts[storeId] ?? 0) + 1;
-  return counts;
+function tally(counts: Record<StoreId, number>, { storeId }: Peer): void {
+  counts[storeId] = (counts[storeId] ?? 0) + 1;
 }
 
 const roleNames = {

@@ -1,15 +1,15 @@
 // PD's map from keys to regions. Each write persists one consistent state, which covers all keys.
 
-import { IoError } from "@sampan/env";
+import { type Clock, IoError } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import {
-  isSameEpoch,
+  isBeforeEnd,
   type Leading,
   noStats,
   type Peer,
   type Region,
   type RegionId,
-  RegionMap,
+  type RegionMap,
   RegionReports,
   type RegionStats,
   type ReportedRegion,
@@ -19,8 +19,9 @@ import {
 } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import * as metapb from "../proto/metapb.ts";
-import { readMessages, regionPrefix, writeMessages } from "./records.ts";
-import { fromRegionMessage, toRegionMessage } from "./region-message.ts";
+import { regionPrefix, writeMessages } from "./records.ts";
+import { toRegionMessage } from "./region-message.ts";
+import { isSameRegion, placeholder, RegionCopier, readRegionMap } from "./region-records.ts";
 import { type RegionState, RegionTotals, type StoreTotals } from "./region-totals.ts";
 
 /** `before` is null for a new region, and `after` is null for one that was merged away. */
@@ -34,18 +35,29 @@ export interface StoreRegions extends StoreTotals {
 /** The limit of reported regions that wait for the other parts of their split. */
 const waitingMax = 100_000;
 
-/** Covers the key space until the first report. Every real region has a newer epoch. */
-const placeholder: Region = {
-  id: 0,
-  startKey: Buffer.alloc(0),
-  endKey: null,
-  epoch: { confVersion: 0, version: 0 },
-  peers: [],
-};
+/** Beyond this many unwritten regions, the stores' reports wait. */
+const unsavedMax = 2_000;
+const regionsPerTurn = 2_000;
+
+/** The use of a map that outlives this PD instance. See members/member-regions.ts. */
+export interface MapLoan {
+  readonly map: RegionMap;
+  isOver(): boolean;
+  changed(id: RegionId, before: Region | null): void;
+}
+
+/** A bound that is absent or empty is no bound. */
+export interface KeySpan {
+  readonly start?: Uint8Array | undefined;
+  readonly end?: Uint8Array | undefined;
+}
 
 const unreported = { store: null, pending: [], size: undefined };
 
 export class Regions {
+  readonly #clock: Clock;
+  readonly #loan: MapLoan;
+  readonly #copier = new RegionCopier();
   readonly #engine: Engine;
   readonly #map: RegionMap;
   readonly #reports: RegionReports;
@@ -58,17 +70,33 @@ export class Regions {
   readonly #unsaved = new Set<RegionId>();
   /** The write that has not begun yet. All reports until then share it. */
   #nextSave: Promise<void> | null = null;
+  #revision = 0;
 
-  constructor(engine: Engine, map: RegionMap) {
+  constructor(clock: Clock, engine: Engine, loan: MapLoan) {
+    const { map } = loan;
+    this.#clock = clock;
+    this.#loan = loan;
     this.#engine = engine;
     this.#map = map;
     this.#reports = new RegionReports(map, waitingMax);
     map.onReplace = (id, before, after) => {
+      loan.changed(id, before);
+      this.#revision += 1;
       if (id === placeholder.id) return;
       this.#unsaved.add(id);
       this.#announce(before && this.stateOf(before), after && this.stateOf(after));
       if (after === null) this.#leaders.delete(id);
     };
+  }
+
+  /** Increases with each split, merge and change of peers. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** If true, a caller must wait for its report to be persisted before it makes another. */
+  get hasBacklog(): boolean {
+    return this.#unsaved.size >= unsavedMax;
   }
 
   get count(): number {
@@ -125,6 +153,34 @@ export class Regions {
     return this.#map.scan(start, end, limit ?? this.#map.size);
   }
 
+  /**
+   * Visits regions in key order, with pauses in which they may change. Returns the key at which to
+   * continue if `isDone` has ended the walk early.
+   */
+  async walk(
+    visit: (region: Region) => unknown,
+    span: KeySpan = {},
+    isDone = () => false,
+  ): Promise<Uint8Array | null> {
+    const end = span.end?.length ? span.end : null;
+    for (
+      let key = span.start ?? placeholder.startKey;
+      this.isBootstrapped;
+      await this.#clock.sleep(0)
+    ) {
+      this.#checkLoan();
+      const page = this.scan(key, end, regionsPerTurn);
+      if (page.length === 0) break;
+      for (const region of page) {
+        visit(region);
+        if (region.endKey === null || !isBeforeEnd(region.endKey, end)) return null;
+        key = region.endKey;
+        if (isDone()) return key;
+      }
+    }
+    return null;
+  }
+
   /** Returns the last reported leader or, until there is a report, any voter. */
   leaderOf({ id, peers }: Region): Peer | null {
     const leader = this.#leaders.get(id)?.store;
@@ -165,25 +221,33 @@ export class Regions {
   }
 
   /** Records regions. Clients see them immediately; resolves when they are persisted. */
-  report(
+  async report(
     regions: readonly Region[],
     leader: StoreId,
     leading: Leading = standaloneLeading,
   ): Promise<void> {
+    this.#checkLoan();
     for (const region of regions) this.#noteLeader(region, leader, leading);
     // Most reports only bring new figures, and need no write.
     const isKnown = regions.every((region) => isSameRegion(region, this.byId(region.id)));
-    // The parts of a split usually arrive together and can replace their parent directly.
-    if (!isKnown && (regions.length === 1 || !this.#map.replace(regions).ok)) {
-      for (const region of regions) {
-        const isGone = this.#reports.report(region) === "stale" && this.byId(region.id) === null;
-        if (isGone && !this.#reports.isWaiting(region.id)) this.#leaders.delete(region.id);
-      }
-    }
-    if (isKnown && leading.stats !== undefined && this.#unsaved.size === 0)
-      return Promise.resolve();
+    if (!isKnown)
+      this.#place(regions.map((region) => this.#copier.copy(region, this.byId(region.id))));
+    if (isKnown && leading.stats !== undefined && this.#unsaved.size === 0) return;
     this.#nextSave ??= Promise.resolve().then(() => this.#mutex.run(() => this.#save()));
     return this.#nextSave;
+  }
+
+  #place(regions: readonly Region[]): void {
+    // The parts of a split may arrive together, and can then replace their parent directly.
+    if (regions.length > 1 && this.#map.replace(regions).ok) return;
+    for (const region of regions) {
+      const isGone = this.#reports.report(region) === "stale" && this.byId(region.id) === null;
+      if (isGone && !this.#reports.isWaiting(region.id)) this.#leaders.delete(region.id);
+    }
+  }
+
+  #checkLoan(): void {
+    if (this.#loan.isOver()) throw new IoError("not-leader", "another member is the leader");
   }
 
   #noteLeader(
@@ -213,6 +277,7 @@ export class Regions {
 
   async #save(): Promise<void> {
     this.#nextSave = null;
+    this.#checkLoan();
     const ids = [...this.#unsaved];
     this.#unsaved.clear();
     try {
@@ -227,20 +292,9 @@ export class Regions {
   }
 }
 
-function isSameRegion({ epoch, peers }: Region, known: Region | null): boolean {
-  if (known === null || !isSameEpoch(known.epoch, epoch) || known.peers.length !== peers.length)
-    return false;
-  return known.peers.every(({ id, role, storeId }, at) => {
-    return id === peers[at]?.id && role === peers[at].role && storeId === peers[at].storeId;
-  });
-}
-
-/** Fails with `corrupt` if the stored regions do not cover all keys. */
-export async function openRegions(engine: Engine): Promise<Regions> {
-  const messages = await readMessages(engine, regionPrefix, metapb.Region);
-  const map = new RegionMap(placeholder);
-  if (messages.length > 0 && !map.replace(messages.map(fromRegionMessage)).ok) {
-    throw new IoError("corrupt", "the stored regions do not cover all keys");
-  }
-  return new Regions(engine, map);
+/** Without a loan, it reads the map from the engine, and may fail with `corrupt`. */
+export async function openRegions(clock: Clock, engine: Engine, loan?: MapLoan): Promise<Regions> {
+  if (loan !== undefined) return new Regions(clock, engine, loan);
+  const map = await readRegionMap(clock, engine);
+  return new Regions(clock, engine, { map, isOver: () => false, changed: () => undefined });
 }

@@ -3,7 +3,23 @@
 /** The status and the JSON value of a response. Above 399, the value is the error's message. */
 export type Reply = readonly [status: number, value: unknown];
 
+export const firstPart = "first";
+export const lastPart = "last";
+
+/** A reply's value that is already JSON text. See `HttpApiResponse.cursor`. */
+export class BodyPart {
+  readonly text: string;
+  readonly cursor: string;
+
+  constructor(text: string, cursor: string) {
+    this.text = text;
+    this.cursor = cursor;
+  }
+}
+
 export interface RouteRequest {
+  /** See `HttpApiRequest.cursor`. */
+  readonly cursor: string;
   /** The path's parameters as text. */
   readonly parameters: readonly string[];
   /** The same as bytes, for keys. */
@@ -27,9 +43,9 @@ export type RouteTable<Deps> = Readonly<
 export async function callRoute<Deps>(
   routes: RouteTable<Deps>,
   deps: Deps,
-  sent: { method: string; path: string; body?: string; caller?: string },
+  sent: { method: string; path: string; body?: string; caller?: string; cursor?: string },
 ): Promise<Reply | null> {
-  const { body = "", caller = "", method, path } = sent;
+  const { body = "", caller = "", cursor = "", method, path } = sent;
   const [, rest, search = ""] = /^\/pd\/api\/v1\/([^?]*?)\/?(?:\?(.*))?$/.exec(path) ?? [];
   if (rest === undefined) return null;
   const request = `${method === "HEAD" ? "GET" : method} ${rest}`;
@@ -49,6 +65,7 @@ export async function callRoute<Deps>(
         query.filter(([name]) => name === wanted).map(([, value]) => `${value}`),
       body: parseJson(body),
       caller,
+      cursor,
     });
   }
   return null;

@@ -169,16 +169,20 @@ export class Scheduler {
     const all = some ?? (regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : []);
     const stores = this.storeStates();
     const planner = new Planner(rules);
-    const surveyed: Survey["regions"][number][] = [];
-    for (const region of all) {
-      if (planner.shouldYield() || (surveyed.length + 1) % surveyedPerYield === 0)
+    const surveyed = new Map<string, Survey["regions"][number]>();
+    for (const [at, region] of all.entries()) {
+      if (planner.shouldYield() || (at + 1) % surveyedPerYield === 0)
         await this.#env.clock.sleep(0);
       const mustSplit = this.#deps.rules.current.splitKeys(region).length > 0;
       const one = mustSplit ? null : regions.reportedRegion(region);
       const { fits = false, operator = null } = one === null ? {} : planner.check(one, stores);
-      surveyed.push({ region, fits, isMoving: mustSplit || operator !== null });
+      const isMoving = mustSplit || operator !== null;
+      const kind = mustSplit
+        ? `${region.id}`
+        : `${rules.current.rangeIndex(region.startKey)} ${fits} ${isMoving}`;
+      surveyed.set(kind, { region, fits, isMoving, count: 1 + (surveyed.get(kind)?.count ?? 0) });
     }
-    return { stores, regions: surveyed };
+    return { stores, regions: [...surveyed.values()] };
   }
 
   async #tick(isRound: boolean): Promise<void> {

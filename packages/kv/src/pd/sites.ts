@@ -4,6 +4,7 @@ import { physicalMs, type StoreId, staysVoter } from "../core/index.ts";
 import type { MinResolvedTs } from "./min-resolved-ts.ts";
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
+import type { RouteTable } from "./route-table.ts";
 import { type Scheduler, silentMs } from "./scheduler.ts";
 import type { Stores } from "./stores.ts";
 
@@ -34,8 +35,13 @@ export type SiteStatus = {
   readonly dependent_regions: number;
 };
 
+/** A Sampan extension. */
+export const siteRoutes: RouteTable<SiteDeps> = {
+  "GET sites": async (deps) => [200, await siteStatuses(deps)],
+};
+
 /** Returns the sites by name, or none if no node has a zone. */
-export function siteStatuses(deps: SiteDeps): readonly SiteStatus[] {
+async function siteStatuses(deps: SiteDeps): Promise<readonly SiteStatus[]> {
   const { regions, scheduler, stores } = deps;
   const { absent, all: members, zoneOf = () => "" } = deps.members();
   const present = stores.all().filter(({ id }) => !stores.hasLeft(id));
@@ -46,33 +52,46 @@ export function siteStatuses(deps: SiteDeps): readonly SiteStatus[] {
   );
   const names = new Set([...zones.values(), ...members.map(({ memberId }) => zoneOf(memberId))]);
   if ([...names].every((name) => name === "")) return [];
-  const all = regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : [];
-  return [...names].sort().map((name) => {
-    const isHere = (peer: { storeId: StoreId } | null) => zones.get(peer?.storeId ?? 0) === name;
-    const ids = [...zones.keys()].filter((storeId) => isHere({ storeId }));
+  const sites = new Map(
+    [...names]
+      .sort()
+      .map((name) => [name, { voters: 0, learners: 0, leaders: 0, dependent_regions: 0 }]),
+  );
+  const countsOf = new Map([...zones].map(([id, name]) => [id, sites.get(name)]));
+  await regions.walk((region) => {
+    const leader = regions.leaderOf(region);
+    for (const peer of region.peers) {
+      const counts = countsOf.get(peer.storeId);
+      if (counts === undefined) continue;
+      counts[peer.role === "learner" ? "learners" : "voters"] += 1;
+      if (peer === leader) counts.leaders += 1;
+    }
+    const voters = region.peers.filter(staysVoter).map(({ storeId }) => countsOf.get(storeId));
+    for (const counts of sites.values()) {
+      if (2 * voters.filter((each) => each === counts).length >= voters.length)
+        counts.dependent_regions += 1;
+    }
+  });
+  return [...sites].map(([name, counts]) => {
+    const ids = [...zones.keys()].filter((id) => zones.get(id) === name);
     const own = members.filter(({ memberId }) => zoneOf(memberId) === name);
-    const peers = all.flatMap((region) => region.peers.filter(isHere));
-    const dependent = all.filter((region) => {
-      const voters = region.peers.filter(staysVoter);
-      return 2 * voters.filter(isHere).length >= voters.length;
-    });
     return {
       name,
       stores: ids.sort((a, b) => a - b),
       stores_up: ids.filter((id) => scheduler.silenceMs(id) < silentMs).length,
       members: own.map((member) => member.name),
       members_up: own.filter((member) => !absent.has(member.name)).length,
-      voters: peers.filter(({ role }) => role !== "learner").length,
-      learners: peers.filter(({ role }) => role === "learner").length,
-      leaders: all.filter((region) => isHere(regions.leaderOf(region))).length,
-      lag_ms: lagMs(deps, new Set(peers.map(({ storeId }) => storeId))),
-      dependent_regions: dependent.length,
+      ...counts,
+      lag_ms: lagMs(
+        deps,
+        ids.filter((id) => regions.onStore(id).regions.size > 0),
+      ),
     };
   });
 }
 
-function lagMs({ nowMs, resolved }: SiteDeps, stores: ReadonlySet<StoreId>): number | null {
-  const safe = [...stores].map((id) => resolved.of(id));
+function lagMs({ nowMs, resolved }: SiteDeps, stores: readonly StoreId[]): number | null {
+  const safe = stores.map((id) => resolved.of(id));
   if (safe.length === 0 || safe.includes(0n)) return null;
   return Math.max(0, Math.round(nowMs() - Math.min(...safe.map(physicalMs))));
 }

@@ -5,6 +5,7 @@ import type { Env } from "@sampan/env";
 import {
   type FactsReply,
   lostStoreMessage,
+  noFlow,
   type Operator,
   parseApiVersion,
   parseKeyMode,
@@ -27,6 +28,7 @@ import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Features } from "./features.ts";
 import type { Headers } from "./header.ts";
 import type { Ids } from "./ids.ts";
+import { Pacer } from "./pacer.ts";
 import { fromRegionMessage, toPeerMessage, toRegionMessage } from "./region-message.ts";
 import type { Regions } from "./regions.ts";
 import { type Scheduler, type StoreCommands, silentMs } from "./scheduler.ts";
@@ -53,9 +55,12 @@ const idsMax = 65_536;
 /** A split that takes longer is reported as not finished. */
 const splitMsMax = 5_000;
 const splitPollMs = 20;
+/** For the streams of all stores together. */
+const reportsPerTurn = 300;
 
 export function storeHandlers(env: Env, deps: StoreCallDeps) {
   const { features, headers, ids, regions, scheduler, stores } = deps;
+  const pacer = new Pacer(env.clock, reportsPerTurn);
   const admit = async (storeId: bigint, supported: readonly string[]): Promise<void> => {
     const refusal = stores.isLost(storeId)
       ? lostStoreMessage(Number(storeId))
@@ -140,19 +145,20 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
       if (refusal !== null) return headers.refused(ErrorType.incompatibleVersion, refusal);
       return { enabledFeatures: features.enabled };
     }),
-    RegionHeartbeat: (requests, call) => heartbeats(env, deps, { requests, call }),
+    RegionHeartbeat: (requests, call) => heartbeats(env, deps, { requests, call, pacer }),
   } satisfies Handlers<typeof PD.methods>;
 }
 
 interface HeartbeatDeps {
   readonly requests: AsyncIterable<RegionHeartbeatRequest>;
   readonly call: Call;
+  readonly pacer: Pacer;
 }
 
 async function* heartbeats(
   env: Env,
   { headers, regions, stores, attach }: StoreCallDeps,
-  { requests, call }: HeartbeatDeps,
+  { requests, call, pacer }: HeartbeatDeps,
 ): AsyncIterable<OperatorMessage> {
   const operators: OperatorMessage[] = [];
   let wake = (): void => undefined;
@@ -173,28 +179,25 @@ async function* heartbeats(
     const isDone = () => keys.every((key) => sameKey(regions.byKey(key).startKey, key));
     while (isOpen && !isDone() && env.clock.monotonic() < end) await env.clock.sleep(splitPollMs);
   };
-  const take = headers.checked(async (beat: RegionHeartbeatRequest) => {
+  const commands = { split, applyOperator, halve, merge };
+  const take = async (beat: RegionHeartbeatRequest): Promise<void> => {
+    headers.check(beat);
     const { leader, pendingPeers, region, term } = beat;
-    if (region === null) return {};
+    if (region === null) return;
     // Attach before reporting: a client that finds the region may request a split immediately.
     const storeId = Number(leader?.storeId ?? region.peers[0]?.storeId ?? 0);
-    if (stores.isLost(BigInt(storeId))) return {};
-    attach(storeId, { split, applyOperator, halve, merge });
+    if (stores.isLost(BigInt(storeId))) return;
+    attach(storeId, commands);
     const pending = pendingPeers.map(({ id }) => Number(id));
     const mebibytes = Number(beat.approximateSize);
     const size = mebibytes === 0 ? undefined : { mebibytes, keys: Number(beat.approximateKeys) };
     const leading = { term: Number(term), pending, size, stats: statsOf(beat) };
     await regions.report([fromRegionMessage(region)], storeId, leading);
-    return {};
+  };
+  const reading = takeAll(requests, take, { pacer, regions }).finally(() => {
+    isOpen = false;
+    wake();
   });
-  const reading = (async () => {
-    try {
-      for await (const request of requests) await take(request);
-    } finally {
-      isOpen = false;
-      wake();
-    }
-  })();
   reading.catch(() => undefined);
   while (isOpen && !call.signal.aborted) {
     for (const operator of operators.splice(0)) yield operator;
@@ -207,11 +210,41 @@ async function* heartbeats(
   await reading;
 }
 
+/**
+ * Does not wait for each report's write, so that many reports share one. Fails as soon as a write does,
+ * because the store repeats its reports only on a new stream.
+ */
+function takeAll(
+  requests: HeartbeatDeps["requests"],
+  take: (beat: RegionHeartbeatRequest) => Promise<void>,
+  { pacer, regions }: { readonly pacer: Pacer; readonly regions: Regions },
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let hasFailed = false;
+    const fail = (error: unknown): void => {
+      hasFailed = true;
+      reject(error);
+    };
+    const read = async (): Promise<void> => {
+      let saved: Promise<void> | undefined;
+      for await (const request of requests) {
+        if (hasFailed) return;
+        saved = take(request).catch(fail);
+        if (regions.hasBacklog) await saved;
+        if (pacer.step()) await pacer.pause();
+      }
+      await saved;
+    };
+    read().then(resolve, fail);
+  });
+}
+
 /** Returns undefined for a store of an older release, or a leader that has no figures yet. */
 function statsOf(beat: RegionHeartbeatRequest): RegionStats | undefined {
   const { loadSplitKey, queryStats } = beat;
   if (queryStats === null) return undefined;
   const flow = (bytes: bigint, keys: bigint, queries: bigint, hotDegree: number) => {
+    if (bytes === 0n && keys === 0n && queries === 0n && hotDegree === 0) return noFlow;
     return { bytes: Number(bytes), keys: Number(keys), queries: Number(queries), hotDegree };
   };
   return {

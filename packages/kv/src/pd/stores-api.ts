@@ -1,6 +1,6 @@
 // The store endpoints of PD's HTTP API (PD's server/api/store.go).
 
-import { type DiskSpace, type Region, type StoreId, weightMin } from "../core/index.ts";
+import { type DiskSpace, type StoreId, weightMin } from "../core/index.ts";
 import * as metapb from "../proto/metapb.ts";
 import type { Regions } from "./regions.ts";
 import type { Reply, RouteTable } from "./route-table.ts";
@@ -35,8 +35,7 @@ export const storeRoutes: RouteTable<StoresApiDeps> = {
     );
   },
   "DELETE stores/remove-tombstone": async ({ regions, stores }) => {
-    const peers = regions.scan(Buffer.alloc(0), null, null).flatMap((region) => region.peers);
-    await stores.removeTombstones((id) => peers.some(({ storeId }) => storeId === id));
+    await stores.removeTombstones((id) => regions.onStore(id).regions.size > 0);
     return [200, "Remove tombstone successfully."];
   },
   "GET labels": ({ stores }) => {
@@ -102,18 +101,19 @@ function storePage(
 ): object {
   const { regions, stores } = deps;
   const id = Number(store.id);
-  const own = regions
-    .scan(Buffer.alloc(0), null, null)
-    .filter(({ peers }) => peers.some(({ storeId }) => storeId === id));
-  const leaders = own.filter((region) => regions.leaderOf(region)?.storeId === id);
+  const {
+    leaderMebibytes,
+    leaders,
+    regionMebibytes,
+    regions: own,
+    reportedCount,
+  } = regions.onStore(id);
   // A Sampan extension: after a PD restart, the store may also lead these unreported regions.
-  const unreported = own.filter((region) => regions.reportedRegion(region) === null).length;
+  const unreported = own.size - reportedCount;
   const liveness = livenessOf(deps, store);
   const isLeaving = store.state === metapb.StoreState.offline;
   const { available = 0n, capacity = 0n } = stores.diskOf(store.id) ?? {};
   const { leaderWeight, regionWeight } = deps.settings.ofStore(id);
-  const sizeOf = (some: readonly Region[]) =>
-    some.reduce((sum, each) => sum + regions.statsOf(each).mebibytes, 0);
   const startMs = Number(store.startTimestamp ?? 0n) * 1_000;
   const heardMs = deps.nowMs() - deps.scheduler.silenceMs(id);
   return {
@@ -132,15 +132,15 @@ function storePage(
     status: {
       capacity: formatBytes(Number(capacity)),
       available: formatBytes(Number(available)),
-      leader_count: leaders.length,
+      leader_count: leaders.size,
       leader_weight: leaderWeight,
-      leader_score: leaders.length / Math.max(leaderWeight, weightMin),
-      leader_size: sizeOf(leaders),
-      region_count: own.length,
+      leader_score: leaders.size / Math.max(leaderWeight, weightMin),
+      leader_size: leaderMebibytes,
+      region_count: own.size,
       slow_score: deps.stores.slowScoreOf(store.id),
       region_weight: regionWeight,
-      region_score: own.length / Math.max(regionWeight, weightMin),
-      region_size: sizeOf(own),
+      region_score: own.size / Math.max(regionWeight, weightMin),
+      region_size: regionMebibytes,
       last_heartbeat_ts: new Date(heardMs),
       ...(startMs > 0 && {
         start_ts: new Date(startMs),

@@ -46,7 +46,14 @@ export const HasStartedAnswer = message<HasStartedAnswer>(
 );
 
 /** An HTTP API request that a follower forwards to the leader. */
-const pageRequest = { method: string(1), path: string(2), body: string(3), caller: string(4) };
+const pageRequest = {
+  method: string(1),
+  path: string(2),
+  body: string(3),
+  caller: string(4),
+  /** See `HttpApiRequest.cursor`. */
+  cursor: string(5),
+};
 export interface PageRequest extends Values<typeof pageRequest> {}
 export const PageRequest = message<PageRequest>("sampan.PageRequest", pageRequest);
 
@@ -54,6 +61,7 @@ const pageAnswer = {
   status: int32(1),
   /** JSON. */
   body: bytes(2),
+  cursor: string(3),
 };
 export interface PageAnswer extends Values<typeof pageAnswer> {}
 export const PageAnswer = message<PageAnswer>("sampan.PageAnswer", pageAnswer);

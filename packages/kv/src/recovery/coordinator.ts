@@ -2,21 +2,29 @@
 // and the steps of a recovery, or, if it has no data itself, by keeping what they offer.
 
 import type { Env, Result } from "@sampan/env";
-import { SingleFlight } from "@sampan/env/async";
+import { Mutex, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { composeTimestamp, latest, type StoreId } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Etcd } from "../pd/etcd/etcd.ts";
 import type { Headers } from "../pd/header.ts";
+import { Pacer } from "../pd/pacer.ts";
 import { memberPrefix, readNumber, rebuildsKey } from "../pd/records.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { RecoverySyncRequest, RecoverySyncResponse } from "../proto/pdpb/recovery.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import { LostStores, type LostStoresDeps } from "./lost-stores.ts";
 import { digestOf, encodePdCopy, readRecordsExcept } from "./pd-copy.ts";
-import { type Obstacle, type Offer, planRebuild, putRebuild, type Rebuild } from "./rebuild.ts";
-import { reportFromWire } from "./reports.ts";
+import {
+  type Obstacle,
+  type Offer,
+  planRebuild,
+  putRebuild,
+  putRegion,
+  type Rebuild,
+} from "./rebuild.ts";
+import { offerBytesPerMs, ReportReader } from "./reports.ts";
 
 export interface CoordinatorDeps extends LostStoresDeps {
   readonly clusterId: bigint;
@@ -28,7 +36,7 @@ export interface CoordinatorDeps extends LostStoresDeps {
   readonly replaceRecords: ((batch: WriteBatch) => Promise<void>) | undefined;
 }
 
-/** A store repeats its offer every second, so after this long it has stopped. */
+/** A store repeats a small offer every second, so after this long it has stopped. */
 const offerMs = 7_000;
 const offersMax = 1_024;
 /** All stores get the same copy for this long. A rebuild's margins cover far more than that. */
@@ -45,6 +53,8 @@ export class RecoveryCoordinator {
   readonly #deps: CoordinatorDeps;
   /** By cluster and store ID, with the monotonic time of arrival. */
   readonly #offers = new Map<string, Offer & { readonly atMs: number }>();
+  /** A plan needs much memory, so only one is made at a time. */
+  readonly #planning = new Mutex();
   readonly #copying = new SingleFlight<null, EncodedCopy>();
   readonly #lastCopy: BoundedCache<"copy", EncodedCopy>;
 
@@ -74,7 +84,8 @@ export class RecoveryCoordinator {
       return { clusterId };
     }
     const { report, round } = request;
-    const reported = report === null ? null : { round, state: reportFromWire(report) };
+    const reader = new ReportReader((id) => this.#deps.regions.byId(id));
+    const reported = report === null ? null : { round, state: reader.read(report) };
     const orders = await this.lostStores.sync(storeId, reported);
     const { copy, digest } = this.#lastCopy.get("copy") ?? (await this.#encodeCopy());
     const timestamp = latest(oracle.last, composeTimestamp(oracle.wallMs(), 0));
@@ -82,22 +93,30 @@ export class RecoveryCoordinator {
   }
 
   /** PD must be empty. */
-  planRebuild(lost: readonly StoreId[]): Result<Rebuild, Obstacle> {
-    return planRebuild(this.#freshOffers(), lost);
+  planRebuild(lost: readonly StoreId[]): Promise<Result<Rebuild, Obstacle>> {
+    return this.#planning.run(() =>
+      planRebuild(this.#freshOffers(), lost, new Pacer(this.#env.clock)),
+    );
   }
 
-  /** Replaces all records but those of the members, atomically. This PD instance then ends. */
-  async rebuild(rebuild: Rebuild): Promise<void> {
+  /**
+   * Replaces all records but those of the members, atomically. This PD instance then ends. Returns false
+   * if PD is no longer empty.
+   */
+  async rebuild(rebuild: Rebuild): Promise<boolean> {
     const { engine, oracle, replaceRecords } = this.#deps;
     const batch = createWriteBatch();
+    await new Pacer(this.#env.clock).each(rebuild.regions, (region) => putRegion(batch, region));
     for (const { key } of await readRecordsExcept(engine, [memberPrefix]))
       batch.delete("raft", key);
+    if (!this.isEmpty) return false;
     putRebuild(batch, rebuild, oracle.last);
     await replaceRecords?.(batch);
     this.#env.log.warn("rebuilt the placement driver from the stores", {
       cluster: `${rebuild.clusterId}`,
       stores: rebuild.survivors.join(","),
     });
+    return true;
   }
 
   #encodeCopy(): Promise<EncodedCopy> {
@@ -122,7 +141,9 @@ export class RecoveryCoordinator {
 
   #freshOffers(): readonly Offer[] {
     const sinceMs = this.#env.clock.monotonic() - offerMs;
-    for (const [name, { atMs }] of this.#offers) if (atMs < sinceMs) this.#offers.delete(name);
+    for (const [name, { atMs, report }] of this.#offers) {
+      if (atMs + (3 * report.length) / offerBytesPerMs < sinceMs) this.#offers.delete(name);
+    }
     return [...this.#offers.values()];
   }
 }

@@ -4,8 +4,9 @@
 
 import type { Env } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
-import type { Region, StoreId } from "../core/index.ts";
+import { hasQuorum, type Region, type StoreId } from "../core/index.ts";
 import type { Ids } from "../pd/ids.ts";
+import { Pacer } from "../pd/pacer.ts";
 import { toRegionMessage } from "../pd/region-message.ts";
 import type { Regions } from "../pd/regions.ts";
 import { type Scheduler, silentMs } from "../pd/scheduler.ts";
@@ -13,7 +14,7 @@ import type { Stores } from "../pd/stores.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { RecoveryStep, RecoverySyncResponse } from "../proto/pdpb/recovery.ts";
 import type { StoreState } from "../store/replicas/forced-recovery.ts";
-import { hasQuorum, type KeyRange, type Piece, planRecovery, type Step } from "./plan.ts";
+import { type KeyRange, type Piece, planRecovery, type Step } from "./plan.ts";
 import { notReported, type Obstacle, stillAlive } from "./rebuild.ts";
 
 export interface LostStoresDeps {
@@ -52,11 +53,13 @@ interface Job {
   state: RecoveryStatus["state"];
   changedAtMs: number;
   failure: string;
+  /** The regions to which PD could not route clients in the last round. */
+  unserved: number;
   /** The steps that the previous round's plan had. */
   planned: ReadonlySet<string>;
 }
 
-/** The reports for a preview are collected, and then used, for this long. */
+/** The reports for a preview are kept for this long after the last of them. */
 const previewMs = 10_000;
 /** Puts the new regions above any version that the lost stores may have reached unreported. */
 const versionMargin = 100_000;
@@ -102,7 +105,7 @@ export class LostStores {
   }
 
   /** Returns the damaged ranges and changes nothing. It must be repeated until all stores report. */
-  preview(lost: readonly StoreId[]): readonly DamagedRange[] | Obstacle {
+  async preview(lost: readonly StoreId[]): Promise<readonly DamagedRange[] | Obstacle> {
     const refusal = this.#refusal(lost);
     if (refusal !== null) return { mayPass: false, reason: refusal };
     const now = this.#env.clock.monotonic();
@@ -115,7 +118,7 @@ export class LostStores {
     const states = survivors ?? (this.#running?.state === "recovering" ? this.#previous : null);
     if (states === null) return { mayPass: true, reason: this.#waitReason(lost) };
     this.#previewUntilMs = Number.NEGATIVE_INFINITY;
-    const { damaged } = planRecovery(states);
+    const { damaged } = await planRecovery(states, new Pacer(this.#env.clock));
     if (this.#isNeeded(lost, damaged)) return damaged.map(damagedRangeOf);
     return { mayPass: false, reason: notNeeded(lost) };
   }
@@ -133,6 +136,7 @@ export class LostStores {
       state: "collecting",
       changedAtMs: clock.now(),
       failure: "",
+      unserved: 0,
       planned: new Set(),
     };
     this.#beginRound();
@@ -152,7 +156,10 @@ export class LostStores {
     report: { readonly round: bigint; readonly state: StoreState } | null,
   ): Promise<Draft<RecoverySyncResponse>> {
     if (!this.isRunning && this.#env.clock.monotonic() >= this.#previewUntilMs) return {};
-    if (report?.round === this.#round) this.#reports.set(storeId, report.state);
+    if (report?.round === this.#round) {
+      this.#reports.set(storeId, report.state);
+      if (!this.isRunning) this.#previewUntilMs = this.#env.clock.monotonic() + previewMs;
+    }
     await this.#mutex.run(() => this.#advance());
     if (this.#reports.has(storeId)) return { isActive: true };
     return { isActive: true, round: this.#round, steps: this.#steps.get(storeId) ?? [] };
@@ -162,7 +169,10 @@ export class LostStores {
     const job = this.#running;
     const states = job === null ? null : this.#survivorStates(job.lost);
     if (job === null || states === null) return;
-    const { damaged, steps } = planRecovery(states);
+    const { damaged, steps } = await planRecovery(states, new Pacer(this.#env.clock));
+    const version = (await this.#highestVersion(states)) + versionMargin;
+    job.unserved = await this.#countUnserved(job.lost);
+    if (this.#running !== job) return;
     if (job.state === "collecting") {
       const refusal = this.#isNeeded(job.lost, damaged) ? null : notNeeded(job.lost);
       const failure = this.#refusal(job.lost) ?? refusal;
@@ -173,13 +183,12 @@ export class LostStores {
       job.state = "recovering";
       job.changedAtMs = this.#env.clock.now();
     }
-    if (damaged.length === 0 && steps.length === 0 && this.#unserved().length === 0) {
+    if (damaged.length === 0 && steps.length === 0 && job.unserved === 0) {
       return this.#end(job, null);
     }
     // The stores report at different moments, so a step runs only if two rounds agree on it.
     const agreed = steps.filter((step) => job.planned.has(nameOf(step)));
     job.planned = new Set(steps.map(nameOf));
-    const version = this.#highestVersion(states) + versionMargin;
     const messages = new Map([...states.keys()].map((id) => [id, [] as Draft<RecoveryStep>[]]));
     for (const step of agreed) {
       messages.get(step.storeId)?.push(await this.#messageOf(job, step, version));
@@ -252,14 +261,15 @@ export class LostStores {
     return states.size === survivors.length ? states : null;
   }
 
-  /** Returns the regions to which PD cannot route clients yet. */
-  #unserved(): readonly Region[] {
+  async #countUnserved(lost: readonly StoreId[]): Promise<number> {
     const { regions } = this.#deps;
-    const survivors = this.#survivors([]);
-    return regions.scan(Buffer.alloc(0), null, null).filter((region) => {
-      const isLed = survivors.includes(regions.reportedRegion(region)?.leader ?? 0);
-      return !isLed || !hasQuorum(region, ({ storeId }) => survivors.includes(storeId));
+    const survivors = new Set(this.#survivors(lost));
+    let count = regions.isBootstrapped ? 0 : 1;
+    await regions.walk((region) => {
+      const isLed = survivors.has(regions.reportedRegion(region)?.leader ?? 0);
+      if (!isLed || !hasQuorum(region, ({ storeId }) => survivors.has(storeId))) count += 1;
     });
+    return count;
   }
 
   #waitReason(lost: readonly StoreId[]): string {
@@ -271,13 +281,19 @@ export class LostStores {
     const missing = isRecovering || silent.length > 0 ? silent : unreported;
     const addressOf = (id: StoreId) => stores.byId(BigInt(id))?.address ?? "";
     if (missing.length > 0) return notReported(missing, addressOf, lost);
-    return `regions that have no leader yet: ${this.#unserved().length}`;
+    return `regions that have no leader yet: ${this.#job?.unserved ?? 0}`;
   }
 
-  #highestVersion(states: ReadonlyMap<StoreId, StoreState>): number {
-    const reported = [...states.values()].flatMap(({ replicas }) => replicas.map((r) => r.region));
-    const known = this.#deps.regions.scan(Buffer.alloc(0), null, null);
-    return [...reported, ...known].reduce((most, { epoch }) => Math.max(most, epoch.version), 0);
+  async #highestVersion(states: ReadonlyMap<StoreId, StoreState>): Promise<number> {
+    const pacer = new Pacer(this.#env.clock);
+    let highest = 0;
+    const note = ({ epoch }: Region): void => {
+      highest = Math.max(highest, epoch.version);
+    };
+    for (const { replicas } of states.values())
+      await pacer.each(replicas, ({ region }) => note(region));
+    await this.#deps.regions.walk(note);
+    return highest;
   }
 }
 

@@ -7,16 +7,21 @@
 //      of a new region with that one voter. Keys that no replica has become an empty region.
 //   4. Replicas that have no keys left are destroyed.
 
+import { assert } from "@sampan/env";
 import {
+  hasQuorum,
   isBeforeEnd,
   isLaterEpoch,
+  isSameEnd,
   type Peer,
-  type PeerRole,
   peerOnStore,
   type Region,
+  type RegionId,
   type StoreId,
 } from "../core/index.ts";
+import { SortedRegions } from "../core/region/sorted-regions.ts";
 import { lowerBound } from "../pd/etcd/key-range.ts";
+import type { Pacer } from "../pd/pacer.ts";
 import type { ReplicaState, StoreState } from "../store/replicas/forced-recovery.ts";
 
 export type KeyRange = Pick<Region, "startKey" | "endKey">;
@@ -51,16 +56,15 @@ export interface Plan {
 const goneConfVersion = Number.MAX_SAFE_INTEGER;
 
 /** A store that is not in `survivors` counts as lost. */
-export function planRecovery(survivors: ReadonlyMap<StoreId, StoreState>): Plan {
-  const all = replicasOf(survivors);
-  const regions = [...groupBy(all, ({ region }) => region.id).values()];
-  const byLiveness = groupBy(regions, (replicas) => canElect(replicas, survivors, all));
-  const live = byLiveness.get(true) ?? [];
-  const broken = byLiveness.get(false) ?? [];
-  const serving = new Set(live.map(newestOf));
+export async function planRecovery(
+  survivors: ReadonlyMap<StoreId, StoreState>,
+  pacer: Pacer,
+): Promise<Plan> {
+  const { broken, lagging, serving } = await classify(survivors, pacer);
   const candidates = broken.flat().sort(byNewestData);
-  const pieces = divide([...serving, ...candidates]);
-  const damaged = pieces.filter(({ replica }) => replica === null || !serving.has(replica));
+  const isCandidate = new Set(candidates);
+  const pieces = await divide(serving.concat(candidates), pacer);
+  const damaged = pieces.filter(({ replica }) => replica === null || isCandidate.has(replica));
   const isNeeded = ({ region }: Replica) => intersectsAny(damaged, region);
 
   // A log may hold a split or a merge, so no range is assigned before all logs are applied.
@@ -75,10 +79,6 @@ export function planRecovery(survivors: ReadonlyMap<StoreId, StoreState>): Plan 
   }
 
   // A lagging replica of a live region may yet apply a split, and so produce a newer replica.
-  const lagging = live.flatMap((replicas) => {
-    const { version } = newestOf(replicas).region.epoch;
-    return replicas.filter(({ region }) => region.epoch.version < version);
-  });
   const mustWait = (range: KeyRange) => lagging.some(({ region }) => intersects(region, range));
   const owned = groupBy(damaged, ({ replica }) => replica);
   const steps: Step[] = [];
@@ -99,16 +99,19 @@ export function planRecovery(survivors: ReadonlyMap<StoreId, StoreState>): Plan 
 }
 
 /** Divides all keys among the newest replicas, whether or not their regions are live. */
-export function newestPieces(stores: ReadonlyMap<StoreId, StoreState>): readonly Piece[] {
-  return divide(replicasOf(stores).sort(byNewestData));
-}
-
-/** During joint consensus, both the old and the new voters need a majority. */
-export function hasQuorum({ peers }: Region, isAvailable: (peer: Peer) => boolean): boolean {
-  return (["incoming-voter", "demoting-voter"] satisfies PeerRole[]).every((jointRole) => {
-    const voters = peers.filter(({ role }) => role === "voter" || role === jointRole);
-    return 2 * voters.filter(isAvailable).length > voters.length;
+export async function newestPieces(
+  stores: ReadonlyMap<StoreId, StoreState>,
+  pacer: Pacer,
+): Promise<readonly Piece[]> {
+  const newest: Replica[] = [];
+  await pacer.each(await replicasByRegion(stores, pacer), (replicas) => {
+    // The replicas of one version have the same keys, so only the first can get any.
+    for (const [at, replica] of replicas.sort(byNewestData).entries()) {
+      if (replicas[at - 1]?.region.epoch.version !== replica.region.epoch.version)
+        newest.push(replica);
+    }
   });
+  return await divide(newest, pacer, (replica, owner) => byNewestData(replica, owner) < 0);
 }
 
 function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
@@ -122,24 +125,72 @@ function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key):
   return groups;
 }
 
-function replicasOf(stores: ReadonlyMap<StoreId, StoreState>): Replica[] {
-  return [...stores]
-    .sort(([a], [b]) => a - b)
-    .flatMap(([storeId, { replicas }]) => replicas.map((replica) => ({ ...replica, storeId })));
+async function replicasByRegion(
+  stores: ReadonlyMap<StoreId, StoreState>,
+  pacer: Pacer,
+): Promise<Iterable<Replica[]>> {
+  const regions = new Map<RegionId, Replica[]>();
+  for (const [storeId, { replicas }] of [...stores].sort(([a], [b]) => a - b)) {
+    await pacer.each(
+      replicas,
+      ({ hasUnapplied, isFrozen, isPinned, lastIndex, lastTerm, region }) => {
+        const replica = { hasUnapplied, isFrozen, isPinned, lastIndex, lastTerm, region, storeId };
+        // Unlike `push`, this reserves no spare room.
+        regions.set(region.id, regions.get(region.id)?.concat(replica) ?? [replica]);
+      },
+    );
+  }
+  return regions.values();
+}
+
+/** Returns the newest and the lagging replicas of the live regions, and all replicas of the others. */
+async function classify(survivors: ReadonlyMap<StoreId, StoreState>, pacer: Pacer) {
+  const gone = new Set<RegionId>();
+  for (const { tombstones } of survivors.values()) {
+    await pacer.each(
+      tombstones,
+      ([id, confVersion]) => confVersion === goneConfVersion && gone.add(id),
+    );
+  }
+  const serving: Replica[] = [];
+  const lagging: Replica[] = [];
+  const broken: Replica[][] = [];
+  const hasFrozen = [...survivors.values()].some(({ replicas }) =>
+    replicas.some((each) => each.isFrozen),
+  );
+  const pieces = hasFrozen ? await newestPieces(survivors, pacer) : [];
+  await pacer.each(await replicasByRegion(survivors, pacer), (replicas) => {
+    const newest = newestOf(replicas);
+    const { isFrozen, region } = newest;
+    if (
+      gone.has(region.id) ||
+      (isFrozen && isTakenOver(region, pieces)) ||
+      !canElect(replicas, survivors)
+    ) {
+      broken.push(replicas);
+      return;
+    }
+    serving.push(newest);
+    lagging.push(...replicas.filter((each) => each.region.epoch.version < region.epoch.version));
+  });
+  return { serving, lagging, broken };
+}
+
+function isTakenOver({ endKey, epoch, startKey }: Region, newest: readonly Piece[]): boolean {
+  const from = lowerBound(newest, (piece) => !isBeforeEnd(startKey, piece.endKey));
+  const past = lowerBound(newest, (piece) => isBeforeEnd(piece.startKey, endKey));
+  return newest
+    .slice(from, past)
+    .some(({ replica }) => (replica?.region.epoch.version ?? 0) > epoch.version);
 }
 
 /** Returns whether Raft can elect a leader among the replicas of one region. */
 function canElect(
   replicas: readonly Replica[],
   survivors: ReadonlyMap<StoreId, StoreState>,
-  all: readonly Replica[],
 ): boolean {
-  const { isFrozen, region } = newestOf(replicas);
+  const { region } = newestOf(replicas);
   const leftAt = (storeId: StoreId) => survivors.get(storeId)?.tombstones.get(region.id) ?? 0;
-  if ([...survivors.keys()].some((storeId) => leftAt(storeId) === goneConfVersion)) return false;
-  const hasTakenOver = (other: Replica) =>
-    other.region.epoch.version > region.epoch.version && intersects(other.region, region);
-  if (isFrozen && all.some(hasTakenOver)) return false;
   // A store without a replica creates one and votes, unless it has left the region since.
   const isAvailable = ({ storeId }: Peer) =>
     survivors.has(storeId) && leftAt(storeId) <= region.epoch.confVersion;
@@ -175,29 +226,43 @@ function intersectsAny(ranges: readonly KeyRange[], range: KeyRange): boolean {
   return first !== undefined && intersects(first, range);
 }
 
-/** Gives each key to the first replica that has it. The pieces cover all keys, in order. */
-function divide(replicas: readonly Replica[]): readonly Piece[] {
-  // Hexadecimal keys sort as the bytes do.
-  const nameOf = (key: Uint8Array) => Buffer.from(key).toString("hex");
-  const names = new Set([""]);
-  for (const { region } of replicas) {
-    names.add(nameOf(region.startKey));
-    if (region.endKey !== null) names.add(nameOf(region.endKey));
-  }
-  const starts = [...names].sort();
-  const positions = new Map(starts.map((name, at) => [name, at]));
-  const positionOf = (key: Uint8Array | null) =>
-    (key === null ? undefined : positions.get(nameOf(key))) ?? starts.length;
-  const owners = starts.map((): Replica | null => null);
-  for (const replica of replicas) {
-    const end = positionOf(replica.region.endKey);
-    for (let at = positionOf(replica.region.startKey); at < end; at++) owners[at] ??= replica;
-  }
-  const firsts = starts.flatMap((name, at) => {
-    const replica = owners[at] ?? null;
-    return at > 0 && owners[at - 1] === replica
-      ? []
-      : { startKey: Buffer.from(name, "hex"), replica };
+type OpenPiece = { -readonly [Field in keyof Piece]: Piece[Field] };
+
+/**
+ * Gives each key to the first replica that has it, unless a later one displaces that. The pieces cover
+ * all keys, in order.
+ */
+async function divide(
+  replicas: readonly Replica[],
+  pacer: Pacer,
+  displaces: (replica: Replica, owner: Replica) => boolean = () => false,
+): Promise<readonly Piece[]> {
+  const noKey = Buffer.alloc(0);
+  const sorted = new SortedRegions<OpenPiece>();
+  sorted.set({ startKey: noKey, endKey: null, replica: null });
+  /** Ends the piece at a key inside it, and returns the rest. */
+  const cut = (piece: OpenPiece, key: Uint8Array): OpenPiece => {
+    const rest = { startKey: key, endKey: piece.endKey, replica: piece.replica };
+    piece.endKey = key;
+    sorted.set(rest);
+    return rest;
+  };
+  await pacer.each(replicas, (replica) => {
+    const { endKey, startKey } = replica.region;
+    for (let key: Uint8Array | null = startKey; key !== null && isBeforeEnd(key, endKey); ) {
+      const found = sorted.floor(key);
+      assert(found !== null, "the pieces cover all keys");
+      const piece: OpenPiece = isSameEnd(found.startKey, key) ? found : cut(found, key);
+      if (endKey !== null && isBeforeEnd(endKey, piece.endKey)) cut(piece, endKey);
+      if (piece.replica === null || displaces(replica, piece.replica)) piece.replica = replica;
+      key = piece.endKey;
+    }
   });
-  return firsts.map((first, at) => ({ ...first, endKey: firsts[at + 1]?.startKey ?? null }));
+  const pieces: OpenPiece[] = [];
+  await pacer.each(sorted.from(noKey), (piece) => {
+    const last = pieces.at(-1);
+    if (last?.replica === piece.replica) last.endKey = piece.endKey;
+    else pieces.push(piece);
+  });
+  return pieces;
 }

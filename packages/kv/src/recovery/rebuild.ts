@@ -13,6 +13,7 @@ import {
 import type { WriteBatch } from "../engine/engine.ts";
 import { putChange } from "../pd/etcd/records.ts";
 import { versionOf } from "../pd/etcd/state.ts";
+import type { Pacer } from "../pd/pacer.ts";
 import {
   clusterIdKey,
   gcSafePointKey,
@@ -30,9 +31,10 @@ import { toRegionMessage } from "../pd/region-message.ts";
 import { lostStore, release, type StoreMessage } from "../pd/stores.ts";
 import { KeyspaceMeta, KeyspaceState } from "../proto/keyspacepb.ts";
 import * as metapb from "../proto/metapb.ts";
-import type { PdCopy, RebuildOffer } from "../proto/pdpb/recovery.ts";
+import { type PdCopy, type RebuildOffer, StoreReport } from "../proto/pdpb/recovery.ts";
+import type { StoreState } from "../store/replicas/forced-recovery.ts";
 import { newestPieces, type Piece, planRecovery } from "./plan.ts";
-import { reportFromWire } from "./reports.ts";
+import { ReportReader } from "./reports.ts";
 
 export interface Offer extends RebuildOffer {
   readonly clusterId: bigint;
@@ -69,10 +71,11 @@ const idMargin = 100_000_000;
 const timeMargin = composeTimestamp(30_000, 0);
 const revisionMargin = 100_000_000n;
 
-export function planRebuild(
+export async function planRebuild(
   offers: readonly Offer[],
   lost: readonly StoreId[],
-): Result<Rebuild, Obstacle> {
+  pacer: Pacer,
+): Promise<Result<Rebuild, Obstacle>> {
   const [newest] = offers.toSorted(byNewestCopy);
   if (newest === undefined) {
     const way = "start the stores with the address of this placement driver as --pd";
@@ -88,13 +91,17 @@ export function planRebuild(
   const records = new Map(storesOf(copy).map((store) => [Number(store.id), store]));
   const hasLeft = (id: StoreId) => records.get(id)?.state === metapb.StoreState.tombstone;
   const present = offers.filter(({ storeId }) => !hasLeft(storeId));
-  const states = new Map(present.map(({ report, storeId }) => [storeId, reportFromWire(report)]));
+  const read = await readStates(present, pacer);
+  if (!read.ok) return read;
+  const states = read.value;
   const alive = lost.find((id) => states.has(id));
   if (alive !== undefined) return err({ mayPass: false, reason: stillAlive(alive) });
 
-  const pieces = newestPieces(states);
-  const peers = pieces.flatMap(({ replica }) => replica?.region.peers ?? []);
-  const known = new Set([...records.keys(), ...states.keys(), ...peers.map((p) => p.storeId)]);
+  const pieces = await newestPieces(states, pacer);
+  const known = new Set([...records.keys(), ...states.keys()]);
+  await pacer.each(pieces, ({ replica }) => {
+    for (const { storeId } of replica?.region.peers ?? []) known.add(storeId);
+  });
   // Without a copy, a lost store may have left no trace on the others.
   const unknown = copy === null ? undefined : lost.find((id) => !known.has(id));
   if (unknown !== undefined) return err({ mayPass: false, reason: `store ${unknown} not found` });
@@ -114,19 +121,17 @@ export function planRebuild(
     const nodeState = metapb.NodeState.serving;
     if (!records.has(storeId)) records.set(storeId, { ...store, nodeState });
   }
-  let idBound = Math.max(Number(numberIn(copy, idBoundKey)), ...records.keys());
-  for (const { replicas, tombstones } of states.values()) {
-    for (const id of tombstones.keys()) idBound = Math.max(idBound, id);
-    for (const { region } of replicas) {
-      idBound = Math.max(idBound, region.id, ...region.peers.map(({ id }) => id));
-    }
-  }
-  idBound += idMargin;
+  let idBound =
+    idMargin +
+    Math.max(Number(numberIn(copy, idBoundKey)), await highestId(states, pacer), ...records.keys());
   for (const id of lost) {
     if (id >= idBound) return err({ mayPass: false, reason: `store ${id} not found` });
     records.set(id, lostStore(records.get(id) ?? { id: BigInt(id) }));
   }
-  const regions = pieces.map((piece) => wholeRegionOf(piece) ?? placeholder(piece, idBound++));
+  const regions: Region[] = [];
+  await pacer.each(pieces, (piece) =>
+    regions.push(wholeRegionOf(piece) ?? placeholder(piece, idBound++)),
+  );
   return ok({
     clusterId,
     copy,
@@ -134,7 +139,7 @@ export function planRebuild(
     survivors: [...states.keys()].sort((a, b) => a - b),
     stores: [...records.values()],
     regions,
-    damaged: planRecovery(states).damaged,
+    damaged: (await planRecovery(states, pacer)).damaged,
     keyspaces: unknownKeyspaces(copy, present),
     idBound,
     timeBound: latest(0n, ...offers.map(({ timestamp }) => timestamp)) + timeMargin,
@@ -142,7 +147,42 @@ export function planRebuild(
   });
 }
 
-/** Adds all records to the batch. `now` is the last timestamp of the PD that they replace. */
+async function readStates(
+  offers: readonly Offer[],
+  pacer: Pacer,
+): Promise<Result<ReadonlyMap<StoreId, StoreState>, Obstacle>> {
+  const reader = new ReportReader();
+  const states = new Map<StoreId, StoreState>();
+  for (const { report, storeId } of offers) {
+    const decoded = StoreReport.decode(report);
+    if (!decoded.ok)
+      return err({ mayPass: false, reason: `the report of store ${storeId} is malformed` });
+    states.set(storeId, reader.read(decoded.value));
+    await pacer.pause();
+  }
+  return ok(states);
+}
+
+async function highestId(states: ReadonlyMap<StoreId, StoreState>, pacer: Pacer): Promise<number> {
+  let highest = 0;
+  for (const { replicas, tombstones } of states.values()) {
+    for (const id of tombstones.keys()) highest = Math.max(highest, id);
+    await pacer.each(replicas, ({ region }) => {
+      highest = region.peers.reduce(
+        (most, { id }) => Math.max(most, id),
+        Math.max(highest, region.id),
+      );
+    });
+  }
+  return highest;
+}
+
+export function putRegion(batch: WriteBatch, region: Region): void {
+  const message = toRegionMessage(region);
+  batch.put("raft", recordKey(regionPrefix, message.id), metapb.Region.encode(message));
+}
+
+/** Adds all records but the regions. `now` is the last timestamp of the PD that they replace. */
 export function putRebuild(batch: WriteBatch, rebuild: Rebuild, now: Timestamp): void {
   const { copy, safePoint } = rebuild;
   for (const { key, value } of copy?.records ?? []) batch.put("raft", key, value);
@@ -158,9 +198,6 @@ export function putRebuild(batch: WriteBatch, rebuild: Rebuild, now: Timestamp):
   for (const keyspace of rebuild.keyspaces) {
     const record = KeyspaceMeta.encode({ ...keyspace, state: KeyspaceState.enabled });
     batch.put("raft", recordKey(keyspacePrefix, BigInt(keyspace.id)), record);
-  }
-  for (const region of rebuild.regions.map(toRegionMessage)) {
-    batch.put("raft", recordKey(regionPrefix, region.id), metapb.Region.encode(region));
   }
   // The keys get one new revision and no history, so a client that resumes a watch reads them again.
   const keys = copy?.etcdKeys ?? [];

@@ -38,28 +38,29 @@ const unsafe = "admin/unsafe/remove-failed-stores";
 const timeoutSecondsDefault = 600;
 const storesMax = 1_024;
 const invalidStores: Reply = [400, "Store ids are invalid"];
+const hasData: Reply = [409, "cannot rebuild the placement driver: it has data"];
 const standalone = "a standalone node has no other replicas to recover from: restore a backup";
 
 export const recoveryRoutes: RouteTable<RecoveryApiDeps> = {
-  "POST recovery/plan": ({ isStandalone, recovery }, { body }) => {
+  "POST recovery/plan": async ({ isStandalone, recovery }, { body }) => {
     const lost = storesIn(body);
     if (lost === null) return invalidStores;
     if (isStandalone()) return [409, standalone];
     if (recovery.isEmpty) {
-      const rebuild = recovery.planRebuild(lost);
+      const rebuild = await recovery.planRebuild(lost);
       return rebuild.ok ? [200, planOf(rebuild.value)] : replyTo(rebuild.error);
     }
-    const ranges = recovery.lostStores.preview(lost);
+    const ranges = await recovery.lostStores.preview(lost);
     if ("reason" in ranges) return replyTo(ranges);
     return [200, { waitingFor: null, rebuild: null, ranges } satisfies RecoveryPlan];
   },
   "POST recovery/rebuild": async ({ recovery }, { body }) => {
     const lost = storesIn(body);
     if (lost === null) return invalidStores;
-    if (!recovery.isEmpty) return [409, "cannot rebuild the placement driver: it has data"];
-    const rebuild = recovery.planRebuild(lost);
+    if (!recovery.isEmpty) return hasData;
+    const rebuild = await recovery.planRebuild(lost);
     if (!rebuild.ok) return [409, rebuild.error.reason];
-    await recovery.rebuild(rebuild.value);
+    if (!(await recovery.rebuild(rebuild.value))) return hasData;
     return [200, planOf(rebuild.value)];
   },
   "GET recovery": ({ recovery }) => [200, recovery.lostStores.status()],

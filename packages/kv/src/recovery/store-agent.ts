@@ -14,12 +14,13 @@ import {
   type RebuildOffer,
   type RecoverySyncRequest,
   type RecoverySyncResponse,
+  StoreReport,
 } from "../proto/pdpb/recovery.ts";
 import { regionFromWire } from "../store/regions/region-message.ts";
 import type { ForcedRecovery } from "../store/replicas/forced-recovery.ts";
 import { readClusterOfStore, readSafePoints, readStoreRecord } from "../store/store-records.ts";
 import { digestOf } from "./pd-copy.ts";
-import { reportToWire } from "./reports.ts";
+import { offerBytesPerMs, reportToWire } from "./reports.ts";
 import {
   readKeyspaceIds,
   readNewestTimestamp,
@@ -116,6 +117,7 @@ class Agent {
   #heard: { readonly timestamp: Timestamp; readonly atMs: number } | null = null;
   /** Set while PD awaits a rebuild. No transaction can start meanwhile, so it is read only once. */
   #newestOnDisk: Timestamp | null = null;
+  #nextOfferMs = Number.NEGATIVE_INFINITY;
   #remindedMs = Number.NEGATIVE_INFINITY;
 
   private constructor(env: Env, deps: AgentDeps, options: AgentOptions) {
@@ -214,15 +216,19 @@ class Agent {
     this.#rebuilds = copy.rebuilds;
   }
 
-  async #offer(newestOnDisk: Timestamp): Promise<Draft<RebuildOffer>> {
+  async #offer(newestOnDisk: Timestamp): Promise<Draft<RebuildOffer> | null> {
     const { engine } = this.#deps;
+    const nowMs = this.#env.clock.monotonic();
+    if (nowMs < this.#nextOfferMs) return null;
+    const report = StoreReport.encode(reportToWire(await readStoreState(engine)));
+    this.#nextOfferMs = nowMs + report.length / offerBytesPerMs;
     const stored = await readStoredCopy(engine);
     const heard = this.#heard;
     const copiedAt = latest(stored.copiedAt, heard?.timestamp ?? 0n);
     // The old PD may have served clients for all the time since this store last reached it.
     const sinceMs = heard === null ? 0 : Math.ceil(this.#env.clock.monotonic() - heard.atMs);
     return {
-      report: reportToWire(await readStoreState(engine)),
+      report,
       copy: decodeCopy(stored.copy),
       copiedAt,
       timestamp: latest(newestOnDisk, copiedAt + composeTimestamp(sinceMs, 0)),

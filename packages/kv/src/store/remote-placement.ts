@@ -1,4 +1,4 @@
-// The store's client for a PD in another process. Every new heartbeat stream starts by resending
+// The store's client for a PD in another process. Every new heartbeat stream gradually resends
 // all known regions, so PD loses nothing when either side restarts or the PD leader changes.
 
 import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@sampan/env";
@@ -8,7 +8,6 @@ import {
   type Leading,
   type Operator,
   type Region,
-  type RegionId,
   type RegionStats,
   restoreMarksOf,
   type StoreId,
@@ -35,7 +34,7 @@ import { withLastAddress } from "./last-address.ts";
 import type { ClusterPlacement } from "./placement.ts";
 import { regionFromWire, regionToWire } from "./regions/region-message.ts";
 import { createRemoteEtcd, type EtcdConnection } from "./remote-etcd.ts";
-import { Subscription } from "./subscription.ts";
+import { ReportQueue } from "./report-queue.ts";
 
 export interface StoreRegistration {
   readonly id: number;
@@ -96,14 +95,10 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
   signal: AbortSignal,
 ): Promise<RemotePlacement> {
   const { header } = await firstAnswer(env, () => calls.leader(), signal);
-  const known = new Map<RegionId, LeaderRegion>();
-  const subscription = new Subscription<LeaderRegion>();
+  const known = new ReportQueue<LeaderRegion>(env.clock);
 
   async function* beats(): AsyncGenerator<Draft<RegionHeartbeatRequest>> {
-    // Listen first, so that a region that changes while the known ones are sent is sent again.
-    const changes = subscription.listen();
-    for (const region of [...known.values()]) yield beatOf(region);
-    for await (const region of changes) yield beatOf(region);
+    for await (const region of known.stream()) yield beatOf(region);
   }
   const beatOf = ({ leader, leading, region }: LeaderRegion): Draft<RegionHeartbeatRequest> => {
     const message = regionToWire(region);
@@ -129,13 +124,9 @@ export async function connectPlacement<Leader extends PdLeaderConnection>(
     etcd: createRemoteEtcd(calls),
     ...pdCalls(env, calls, signal),
     async report(regions, leader, leading = standaloneLeading) {
-      for (const region of regions) {
-        const led = { region, leader, leading };
-        known.set(region.id, led);
-        subscription.push(led);
-      }
+      for (const region of regions) known.set(region.id, { region, leader, leading });
     },
-    forget: (id) => void known.delete(id),
+    forget: (id) => known.delete(id),
     async run(commands, signal) {
       const runOperators = async (pd: Leader["pd"], over: AbortSignal): Promise<void> => {
         for await (const operator of pd.RegionHeartbeat(beats(), { signal: over })) {

@@ -64,8 +64,8 @@ export async function openPlacement(
     ...routes(health.Health, Health),
     ...routes(driverpb.Driver, {
       async Page(request) {
-        const { body, status } = await pd.page(request);
-        return { status, body: Buffer.from(body) };
+        const { body, ...rest } = await pd.page(request);
+        return { ...rest, body: Buffer.from(body) };
       },
     }),
   ];

@@ -2,8 +2,9 @@
 // removing a store or evicting its leaders.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { pipeline } from "node:stream/promises";
 import { errorMessage } from "@sampan/env";
-import type { HttpApiRequest, HttpApiResponse } from "@sampan/kv/pd";
+import { firstPart, type HttpApiRequest, type HttpApiResponse, lastPart } from "@sampan/kv/pd";
 import { pathOf, takeOriginForm } from "@sampan/registry/http/target";
 import { namesLoopback } from "../admin/loopback-name.ts";
 
@@ -15,6 +16,12 @@ export interface PdHttpApiOptions {
 
 /** To drop a database, TiDB sends the name of a label rule for every partition of its tables. */
 const bodyBytesMax = 16 * 1024 * 1024;
+
+const responseHeaders = {
+  "content-type": "application/json; charset=UTF-8",
+  "cache-control": "no-store",
+  connection: "close",
+};
 
 export function createPdHttpApi({ ask, loopbackOnly }: PdHttpApiOptions): Server {
   return createServer((request, response) => {
@@ -44,21 +51,38 @@ async function answer(
       return;
     }
     const question = { method, body: sent, caller: `${headers["x-caller-id"] ?? ""}` };
-    let { body, status } = await ask({ ...question, path: url });
+    // pd-ctl prints most responses as they are.
+    const format = question.caller === "pd-ctl" ? createIndenter() : (json: string) => json;
+    const askPart = (cursor: string) => ask({ ...question, path: url, cursor });
+    const first = await askPart(firstPart);
+    if (first.cursor !== undefined) {
+      response.writeHead(200, responseHeaders);
+      return await pipeline(parts(first, askPart, format), response);
+    }
+    let { body, status } = first;
     // An earlier release, as the leader, does not find a page with a query that it does not read.
     if (status === 404 && isRead && url.includes("?")) {
       ({ body, status } = await ask({ ...question, path: pathOf(request) }));
     }
     if (status === 405) response.setHeader("allow", "GET, HEAD");
-    // pd-ctl prints most responses as they are.
-    send(
-      response,
-      status,
-      headers["x-caller-id"] === "pd-ctl" && status === 200 ? indented(body) : body,
-    );
+    send(response, status, status === 200 ? format(body) : body);
   } catch (error) {
-    send(response, 500, { error: errorMessage(error) });
+    // A body that has failed halfway has closed the connection, so the client knows that it is incomplete.
+    if (!response.headersSent) send(response, 500, { error: errorMessage(error) });
   }
+}
+
+async function* parts(
+  first: HttpApiResponse,
+  ask: (cursor: string) => Promise<HttpApiResponse>,
+  format: (json: string) => string,
+): AsyncGenerator<string> {
+  for (let part = first; ; part = await ask(part.cursor)) {
+    if (part.cursor === undefined) throw new Error("the placement driver cannot continue the list");
+    yield format(part.body);
+    if (part.cursor === lastPart) break;
+  }
+  yield "\n";
 }
 
 /** Returns null if the body is too large. */
@@ -74,28 +98,24 @@ export async function readBody(request: IncomingMessage, bytesMax: number): Prom
 }
 
 /** Indents compact JSON as text, because parsing it would round 64-bit integers. */
-function indented(json: string): string {
+function createIndenter(): (json: string) => string {
   let depth = 0;
   const newLine = (): string => `\n${"  ".repeat(depth)}`;
-  return json.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]/g, (token) => {
-    if (token.length > 1) return token;
-    if (token === ":") return ": ";
-    if (token === "}" || token === "]") {
-      depth -= 1;
-      return newLine() + token;
-    }
-    if (token !== ",") depth += 1;
-    return token + newLine();
-  });
+  return (json) =>
+    json.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]/g, (token) => {
+      if (token.length > 1) return token;
+      if (token === ":") return ": ";
+      if (token === "}" || token === "]") {
+        depth -= 1;
+        return newLine() + token;
+      }
+      if (token !== ",") depth += 1;
+      return token + newLine();
+    });
 }
 
 function send(response: ServerResponse, status: number, body: string | object): void {
   const text = `${typeof body === "string" ? body : JSON.stringify(body)}\n`;
-  response.writeHead(status, {
-    "content-type": "application/json; charset=UTF-8",
-    "content-length": Buffer.byteLength(text),
-    "cache-control": "no-store",
-    connection: "close",
-  });
+  response.writeHead(status, { ...responseHeaders, "content-length": Buffer.byteLength(text) });
   response.end(text);
 }

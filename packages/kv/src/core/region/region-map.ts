@@ -111,8 +111,9 @@ export class RegionMap {
     if (region === null) this.#byId.delete(id);
     else this.#add(region);
     if (old === undefined) return;
-    if (this.#sorted.floor(old.startKey) === old && old !== region)
-      this.#sorted.delete(old.startKey);
+    // The first region stays until another takes its place, so that lookups succeed meanwhile.
+    const isListed = old !== region && this.#sorted.floor(old.startKey) === old;
+    if (isListed && old.startKey.length > 0) this.#sorted.delete(old.startKey);
     for (const { storeId } of old.peers) {
       if (region === null || peerOnStore(region, storeId) === null)
         this.#byStore.get(storeId)?.delete(id);

@@ -68,3 +68,11 @@ export function overlaps(a: Region, b: Region): boolean {
 export function peerOnStore(region: Region, storeId: StoreId): Peer | null {
   return region.peers.find((peer) => peer.storeId === storeId) ?? null;
 }
+
+/** During joint consensus, both the old and the new voters need a majority. */
+export function hasQuorum({ peers }: Region, isAvailable: (peer: Peer) => boolean): boolean {
+  return (["incoming-voter", "demoting-voter"] satisfies PeerRole[]).every((jointRole) => {
+    const voters = peers.filter(({ role }) => role === "voter" || role === jointRole);
+    return 2 * voters.filter(isAvailable).length > voters.length;
+  });
+}

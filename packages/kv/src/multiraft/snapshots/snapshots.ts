@@ -18,7 +18,7 @@ const unwantedMsMax = 10_000;
 /** About a millisecond of work, after which the scan yields to the event loop. */
 const rowsPerTick = 500;
 /** Without table files, the receiver needs one write batch, and its engine stops at a larger one. */
-const batchBytesMax = 240 * 1024 * 1024;
+export const batchBytesMax = 240 * 1024 * 1024;
 /** After a failed attempt, the next waits this many times as long as that one took. */
 const retryPauseShare = 10;
 

@@ -42,7 +42,7 @@ export function createHealthRoutes(
   }
 
   return {
-    "GET health/state": async () => [200, { ...observe(), mutes: await readMutes() }],
+    "GET health/state": async () => [200, { ...(await observe()), mutes: await readMutes() }],
     "POST health/mutes": (_, { body }) => {
       const mute = parseMute(body, nowMs());
       if (typeof mute === "string") return [400, mute];

@@ -2,22 +2,13 @@
 
 import type { Clock } from "@sampan/env";
 import { collectorLifeTimeMs } from "../../core/collector-service.ts";
-import {
-  isVoterRule,
-  type Peer,
-  peerCount,
-  physicalMs,
-  type Region,
-  restoreMarksOf,
-  type Timestamp,
-} from "../../core/index.ts";
+import { physicalMs, restoreMarksOf, type Timestamp } from "../../core/index.ts";
 import { isLogRestoreBarrier } from "../../core/restore-barriers.ts";
 import type {
   ClusterState,
   GcState,
   LaggingRegion,
   MemberState,
-  RegionSample,
   StoreState,
 } from "../../health/cluster-state.ts";
 import { isSlowScore } from "../../multiraft/slow-score.ts";
@@ -29,6 +20,7 @@ import type { RegionsApiDeps } from "../regions-api.ts";
 import { silentMs } from "../scheduler.ts";
 import type { StoreMessage } from "../stores.ts";
 import { emptyLogRestore, type LogBackupDeps, logBackupStates } from "./log-backups.ts";
+import { RegionHealth } from "./region-health.ts";
 
 export interface ObserverDeps extends LogBackupDeps, RegionsApiDeps {
   readonly nowMs: () => number;
@@ -40,12 +32,12 @@ export interface ObserverDeps extends LogBackupDeps, RegionsApiDeps {
 
 /** This is longer than a restart or an election takes. */
 const downMsMin = 20_000;
-const sampleRegionsMax = 5;
 
 export function createObserver(
   clock: Clock,
   deps: ObserverDeps,
-): () => Omit<ClusterState, "mutes"> {
+): () => Promise<Omit<ClusterState, "mutes">> {
+  const regionHealth = new RegionHealth(deps.regions);
   const { nowMs, safePoints } = deps;
   let seen: { readonly safePoint: Timestamp; readonly atMs: number } | null = null;
 
@@ -73,7 +65,7 @@ export function createObserver(
     return { id, unchangedMs: Math.round(limit.atMs - limit.advancedAtMs) };
   }
 
-  return () => {
+  return async () => {
     const present = deps.stores.all().filter(({ id }) => !deps.stores.hasLeft(id));
     const stores = present.map((store) => storeState(deps, store));
     const members = memberStates(deps.members(), Math.round(clock.now() - nowMs()));
@@ -82,7 +74,7 @@ export function createObserver(
       nowMs: nowMs(),
       members,
       stores,
-      regions: regionStates(deps, stores),
+      regions: await regionHealth.summary(deps.rules.current, stores),
       gc: gcState(),
       logBackups: logBackupStates(deps),
       emptyLogRestore: emptyLogRestore(deps),
@@ -132,46 +124,4 @@ function storeState(
       isFull: disk.isFull === true,
     },
   };
-}
-
-function regionStates(
-  { regions, rules }: ObserverDeps,
-  stores: readonly StoreState[],
-): ClusterState["regions"] {
-  const up = new Set(stores.filter(({ downMs }) => downMs === null).map(({ id }) => id));
-  // A store that is cut from PD cannot lead, but it still votes and replicates.
-  const cut = new Set(stores.filter(({ isCutFromPd }) => isCutFromPd).map(({ id }) => id));
-  const all = regions.isBootstrapped ? regions.scan(Buffer.alloc(0), null, null) : [];
-  const withoutLeader: Region[] = [];
-  const short: Region[] = [];
-  for (const region of all) {
-    const live = region.peers.filter(({ storeId }) => up.has(storeId) || cut.has(storeId));
-    const leader = regions.reportedRegion(region)?.leader;
-    if (!isQuorum(live, region.peers) || (leader !== undefined && !up.has(leader))) {
-      withoutLeader.push(region);
-      continue;
-    }
-    const wanted = rules.current.rulesAt(region.startKey);
-    const voters = live.filter(({ role }) => role !== "learner");
-    if (live.length < peerCount(wanted) || voters.length < peerCount(wanted.filter(isVoterRule))) {
-      short.push(region);
-    }
-  }
-  return {
-    count: all.length,
-    withoutLeader: sample(withoutLeader),
-    shortOfReplicas: sample(short),
-  };
-}
-
-/** In the joint state, both the old and the new voters need a majority. */
-function isQuorum(some: readonly Peer[], all: readonly Peer[]): boolean {
-  return ["incoming-voter", "demoting-voter"].every((jointRole) => {
-    const votes = ({ role }: Peer): boolean => role === "voter" || role === jointRole;
-    return 2 * some.filter(votes).length > all.filter(votes).length;
-  });
-}
-
-function sample(regions: readonly Region[]): RegionSample {
-  return { count: regions.length, ids: regions.slice(0, sampleRegionsMax).map(({ id }) => id) };
 }

@@ -27,7 +27,8 @@ export async function callMemberApi(
 ): Promise<HttpApiResponse> {
   if (member?.isLeading) {
     return await handleMemberApi(member, question).catch((error: unknown) => {
-      if (error instanceof CallRefused) return errorResponse(503, error.message);
+      if (error instanceof CallRefused || errorCode(error) === "not-leader")
+        return errorResponse(503, errorMessage(error));
       throw error;
     });
   }
@@ -45,8 +46,8 @@ export async function callMemberApi(
   };
   if (clock !== undefined) void runPeriodically(clock, { intervalMs: leaderCheckMs, run }, signal);
   try {
-    const { body, status } = await connection.client(Driver).Page(question, { signal });
-    return { status, body: Buffer.from(body).toString() };
+    const { body, cursor, status } = await connection.client(Driver).Page(question, { signal });
+    return { status, body: Buffer.from(body).toString(), ...(cursor !== "" && { cursor }) };
   } catch (error) {
     const cause = signal.aborted
       ? "it is no longer the leader; retry the request"

@@ -130,8 +130,8 @@ export function memberRoutes(
         };
       },
       Page: async (question) => {
-        const { body, status } = await handleMemberApi(present(), question);
-        return { status, body: Buffer.from(body) };
+        const { body, ...rest } = await handleMemberApi(present(), question);
+        return { ...rest, body: Buffer.from(body) };
       },
     }),
     ...routes(

@@ -15,8 +15,10 @@ import {
   type LocalPlacementDriver,
   type PlacementDriverOptions,
 } from "../pd.ts";
+import type { MemberRegions } from "./member-regions.ts";
 
 export interface PdLeaderDeps {
+  readonly regions: MemberRegions;
   readonly data: Engine;
   readonly groups: Groups;
   readonly group: Group;
@@ -70,7 +72,16 @@ export class PdLeader {
       lastBatch ??= batch;
       return write(batch).finally(() => pdLeader.end());
     };
-    const driver = await createPlacementDriver(env, { ...options, engine, replaceRecords });
+    const regionMap = await deps.regions.lend();
+    const driver = await createPlacementDriver(env, {
+      ...options,
+      engine,
+      regionMap,
+      replaceRecords,
+    }).catch((error: unknown) => {
+      deps.regions.endLoan();
+      throw error;
+    });
     const pdLeader: PdLeader = new PdLeader(term, engine, driver);
     driver.run(pdLeader.signal).catch((error: unknown) => {
       if (!(error instanceof IoError)) throw error;

@@ -101,7 +101,7 @@ export class PdMember {
   ): Promise<PdMember> {
     if (await isMarkedStale(deps.logs)) throw staleDisk(options.name);
     const identity = await openIdentity(env, deps, options, signal);
-    const machine = await PdStateMachine.open(deps.data);
+    const machine = await PdStateMachine.open(env.clock, deps.data);
     const member = new PdMember(env, deps, { ...options, machine });
     const { group: id, peer } = identity;
     const group = await member.#groups.open({ id, peer, machine, isEmpty: hasJoined(identity) });
@@ -318,6 +318,7 @@ export class PdMember {
     if (pdLeader !== null && (isOver || !leadsIn(group, pdLeader.term))) {
       pdLeader.end();
       this.#pdLeader = null;
+      this.#machine.regions.endLoan();
     }
     const isLeader = group.node.status.role === "leader";
     this.leaderLink.follow(isLeader ? null : (this.leader?.url ?? null));
@@ -339,7 +340,12 @@ export class PdMember {
   }
 
   async #begin(group: Group): Promise<PdLeader> {
-    const deps = { data: this.#deps.data, groups: this.#groups, group };
+    const deps = {
+      data: this.#deps.data,
+      groups: this.#groups,
+      group,
+      regions: this.#machine.regions,
+    };
     const { placement = {}, url } = this.#options;
     const members = () => this.asTold;
     const pdLeader = await PdLeader.begin(this.#env, deps, {

@@ -1,13 +1,17 @@
 // The state machine of PD's Raft group. Each entry is a write batch of the leader's record changes.
 
-import type { IoError } from "@sampan/env";
+import { type Clock, IoError } from "@sampan/env";
 import type { Engine, EngineSnapshot, WriteBatch } from "../../engine/engine.ts";
 import { decodeWriteBatch } from "../../engine/write-batch.ts";
+import { batchBytesMax } from "../../multiraft/snapshots/snapshots.ts";
 import type { GroupRange, StateMachine } from "../../multiraft/state-machine.ts";
 import { readClusterId } from "../cluster-id.ts";
 import { featureOfKey, readEnabledFeatures } from "../features.ts";
+import { Pacer } from "../pacer.ts";
 import { clusterIdKey, recordBounds } from "../records.ts";
+import { isRegionRecord, readRegionMap } from "../region-records.ts";
 import { decodeMember, type MemberRecord, memberIdOf, readMembers } from "./member-records.ts";
+import { MemberRegions } from "./member-regions.ts";
 
 /** PD has no data rows. `beginSnapshot` adds its records to the snapshot directly. */
 const noRows: GroupRange = { lower: Buffer.alloc(0), upper: Buffer.alloc(0) };
@@ -15,22 +19,23 @@ const noRows: GroupRange = { lower: Buffer.alloc(0), upper: Buffer.alloc(0) };
 export class PdStateMachine implements StateMachine {
   /** Null until the first leader has created it. It changes if PD is rebuilt from the stores. */
   clusterId: bigint | null = null;
+  readonly regions: MemberRegions;
+  readonly #clock: Clock;
   readonly #data: Engine;
-  readonly #members: Map<number, MemberRecord>;
-  readonly #features: Set<string>;
+  readonly #members = new Map<number, MemberRecord>();
+  readonly #features = new Set<string>();
 
-  private constructor(data: Engine, members: readonly MemberRecord[], features: readonly string[]) {
-    this.#features = new Set(features);
+  private constructor(clock: Clock, data: Engine, regions: MemberRegions) {
+    this.#clock = clock;
     this.#data = data;
-    this.#members = new Map(members.map((memberRecord) => [memberRecord.id, memberRecord]));
+    this.regions = regions;
   }
 
-  static async open(data: Engine): Promise<PdStateMachine> {
-    const machine = new PdStateMachine(
-      data,
-      await readMembers(data),
-      await readEnabledFeatures(data),
-    );
+  static async open(clock: Clock, data: Engine): Promise<PdStateMachine> {
+    const regions = new MemberRegions(clock, await readRegionMap(clock, data));
+    const machine = new PdStateMachine(clock, data, regions);
+    for (const member of await readMembers(data)) machine.#members.set(member.id, member);
+    for (const feature of await readEnabledFeatures(data)) machine.#features.add(feature);
     machine.clusterId = await readClusterId(data);
     return machine;
   }
@@ -45,8 +50,9 @@ export class PdStateMachine implements StateMachine {
 
   apply(batch: WriteBatch, changes: Uint8Array): IoError | null {
     batch.append(changes);
+    this.regions.apply(changes);
     for (const change of decodeWriteBatch(changes)) {
-      if (change.type === "delete-range") continue;
+      if (change.type === "delete-range" || isRegionRecord(change.key)) continue;
       if (change.type === "put" && change.key.equals(clusterIdKey)) {
         this.clusterId = change.value.readBigUInt64BE();
       }
@@ -70,7 +76,17 @@ export class PdStateMachine implements StateMachine {
   async beginSnapshot(batch: WriteBatch, view: EngineSnapshot): Promise<GroupRange> {
     const rows = this.#data.iterate("raft", { ...recordBounds, reverse: false, snapshot: view });
     try {
-      while (await rows.next()) batch.put("raft", rows.key, rows.value);
+      const pacer = new Pacer(this.#clock);
+      while (await rows.next()) {
+        batch.put("raft", rows.key, rows.value);
+        if (batch.bytes > batchBytesMax) {
+          throw new IoError(
+            "invalid",
+            `PD's records exceed ${batchBytesMax} bytes: use larger regions`,
+          );
+        }
+        if (pacer.step()) await pacer.pause();
+      }
     } finally {
       rows.close();
     }
@@ -80,6 +96,7 @@ export class PdStateMachine implements StateMachine {
   restore(batch: WriteBatch, snapshot: Uint8Array): void {
     batch.deleteRange("raft", recordBounds.lower, recordBounds.upper);
     this.#members.clear();
+    this.regions.clear();
     this.apply(batch, snapshot);
   }
 }

@@ -18,6 +18,8 @@ export interface Survey {
   /** A region that no leader has reported yet does not fit. */
   readonly regions: readonly {
     readonly region: Region;
+    /** How many regions it stands for. They have the same rules and the same result. */
+    readonly count: number;
     readonly fits: boolean;
     /** Whether the scheduler has an operator for it. */
     readonly isMoving: boolean;
@@ -39,20 +41,23 @@ export interface RuleStatus {
 }
 
 export function ruleStatus(set: RuleSet, { regions, stores }: Survey): RuleStatus {
-  const ruled = regions.map(({ fits, region }) => {
+  const total = { regions: 0, pending_regions: 0 };
+  const byRule = new Map(
+    set.rules.map((rule) => [rule, { group_id: rule.groupId, id: rule.id, ...total }]),
+  );
+  for (const { count, fits, region } of regions) {
     const keys = [region.startKey, ...set.splitKeys(region)];
-    return { fits, rules: new Set(keys.flatMap((key) => set.rulesAt(key))) };
-  });
-  const counts = (some: typeof ruled) => {
-    return { regions: some.length, pending_regions: some.filter(({ fits }) => !fits).length };
-  };
-  const rules = set.rules.map((rule) => {
-    const own = ruled.filter((each) => each.rules.has(rule));
-    return { group_id: rule.groupId, id: rule.id, ...counts(own) };
-  });
+    const own = new Set(
+      keys.flatMap((key) => set.rulesAt(key)).flatMap((rule) => byRule.get(rule) ?? []),
+    );
+    for (const counts of [total, ...own]) {
+      counts.regions += count;
+      if (!fits) counts.pending_regions += count;
+    }
+  }
   const usable = stores.filter((each) => !each.isLeaving).map((each) => ({ ...each, isUp: true }));
   const warnings = new Set(set.ranges.flatMap((range) => warningsFor(range.rules, usable)));
-  return { ...counts(ruled), rules, warnings: [...warnings] };
+  return { ...total, rules: [...byRule.values()], warnings: [...warnings] };
 }
 
 function warningsFor(

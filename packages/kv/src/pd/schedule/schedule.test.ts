@@ -59,11 +59,7 @@ async function startCluster(env: Env, layout: Layout) {
       .homes(at)
       .map((storeId) => ({ id: storeId, storeId, role: "voter" as const }));
     const region: Region = {
-      // PD can learn nothing about a region without its ID, so these reads count the visits.
-      get id() {
-        seen.reads += 1;
-        return at + 1;
-      },
+      id: at + 1,
       startKey: at === 0 ? Buffer.alloc(0) : keyOf(at),
       endKey: at === layout.regions - 1 ? null : keyOf(at + 1),
       epoch: { confVersion: 3, version: 1 },
@@ -114,6 +110,15 @@ async function startCluster(env: Env, layout: Layout) {
   await Promise.all(all.map(tell));
   void pd.run(new AbortController().signal);
   const on = (store: StoreId) => all.filter(({ region }) => isOnStore(region, store));
+  // PD can learn nothing about a region without its ID, so these reads count the visits.
+  for (let id = 1; id <= layout.regions; id++) {
+    Object.defineProperty(await pd.region(id), "id", {
+      get() {
+        seen.reads += 1;
+        return id;
+      },
+    });
+  }
   return {
     all,
     faults,

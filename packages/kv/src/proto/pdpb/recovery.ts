@@ -43,7 +43,8 @@ export const StoreReport = message<StoreReport>("sampan.StoreReport", storeRepor
 
 /** What a store sends to a PD without data, so that it can be rebuilt. */
 const rebuildOffer = {
-  report: one(1, StoreReport),
+  /** An encoded `StoreReport`. PD decodes it only for a plan, because it is large and often repeated. */
+  report: bytes(1),
   /** Absent if the store has never run with a PD that sends copies. */
   copy: one(2, PdCopy),
   /** PD's time when it last confirmed the copy. */

@@ -28,7 +28,9 @@ export async function reportLeaders(
     const reports: LeaderRegion[] = [];
     for (const id of active.take()) {
       const region = replicas.held.byId(id);
-      if (region === null && told.delete(id)) placement.forget?.(id);
+      const status = told.has(id) ? replicas.group(id)?.node.status : undefined;
+      const hasOtherLeader = status?.role === "follower" && Boolean(status.leader);
+      if ((region === null || hasOtherLeader) && told.delete(id)) placement.forget?.(id);
       const report = region && newLeadership(replicas, statistics, region, told.get(id));
       if (report === null) continue;
       reports.push(report);
