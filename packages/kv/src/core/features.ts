@@ -12,6 +12,7 @@ export const supportedFeatures = [
   "flashback",
   "table-files",
   "range-deletions",
+  "idle-regions",
 ] as const;
 
 /**

@@ -8,7 +8,9 @@
 import type { Lock } from "./lock-record.ts";
 import type { Key } from "./mutation.ts";
 import { isBeforeEnd, type Region, type RegionId } from "./region/region.ts";
-import { latest, type Timestamp, timestampMax } from "./timestamp.ts";
+import { SortedRegions } from "./region/sorted-regions.ts";
+import { type SharedTs, type Timed, Timestamps, timestampOf } from "./shared-timestamps.ts";
+import { earliest, latest, type Timestamp, timestampMax } from "./timestamp.ts";
 
 /** How a store's error for a stale read below the GC safe point begins. */
 export const collectedMessage = "the read timestamp is below the GC safe point";
@@ -32,9 +34,12 @@ export function resolvedBelow({ minCommitTs, startTs, type }: Lock): Timestamp {
   return latest(startTs, minCommitTs, 1n) - 1n;
 }
 
-interface Replica {
-  region: Region;
-  safeTs: Timestamp;
+/** The safe timestamp of the idle regions that one store leads. */
+export type SharedSafeTs = SharedTs<Replica>;
+
+interface Replica extends Timed<Replica> {
+  readonly startKey: Key;
+  readonly region: Region;
   /** The promises whose index has not been applied yet, oldest first. */
   pending: ResolvedTs[];
   /** See `dataMark`. */
@@ -45,33 +50,91 @@ interface Replica {
 const pendingMax = 8;
 
 export class SafeTimestamps {
-  /** In key order. */
-  #replicas = new Map<RegionId, Replica>();
+  readonly #replicas = new Map<RegionId, Replica>();
+  readonly #sorted = new SortedRegions<Replica>();
+  readonly #times = new Timestamps<Replica>();
+  #latestMark = -1;
+
+  /** No replica has a later `dataMark`. */
+  get latestMark(): number {
+    return this.#latestMark;
+  }
+
+  /** Like `update`, given all the store's regions. */
+  setRegions(regions: readonly Region[], mark: number, mayBeRestored: boolean): void {
+    const changes = new Map<RegionId, Region | null>();
+    for (const id of this.#replicas.keys()) changes.set(id, null);
+    for (const region of regions) changes.set(region.id, region);
+    this.update(changes, mark, mayBeRestored);
+  }
 
   /**
-   * Follows splits, merges, snapshots and removals. `regions` is in key order. `mark` is recorded
-   * for regions with new keys and, if `mayBeRestored`, for every region that has changed.
+   * Follows splits, merges, snapshots and removals, which are null. `mark` is recorded for regions with
+   * new keys and, if `mayBeRestored`, for every region that has changed.
    */
-  setRegions(regions: readonly Region[], mark: number, mayBeRestored: boolean): void {
-    const old = [...this.#replicas.values()];
-    const replicas = new Map<RegionId, Replica>();
-    let first = 0;
-    for (const region of regions) {
-      const same = this.#replicas.get(region.id);
-      if (same?.region === region) {
-        replicas.set(region.id, same);
-        continue;
-      }
-      while (!isBeforeEnd(region.startKey, old[first]?.region.endKey ?? null)) first += 1;
-      const inherited = inherit(region, old, first) ?? { safeTs: 0n, mark };
-      replicas.set(region.id, {
+  update(
+    changes: ReadonlyMap<RegionId, Region | null>,
+    mark: number,
+    mayBeRestored: boolean,
+  ): void {
+    const removed: Replica[] = [];
+    const added: Replica[] = [];
+    for (const [id, region] of changes) {
+      const same = this.#replicas.get(id);
+      if (same?.region === region) continue;
+      if (same !== undefined) removed.push(same);
+      if (region === null) continue;
+      const inherited = inherit(region, this.#sorted.from(region.startKey)) ?? { ownTs: 0n, mark };
+      added.push({
+        startKey: region.startKey,
         region,
-        safeTs: inherited.safeTs,
+        ownTs: inherited.ownTs,
+        shared: [],
         pending: same?.pending ?? [],
         mark: mayBeRestored ? mark : inherited.mark,
       });
     }
-    this.#replicas = replicas;
+    for (const replica of removed) {
+      this.#replicas.delete(replica.region.id);
+      this.#sorted.delete(replica.startKey);
+      this.#times.delete(replica);
+    }
+    for (const replica of added) {
+      this.#replicas.set(replica.region.id, replica);
+      this.#sorted.set(replica);
+      this.#times.add(replica);
+      this.#latestMark = Math.max(this.#latestMark, replica.mark);
+    }
+  }
+
+  /**
+   * Makes the replica follow this shared timestamp instead of any other, until its region changes. Returns
+   * false if it has another epoch version.
+   */
+  join(id: RegionId, version: number, shared: SharedSafeTs): boolean {
+    const replica = this.#replicas.get(id);
+    if (replica?.region.epoch.version !== version) return false;
+    for (const other of replica.shared) if (other !== shared) this.#times.leave(replica, other);
+    this.#times.join(replica, shared);
+    return true;
+  }
+
+  leave(id: RegionId, shared: SharedSafeTs): void {
+    const replica = this.#replicas.get(id);
+    if (replica !== undefined) this.#times.leave(replica, shared);
+  }
+
+  follows(id: RegionId, shared: SharedSafeTs): boolean {
+    return this.#replicas.get(id)?.shared.includes(shared) ?? false;
+  }
+
+  /** Every replica is either among `separate`, or has one of the `shared` timestamps. */
+  summarize(): { readonly separate: RegionId[]; readonly shared: Timestamp[] } {
+    const { separate, shared } = this.#times.summarize(({ pending }) => pending.length > 0);
+    return {
+      separate: separate.map(({ region }) => region.id),
+      shared: shared.map(({ timestamp }) => timestamp),
+    };
   }
 
   /** Records a promise. `applied` is the index that readers of the replica's data see. */
@@ -81,6 +144,7 @@ export class SafeTimestamps {
     // Keeping the older ones lets a replica that is always behind still advance.
     if (replica.pending.length >= pendingMax) replica.pending.pop();
     replica.pending.push(resolved);
+    this.#times.separate(replica);
     this.of(resolved.regionId, applied);
   }
 
@@ -88,14 +152,14 @@ export class SafeTimestamps {
   of(id: RegionId, applied: number): Timestamp {
     const replica = this.#replicas.get(id);
     if (replica === undefined) return 0n;
-    if (replica.pending.length === 0) return replica.safeTs;
+    if (replica.pending.length === 0) return timestampOf(replica);
     for (const { index, timestamp, version } of replica.pending) {
       // With another version, the promise may be about other keys than the replica has.
       const holds = index <= applied && version === replica.region.epoch.version;
-      if (holds && timestamp > replica.safeTs) replica.safeTs = timestamp;
+      if (holds) this.#times.raise(replica, timestamp);
     }
     replica.pending = replica.pending.filter(({ index }) => index > applied);
-    return replica.safeTs;
+    return timestampOf(replica);
   }
 
   /** Returns the mark from when the replica's data may last have come from another store. */
@@ -104,23 +168,22 @@ export class SafeTimestamps {
   }
 }
 
-/** Combines the old replicas from `first` on. Returns null unless they cover the whole region. */
+/** Combines the old replicas in key order. Returns null unless they cover the whole region. */
 function inherit(
   { epoch, endKey, startKey }: Region,
-  old: readonly Replica[],
-  first: number,
-): Pick<Replica, "mark" | "safeTs"> | null {
-  let safeTs = timestampMax;
+  old: Iterable<Replica>,
+): Pick<Replica, "mark" | "ownTs"> | null {
+  let ownTs = timestampMax;
   let mark = 0;
   let from: Key = startKey;
-  for (let at = first; ; at += 1) {
-    const source = old[at];
-    if (source === undefined || source.region.epoch.version > epoch.version) return null;
-    if (Buffer.compare(source.region.startKey, from) > 0) return null;
-    if (source.safeTs < safeTs) safeTs = source.safeTs;
-    mark = Math.max(mark, source.mark);
+  for (const source of old) {
     const end = source.region.endKey;
-    if (end === null || !isBeforeEnd(end, endKey)) return { safeTs, mark };
+    if (source.region.epoch.version > epoch.version) return null;
+    if (Buffer.compare(source.startKey, from) > 0 || !isBeforeEnd(from, end)) return null;
+    ownTs = earliest(ownTs, timestampOf(source));
+    mark = Math.max(mark, source.mark);
+    if (end === null || !isBeforeEnd(end, endKey)) return { ownTs, mark };
     from = end;
   }
+  return null;
 }

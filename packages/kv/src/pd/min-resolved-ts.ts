@@ -52,9 +52,9 @@ export function safeTsHandlers(
   gcLimit: GcLimit,
 ): Handlers<typeof PD.methods> {
   return {
-    ReportMinResolvedTS: headers.checked(({ minResolvedTs, ranges, rangesStoreId, storeId }) => {
-      if (rangesStoreId !== 0n)
-        return { clusterSafeTs: gcLimit.exchange(Number(rangesStoreId), ranges) };
+    ReportMinResolvedTS: headers.checked((request) => {
+      const { minResolvedTs, rangesStoreId, storeId } = request;
+      if (rangesStoreId !== 0n) return gcLimit.exchange(Number(rangesStoreId), request);
       resolved.report(Number(storeId), minResolvedTs);
       return {};
     }),

@@ -17,7 +17,7 @@ import {
   type Timestamp,
   type TimeVote,
 } from "../core/index.ts";
-import type { SafeRange } from "../core/safe-ranges.ts";
+import type { SafeRangesReport, SafeRangesResponse } from "../core/safe-ranges.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { type Health, ServingStatus } from "../proto/health.ts";
 import type { Keyspace } from "../proto/keyspacepb.ts";
@@ -109,7 +109,7 @@ export interface LocalPlacementDriver {
   readonly restores?: RestoreCalls;
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   reportSafeTs(storeId: StoreId, safeTs: Timestamp): Promise<void>;
-  exchangeSafeRanges?(storeId: StoreId, ranges: readonly SafeRange[]): Promise<Timestamp>;
+  exchangeSafeRanges?(storeId: StoreId, report: SafeRangesReport): Promise<SafeRangesResponse>;
   begin(region: Region, storeId: StoreId): Promise<boolean>;
   region(id: RegionId): Promise<Region | null>;
   regionBefore(key: Uint8Array): Promise<Region | null>;
@@ -214,7 +214,10 @@ export async function createPlacementDriver(
   const refusal = () => features.refusal("etcd");
   const etcd = await openEtcd(env, { clusterId, members, engine, refusal, safePoints, time });
   const resolved = new MinResolvedTs(env.clock, stores);
-  const gcLimit = new GcLimit(env.clock, stores);
+  const gcLimit = new GcLimit(
+    env.clock,
+    (id) => stores.byId(BigInt(id)) != null && !stores.hasLeft(BigInt(id)),
+  );
   const recovering = { clusterId, etcd, headers, oracle, replaceRecords, scheduler };
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
   const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved, safePoints };
@@ -234,7 +237,7 @@ export async function createPlacementDriver(
     ...localRestoreCalls(oracle, { safePoints, stores, time }),
     report: (reported, leader, leading) => regions.report(reported, leader, leading),
     reportSafeTs: async (storeId, safeTs) => resolved.report(storeId, safeTs),
-    exchangeSafeRanges: async (storeId, ranges) => gcLimit.exchange(storeId, ranges),
+    exchangeSafeRanges: async (storeId, report) => gcLimit.exchange(storeId, report),
     begin: (region, storeId) => regions.begin(region, storeId),
     region: async (id) => regions.byId(id),
     regionBefore: async (key) => regions.before(key),

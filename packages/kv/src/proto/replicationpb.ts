@@ -57,6 +57,33 @@ const readScope = {
 export interface ReadScope extends Values<typeof readScope> {}
 export const ReadScope = message<ReadScope>("sampan.ReadScope", readScope);
 
+/** The changes to a leader's idle regions. See store/stale/idle-sender.ts. */
+const idleUpdate = {
+  session: uint64(1),
+  sequence: uint64(2),
+  /** The update that this one builds on, or 0 if it lists all regions. */
+  base: uint64(3),
+  /** The resolved timestamp of all regions that are idle after this update. */
+  timestamp: uint64(4),
+  left: repeated(uint64(5)),
+  /** These lists have one item for each region that has become idle. */
+  regions: repeated(uint64(6)),
+  terms: repeated(uint64(7)),
+  versions: repeated(uint64(8)),
+  indexes: repeated(uint64(9)),
+};
+export interface IdleUpdate extends Values<typeof idleUpdate> {}
+export const IdleUpdate = message<IdleUpdate>("sampan.IdleUpdate", idleUpdate);
+
+const idleAck = {
+  /** The update that was applied, or 0 if the store lacks its base. */
+  sequence: uint64(1),
+  /** The idle regions that are not in the leader's term. */
+  refused: repeated(uint64(2)),
+};
+export interface IdleAck extends Values<typeof idleAck> {}
+export const IdleAck = message<IdleAck>("sampan.IdleAck", idleAck);
+
 export const SafeTsMessageType = { check: 0, ack: 1, advance: 2 } as const;
 
 /** See store/stale/check-leader.ts. The lists that a type uses have one item per region. */
@@ -70,6 +97,8 @@ const safeTsMessage = {
   indexes: repeated(uint64(6)),
   /** How far each resolved timestamp is below the round's. */
   lags: repeated(uint64(7)),
+  idle: one(8, IdleUpdate),
+  idleAck: one(9, IdleAck),
 };
 export interface SafeTsMessage extends Values<typeof safeTsMessage> {}
 export const SafeTsMessage = message<SafeTsMessage>("sampan.SafeTsMessage", safeTsMessage);

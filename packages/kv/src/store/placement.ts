@@ -13,7 +13,7 @@ import type {
   Timestamp,
   TimeVote,
 } from "../core/index.ts";
-import type { SafeRange } from "../core/safe-ranges.ts";
+import type { SafeRangesReport, SafeRangesResponse } from "../core/safe-ranges.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { TxnRequest, TxnResponse, WatchCreateRequest } from "../proto/etcdserverpb.ts";
 import type { RestoreCalls } from "../timestamps/restore-calls.ts";
@@ -57,8 +57,8 @@ export interface PlacementDriver {
   report(regions: readonly Region[], leader: StoreId, leading?: Leading): Promise<void>;
   /** Reports the least safe timestamp of the store's replicas. */
   reportSafeTs?(storeId: StoreId, safeTs: Timestamp): Promise<void>;
-  /** Reports the safe timestamp of each replica. Returns that of all keys, or 0 if it is unknown. */
-  exchangeSafeRanges?(storeId: StoreId, ranges: readonly SafeRange[]): Promise<Timestamp>;
+  /** Reports the safe timestamps of the store's ranges, and returns that of all keys. */
+  exchangeSafeRanges?(storeId: StoreId, report: SafeRangesReport): Promise<SafeRangesResponse>;
   /** Stops repeating the reports of a region that is no longer on the store. */
   forget?(id: RegionId): void;
 }

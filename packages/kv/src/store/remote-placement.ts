@@ -381,11 +381,10 @@ function safeTsCalls<Leader extends PdLeaderConnection>(
         return pd.ReportMinResolvedTS({ header, storeId: BigInt(id), minResolvedTs }, { signal });
       });
     },
-    async exchangeSafeRanges(id, ranges) {
-      const answer = await reach(({ header, pd }, signal) => {
-        return pd.ReportMinResolvedTS({ header, rangesStoreId: BigInt(id), ranges }, { signal });
+    exchangeSafeRanges(id, report) {
+      return reach(({ header, pd }, signal) => {
+        return pd.ReportMinResolvedTS({ header, rangesStoreId: BigInt(id), ...report }, { signal });
       });
-      return answer.clusterSafeTs;
     },
   };
 }

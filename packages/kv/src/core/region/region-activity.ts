@@ -19,6 +19,7 @@ export class RegionActivity {
   readonly #held: HeldRegions;
   readonly #awake = new Set<RegionId>();
   readonly #cursors = new Set<{ changed: Set<RegionId> }>();
+  readonly #listeners: ((id: RegionId) => void)[] = [];
 
   constructor(held: HeldRegions) {
     this.#held = held;
@@ -32,15 +33,23 @@ export class RegionActivity {
   /** The regions of a standalone store are never awake. */
   setAwake(id: RegionId, isAwake: boolean): void {
     if (isAwake) this.#awake.add(id);
-    else {
-      this.#awake.delete(id);
-      this.touch(id);
-    }
+    else this.#awake.delete(id);
+    this.touch(id);
+  }
+
+  isAwake(id: RegionId): boolean {
+    return this.#awake.has(id);
+  }
+
+  /** Calls the listener when a region wakes, begins to hibernate or is touched. */
+  onChange(listener: (id: RegionId) => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Makes every timer visit the region once. */
   touch(id: RegionId): void {
     for (const { changed } of this.#cursors) changed.add(id);
+    for (const listener of this.#listeners) listener(id);
   }
 
   follow(): ActivityCursor {

@@ -1,6 +1,7 @@
 // A store's report of the least safe timestamp of its replicas.
 
-import { bytes, many, one, uint64, type Values } from "../field.ts";
+import { bool, bytes, many, one, uint64, type Values } from "../field.ts";
+import { IdleRanges } from "../idle-ranges.ts";
 import { message } from "../message.ts";
 import { RequestHeader, ResponseHeader } from "./header.ts";
 
@@ -15,6 +16,9 @@ const request = {
   // Sampan's extensions (see pd/gc-limit.ts). They come without `storeId`, so an older PD ignores the call.
   rangesStoreId: uint64(1000),
   ranges: many(1001, SafeRange),
+  idle: one(1002, IdleRanges),
+  reportTs: uint64(1003),
+  previousTs: uint64(1004),
 };
 export interface ReportMinResolvedTsRequest extends Values<typeof request> {}
 export const ReportMinResolvedTsRequest = message<ReportMinResolvedTsRequest>(
@@ -24,8 +28,9 @@ export const ReportMinResolvedTsRequest = message<ReportMinResolvedTsRequest>(
 
 const response = {
   header: one(1, ResponseHeader),
-  /** A Sampan extension. */
+  // Sampan's extensions.
   clusterSafeTs: uint64(1000),
+  hasIdle: bool(1001),
 };
 export interface ReportMinResolvedTsResponse extends Values<typeof response> {}
 export const ReportMinResolvedTsResponse = message<ReportMinResolvedTsResponse>(

@@ -29,7 +29,7 @@ export interface FeedDeps {
   readonly backend: Pick<RegionBackend, "hasFailed" | "held" | "leads">;
   readonly keyMode: Pick<StoreMode, "excludes">;
   readonly scheduler: TxnScheduler;
-  readonly stale: Pick<StaleReads, "refresh" | "safeTs">;
+  readonly stale: Pick<StaleReads, "refresh" | "times">;
   readonly limits: FeedLimits;
 }
 
@@ -130,7 +130,7 @@ export class ConsumerFeed implements WriteObserver {
   #safeTs({ region }: RegionFeed): Timestamp {
     const { backend, stale } = this.#deps;
     const isCurrent = backend.held.byId(region.id)?.epoch.version === region.epoch.version;
-    return isCurrent && backend.leads(region) ? stale.safeTs(region.id) : 0n;
+    return isCurrent && backend.leads(region) ? stale.times.safeTs(region.id) : 0n;
   }
 
   /** Scans the regions in turn. Returns true if there is more to read at once. */

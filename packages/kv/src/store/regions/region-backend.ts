@@ -38,8 +38,11 @@ import { putFirstRegion, Replicas } from "../replicas/replicas.ts";
 import { reportLeaders } from "../replicas/report-leaders.ts";
 import type { TableTransport } from "../replicas/send-tables.ts";
 import { StrandedRequests } from "../replicas/stranded-requests.ts";
-import { CheckLeader } from "../stale/check-leader.ts";
-import { createStandalonePeers, type SafeTsPeers } from "../stale/safe-ts-peers.ts";
+import {
+  createReplicatedPeers,
+  createStandalonePeers,
+  type SafeTsPeers,
+} from "../stale/safe-ts-peers.ts";
 import { RegionStatistics } from "../statistics/region-statistics.ts";
 import {
   putCommitBound,
@@ -158,7 +161,7 @@ export async function openStandaloneBackend(
     leads: () => true,
     applyOperator: null,
     waits: null,
-    safeTsPeers: createStandalonePeers(held),
+    safeTsPeers: createStandalonePeers(storeId),
     watch: () => neverInterrupted,
     lead: () => null,
     isEnabled: () => true,
@@ -255,7 +258,7 @@ export async function openReplicatedBackend(
     const peer = region?.peers.find(({ id }) => id === leader);
     return peer === undefined ? placement.firstLeader() : Promise.resolve(peer.storeId);
   };
-  const checkLeader = new CheckLeader(replicas, send);
+  const safeTsPeers = createReplicatedPeers(replicas, send);
   const merges = new MergeDriver(env, replicas, send);
   const statistics = new RegionStatistics();
   const stranded = new StrandedRequests(replicas);
@@ -269,7 +272,7 @@ export async function openReplicatedBackend(
     waits: new ClusterWaits({ clock: env.clock, storeId, detector, ask }),
     isReplicated: true,
     recovery: new ForcedRecovery(replicas),
-    safeTsPeers: checkLeader,
+    safeTsPeers,
     ingested: () => replicas.ingested,
     held: replicas.held,
     activity: replicas.activity,
@@ -312,7 +315,7 @@ export async function openReplicatedBackend(
     },
     receive: (envelope) => {
       if (envelope.safeTs !== undefined)
-        checkLeader.receive(envelope.message.from, envelope.safeTs);
+        safeTsPeers.onMessage(envelope.message.from, envelope.safeTs);
       else if (isMergeNotice(envelope)) merges.receive(envelope);
       else if (envelope.read === undefined) replicas.receive(envelope);
       else reads?.receive(envelope, envelope.read);

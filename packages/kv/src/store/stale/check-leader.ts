@@ -8,109 +8,125 @@
 //
 // If a quorum is still in the leader's term after the round's timestamp was allocated, any later
 // leader syncs max_ts with PD afterwards and so commits above that timestamp.
+//
+// A hibernating region that is confirmed without locks becomes idle, and is no longer listed. All idle
+// regions share one timestamp, and at every moment each of them is resolved up to it. The other stores keep
+// a copy of the list (idle-sender.ts), and an ack covers all of it but the regions that it refuses. Before
+// the timestamp rises, every region that has changed, has a lock or was refused has left the list.
 
-import { newMessage } from "@sampan/raft";
 import type { Region, RegionId, ResolvedTs, StoreId, Timestamp } from "../../core/index.ts";
-import type { Group } from "../../multiraft/group.ts";
-import type { Envelope } from "../../multiraft/message-form.ts";
-import { type SafeTsMessage, SafeTsMessageType } from "../../proto/replicationpb.ts";
-import type { Replicas, ReplicasDeps } from "../replicas/replicas.ts";
-import type { LedRegion, SafeTsPeers } from "./safe-ts-peers.ts";
+import {
+  type IdleUpdate,
+  type SafeTsMessage,
+  SafeTsMessageType,
+} from "../../proto/replicationpb.ts";
+import { IdleReceiver, type IdleReceiverDeps } from "./idle-receiver.ts";
+import { LedRegions, type LedRegionsDeps, type Placement } from "./led-regions.ts";
+import type { LedRegion } from "./safe-ts-peers.ts";
+
+export interface CheckLeaderDeps extends IdleReceiverDeps, LedRegionsDeps {
+  /** Returns whether all nodes understand idle regions. */
+  readonly allowsIdle: () => boolean;
+}
 
 interface Unconfirmed {
   readonly led: LedRegion;
   readonly timestamp: Timestamp;
   /** The stores that have confirmed the term, starting with this one. */
-  readonly stores: StoreId[];
+  readonly stores: Set<StoreId>;
+}
+
+interface OpenRound {
+  readonly timestamp: Timestamp;
+  readonly active: Map<RegionId, Unconfirmed>;
+  /** The idle regions that may still lack a quorum, and the stores that have confirmed theirs. */
+  readonly placements: Placement[];
+  readonly stores: Set<StoreId>;
 }
 
 /** The rounds that await confirmation. Older ones are dropped. */
 const roundsMax = 4;
-const nothing = Buffer.alloc(0);
 
-export class CheckLeader implements SafeTsPeers {
-  onResolved: (resolved: ResolvedTs) => void = () => undefined;
-  readonly #replicas: Replicas;
-  readonly #send: ReplicasDeps["send"];
-  /** By the round's timestamp, oldest first. */
-  readonly #rounds = new Map<Timestamp, Map<RegionId, Unconfirmed>>();
+export class CheckLeader {
+  readonly #deps: CheckLeaderDeps;
+  readonly #led: LedRegions;
+  readonly #receiver: IdleReceiver;
+  /** Oldest first. */
+  readonly #rounds: OpenRound[] = [];
   /** For each store, the number of checks since its last response. */
   readonly #unanswered = new Map<StoreId, number>();
-  /** For each group, an index at or after its first entry of this term and this epoch version. */
-  readonly #starts = new WeakMap<Group, { term: number; version: number; index: number }>();
+  /** The first round of this process, which tells its updates from those before a restart. */
+  #session: Timestamp = 0n;
+  #latestRound: Timestamp = 0n;
+  #idleTs: Timestamp = 0n;
 
-  constructor(replicas: Replicas, send: ReplicasDeps["send"]) {
-    this.#replicas = replicas;
-    this.#send = send;
+  constructor(deps: CheckLeaderDeps) {
+    this.#deps = deps;
+    this.#led = new LedRegions(deps);
+    this.#receiver = new IdleReceiver(deps);
   }
 
-  readable(id: RegionId): Group | null {
-    const group = this.#replicas.group(id);
-    return group === null || group.isRestoring || this.#replicas.hasFailed ? null : group;
+  /** Starts a round. Returns the regions that this store leads and whose locks its engine shows now. */
+  begin(round: Timestamp): Pick<LedRegions, "active" | "byKey"> {
+    this.#session ||= round;
+    this.#latestRound = round;
+    this.#receiver.expire();
+    this.#led.update();
+    this.#activateUnconfirmed();
+    return this.#led;
   }
 
-  led(): readonly LedRegion[] {
-    const led: LedRegion[] = [];
-    for (const region of this.#replicas.held.all) {
-      // The target of a frozen region may already accept writes to its keys.
-      if (region.mergingInto !== undefined) continue;
-      const group = this.readable(region.id);
-      if (group === null) continue;
-      const { commit, role, term } = group.node.status;
-      if (role !== "leader" || group.applied.term !== term) continue;
-      const { version } = region.epoch;
-      let start = this.#starts.get(group);
-      if (start?.term !== term || start.version !== version) {
-        start = { term, version, index: group.applied.index };
-        this.#starts.set(group, start);
-      }
-      // The engine must show the locks of earlier leaders, and of all the keys that the region has.
-      if (group.visibleIndex < start.index) continue;
-      // The commit index includes a split that another store may have applied and acted on already.
-      led.push({ region, term, index: commit });
-    }
-    return led;
-  }
-
-  publish(round: Timestamp, led: readonly LedRegion[], timestampOf: (id: RegionId) => Timestamp) {
-    const { storeId: own } = this.#replicas;
-    const waiting = new Map<RegionId, Unconfirmed>();
+  /**
+   * Passes each region's resolved timestamp to its replicas once the leadership is confirmed. It is the
+   * round's timestamp, unless `lowered` has another.
+   */
+  publish(round: Timestamp, lowered: ReadonlyMap<RegionId, Timestamp>): void {
+    const { storeId: own } = this.#deps;
+    for (const id of lowered.keys()) this.#led.activate(id);
+    const active = new Map<RegionId, Unconfirmed>();
     const confirmed: Unconfirmed[] = [];
     const checks = new Map<StoreId, LedRegion[]>();
-    for (const each of led) {
-      const { id, peers } = each.region;
-      const entry = { led: each, timestamp: timestampOf(id), stores: [own] };
-      if (isQuorum(each.region, entry.stores)) confirmed.push(entry);
-      else waiting.set(id, entry);
-      for (const { role, storeId } of peers) {
-        if (storeId === own) continue;
+    for (const [store, { isEmpty }] of this.#led.senders) if (!isEmpty) checks.set(store, []);
+    for (const [id, led] of this.#led.active) {
+      const entry = { led, timestamp: lowered.get(id) ?? round, stores: new Set([own]) };
+      if (isQuorum(led, entry.stores)) confirmed.push(entry);
+      else active.set(id, entry);
+      for (const { role, storeId } of led.peers) {
         // A learner's store only has to show that it responds.
         const check = listOf(checks, storeId);
-        if (role !== "learner") check.push(each);
+        if (role !== "learner") check.push(led);
       }
     }
-    const [oldest = 0n] = this.#rounds.keys();
-    if (this.#rounds.size >= roundsMax) this.#rounds.delete(oldest);
-    this.#rounds.set(round, waiting);
+    const placements = [...this.#led.placements.values()];
+    const open = { timestamp: round, active, placements, stores: new Set([own]) };
+    if (this.#rounds.push(open) > roundsMax) this.#rounds.shift();
+    checks.delete(own);
     for (const [store, all] of checks) {
       // An unresponsive store gets empty checks, so that long messages do not pile up for it.
-      const asked = this.#isSilent(store) ? [] : all;
+      const isSilent = this.#isSilent(store);
+      if (isSilent) this.#led.senders.get(store)?.restart();
+      const asked = isSilent ? [] : all;
       this.#unanswered.set(store, (this.#unanswered.get(store) ?? 0) + 1);
       const regions = asked.map(({ region }) => BigInt(region.id));
       const terms = asked.map(({ term }) => BigInt(term));
-      this.#post(store, { type: SafeTsMessageType.check, round, regions, terms });
+      const idle = isSilent ? null : this.#nextUpdate(store);
+      this.#post(store, { type: SafeTsMessageType.check, round, regions, terms, idle });
     }
-    this.#advance(round, confirmed);
+    this.#advance(open, confirmed);
   }
 
   receive(from: StoreId, message: SafeTsMessage): void {
-    if (this.#replicas.hasFailed) return;
-    if (message.type === SafeTsMessageType.check) this.#answer(from, message);
-    if (message.type === SafeTsMessageType.ack) this.#count(from, message);
-    if (message.type !== SafeTsMessageType.advance) return;
-    const { indexes, lags, regions, round, versions } = message;
+    const { peers, times } = this.#deps;
+    const { idle, indexes, lags, regions, round, terms, type, versions } = message;
+    const idleAck = idle === null ? null : this.#receiver.receive(from, idle);
+    if (type === SafeTsMessageType.check) {
+      const inTerm = regions.filter((id, at) => peers.termOf(Number(id)) === Number(terms[at]));
+      this.#post(from, { type: SafeTsMessageType.ack, round, regions: inTerm, idleAck });
+    }
+    if (type === SafeTsMessageType.ack) this.#count(from, message);
+    if (type !== SafeTsMessageType.advance) return;
     for (const [at, id] of regions.entries()) {
-      this.onResolved({
+      times.add({
         regionId: Number(id),
         version: Number(versions[at] ?? 0n),
         index: Number(indexes[at] ?? 0n),
@@ -119,40 +135,48 @@ export class CheckLeader implements SafeTsPeers {
     }
   }
 
-  #answer(from: StoreId, { regions: asked, round, terms }: SafeTsMessage): void {
-    const regions = asked.filter((id, at) => {
-      return this.#replicas.group(Number(id))?.node.status.term === Number(terms[at]);
-    });
-    this.#post(from, { type: SafeTsMessageType.ack, round, regions });
-  }
-
-  #count(from: StoreId, { regions, round }: SafeTsMessage): void {
+  #count(from: StoreId, { idleAck, regions, round }: SafeTsMessage): void {
     this.#unanswered.delete(from);
-    const waiting = this.#rounds.get(round);
-    if (waiting === undefined || waiting.size === 0) return;
+    const open = this.#rounds.find(({ timestamp }) => timestamp === round);
+    if (open === undefined) return;
+    const sender = this.#led.senders.get(from);
+    if (idleAck?.sequence === 0n) sender?.restart();
+    else if (idleAck !== null) {
+      sender?.acknowledge(idleAck.sequence);
+      for (const id of idleAck.refused) this.#led.activate(Number(id));
+      open.stores.add(from);
+    }
     const confirmed: Unconfirmed[] = [];
     for (const id of regions) {
-      const entry = waiting.get(Number(id));
-      if (entry === undefined) continue;
-      entry.stores.push(from);
-      if (!isQuorum(entry.led.region, entry.stores)) continue;
-      waiting.delete(Number(id));
+      const entry = open.active.get(Number(id));
+      if (entry === undefined || !isQuorum(entry.led, entry.stores.add(from))) continue;
+      open.active.delete(Number(id));
       confirmed.push(entry);
     }
-    this.#advance(round, confirmed);
+    this.#advance(open, confirmed);
   }
 
-  #advance(round: Timestamp, confirmed: readonly Unconfirmed[]): void {
+  #advance(open: OpenRound, confirmed: readonly Unconfirmed[]): void {
+    const { storeId: own, times } = this.#deps;
+    const round = open.timestamp;
     const byStore = new Map<StoreId, ResolvedTs[]>();
     for (const { led, timestamp } of confirmed) {
-      const { epoch, id: regionId, peers } = led.region;
+      const { epoch, id: regionId } = led.region;
       const resolved = { regionId, version: epoch.version, index: led.index, timestamp };
-      for (const { storeId } of peers) {
-        if (storeId === this.#replicas.storeId) this.onResolved(resolved);
-        else if (!this.#isSilent(storeId)) listOf(byStore, storeId).push(resolved);
-      }
+      for (const { storeId } of led.peers) listOf(byStore, storeId).push(resolved);
+      // A later round that has begun would raise the shared timestamp without checking this region.
+      const isLatest = round === this.#latestRound && timestamp === round;
+      if (isLatest && this.#mayIdle(led.region)) this.#led.makeIdle(led);
     }
+    const raisesIdle = round > this.#idleTs && hasAllQuorums(open);
+    if (raisesIdle) {
+      this.#idleTs = round;
+      for (const [store, { isEmpty }] of this.#led.senders) if (!isEmpty) listOf(byStore, store);
+      this.#updateOwnCopy();
+    }
+    for (const resolved of byStore.get(own) ?? []) times.add(resolved);
     for (const [store, all] of byStore) {
+      if (store === own || this.#isSilent(store)) continue;
       this.#post(store, {
         type: SafeTsMessageType.advance,
         round,
@@ -160,8 +184,35 @@ export class CheckLeader implements SafeTsPeers {
         versions: all.map(({ version }) => BigInt(version)),
         indexes: all.map(({ index }) => BigInt(index)),
         lags: all.map(({ timestamp }) => round - timestamp),
+        idle: raisesIdle ? this.#nextUpdate(store) : null,
       });
     }
+  }
+
+  #mayIdle({ flashbackStartTs, id }: Region): boolean {
+    const { activity, allowsIdle } = this.#deps;
+    return !activity.isAwake(id) && flashbackStartTs === undefined && allowsIdle();
+  }
+
+  /** Keeps idle regions that have had no quorum for two rounds from holding back the others. */
+  #activateUnconfirmed(): void {
+    const open = this.#rounds.at(-2);
+    if (open === undefined || open.timestamp <= this.#idleTs) return;
+    const lacking = open.placements.filter((each) => lacksQuorum(each, open));
+    if (lacking.length === this.#led.placements.size) return;
+    for (const { ids } of lacking) for (const id of ids) this.#led.activate(id);
+  }
+
+  #updateOwnCopy(): void {
+    const { storeId } = this.#deps;
+    const update = this.#nextUpdate(storeId);
+    if (update === null) return;
+    this.#receiver.receive(storeId, update);
+    this.#led.senders.get(storeId)?.acknowledge(update.sequence);
+  }
+
+  #nextUpdate(store: StoreId): IdleUpdate | null {
+    return this.#led.senders.get(store)?.next(this.#session, this.#idleTs) ?? null;
   }
 
   #isSilent(store: StoreId): boolean {
@@ -169,20 +220,29 @@ export class CheckLeader implements SafeTsPeers {
   }
 
   #post(store: StoreId, fields: Partial<SafeTsMessage>): void {
-    const empty = { regions: [], terms: [], versions: [], indexes: [], lags: [] };
-    const safeTs = { type: 0, round: 0n, ...empty, ...fields };
-    const message = newMessage("heartbeat", 0, { from: this.#replicas.storeId });
-    const envelope: Envelope = { group: 0, message, about: nothing, safeTs };
-    this.#send(store, envelope);
+    const lists = { regions: [], terms: [], versions: [], indexes: [], lags: [] };
+    const empty = { type: 0, round: 0n, ...lists, idle: null, idleAck: null };
+    this.#deps.peers.send(store, { ...empty, ...fields });
   }
 }
 
+/** It drops the placements that have a quorum, so that a round passes each only once. */
+function hasAllQuorums(open: OpenRound): boolean {
+  const { placements } = open;
+  placements.length = placements.findLastIndex((each) => lacksQuorum(each, open)) + 1;
+  return placements.length === 0;
+}
+
+function lacksQuorum(placement: Placement, { stores }: OpenRound): boolean {
+  return placement.ids.size > 0 && !isQuorum(placement, stores);
+}
+
 /** During joint consensus, both the old and the new voters need a majority. */
-function isQuorum({ peers }: Region, stores: readonly StoreId[]): boolean {
+function isQuorum({ peers }: Pick<Region, "peers">, stores: ReadonlySet<StoreId>): boolean {
   let incoming = 0;
   let outgoing = 0;
   for (const { role, storeId } of peers) {
-    const vote = stores.includes(storeId) ? 1 : -1;
+    const vote = stores.has(storeId) ? 1 : -1;
     if (role === "voter" || role === "incoming-voter") incoming += vote;
     if (role === "voter" || role === "demoting-voter") outgoing += vote;
   }

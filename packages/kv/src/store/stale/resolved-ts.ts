@@ -8,7 +8,6 @@
 import {
   dataRange,
   encodeRegionKey,
-  HeldRegions,
   type RegionId,
   type Timestamp,
   timestampMax,
@@ -18,12 +17,12 @@ import type { PlacementDriver } from "../placement.ts";
 import type { KeyLock } from "../transactional/read-times.ts";
 import { walkStoredLocks } from "../transactional/stored-locks.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
+import type { CheckLeader } from "./check-leader.ts";
 import type { PipelinedTxns } from "./pipelined-txns.ts";
-import type { SafeTsPeers } from "./safe-ts-peers.ts";
 
 export interface ResolveDeps {
   readonly scheduler: TxnScheduler;
-  readonly peers: SafeTsPeers;
+  readonly leader: CheckLeader;
   readonly pipelined: PipelinedTxns;
   readonly placement: Pick<PlacementDriver, "timestamp">;
 }
@@ -43,7 +42,7 @@ const reportedLocksMax = 1_024;
 
 /** Runs one round. Fails with an `IoError` if PD or the engine does. */
 export async function resolveTimestamps({
-  peers,
+  leader,
   pipelined,
   placement,
   scheduler,
@@ -54,22 +53,17 @@ export async function resolveTimestamps({
   // Everything up to the engine snapshot happens in one tick, so no lock can move between the
   // in-memory locks and the engine unseen.
   scheduler.times.raise(timestamp);
-  const led = peers.led();
+  const led = leader.begin(timestamp);
   const lowered = new Map<RegionId, Timestamp>();
   // A flashback writes without locks, at a timestamp that its client has fetched after the start.
-  for (const { region } of led) {
+  for (const { region } of led.active.values()) {
     const { flashbackStartTs = timestampMax, id } = region;
     if (flashbackStartTs <= timestamp) lowered.set(id, flashbackStartTs - 1n);
   }
-  let regions: HeldRegions | null = null;
   const lower = ({ key, lock }: KeyLock): boolean => {
     const below = pipelined.resolvedBelow(lock);
     if (below >= timestamp) return false;
-    if (regions === null) {
-      regions = new HeldRegions();
-      regions.put(led.map(({ region }) => region));
-    }
-    const id = regions.byKey(encodeRegionKey("memcomparable", key))?.id;
+    const id = led.byKey(encodeRegionKey("memcomparable", key))?.id;
     if (id !== undefined && below < (lowered.get(id) ?? timestamp)) lowered.set(id, below);
     return id !== undefined;
   };
@@ -80,7 +74,7 @@ export async function resolveTimestamps({
     const list = lower(lock) ? "led" : "followed";
     if (found[list].push(lock) >= 2 * reportedLocksMax) found[list] = oldestOf(found[list]);
   });
-  if (led.length > 0) peers.publish(timestamp, led, (id) => lowered.get(id) ?? timestamp);
+  leader.publish(timestamp, lowered);
   const scanMs = clock.monotonic() - startMs;
   return { timestamp, locks: oldestOf(found.led), followed: oldestOf(found.followed), scanMs };
 }

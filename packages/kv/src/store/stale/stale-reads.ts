@@ -9,13 +9,9 @@ import {
   earliest,
   encodeRegionKey,
   latest,
-  type Region,
-  type RegionId,
-  SafeTimestamps,
   type StoreId,
   type Timestamp,
 } from "../../core/index.ts";
-import { safeEverywhere } from "../../core/safe-ranges.ts";
 import type { Maybe } from "../../engine/engine.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { type Context, IsolationLevel, type KeyRange } from "../../proto/kvrpcpb.ts";
@@ -26,7 +22,10 @@ import type { RegionBackend } from "../regions/region-backend.ts";
 import { regionErrorToWire } from "../regions/region-message.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import { AbandonedLocks, type ResolveLocks } from "./abandoned-locks.ts";
+import { CheckLeader } from "./check-leader.ts";
 import { PipelinedTxns } from "./pipelined-txns.ts";
+import { RangeReports } from "./range-reports.ts";
+import { ReplicaTimes } from "./replica-times.ts";
 import { type Round, resolveTimestamps } from "./resolved-ts.ts";
 
 export interface StaleReadsDeps {
@@ -60,24 +59,19 @@ const standaloneIntervalMs = 10_000;
 /** After a long scan of locks, the next round waits this many times as long. */
 const scanPauseFactor = 10;
 const scanPauseMsMax = 60_000;
-/** How often the store sends PD the safe timestamp of each replica. */
+/** How often the store sends PD the safe timestamps of its ranges. */
 const rangesIntervalMs = 5_000;
+/** A store with more regions does not check whether they cover all keys, and relies on PD. */
+const wholeRegionsMax = 256;
 const noKey = Buffer.alloc(0);
 
 export class StaleReads {
   readonly pipelined = new PipelinedTxns();
+  readonly times: ReplicaTimes;
   readonly #env: Env;
   readonly #deps: StaleReadsDeps;
-  readonly #safe = new SafeTimestamps();
-  /** The state of the store that `#safe` was last updated with. */
-  #regions: readonly Region[] | null = null;
-  #ingested: number | null = null;
-  /**
-   * The requests for the GC safe point that have started, and the latest that has succeeded. Data
-   * from a snapshot or from before a restart was collected up to an unknown point, so its replica
-   * serves stale reads only after a request that started later.
-   */
-  readonly #gcRequests = { started: 0, answered: 0 };
+  readonly #leader: CheckLeader;
+  readonly #reports: RangeReports;
   readonly #rounds = new SingleFlight<null, Round>();
   #rangesDueMs = 0;
   #refreshDueMs = 0;
@@ -86,20 +80,21 @@ export class StaleReads {
     this.#env = env;
     this.#deps = deps;
     if (deps.backend.isReplicated) deps.scheduler.safePoint.clusterSafeTs = 0n;
-    const { safeTsPeers: peers } = deps.backend;
-    peers.onResolved = (resolved) => {
-      this.#current.add(resolved, peers.readable(resolved.regionId)?.visibleIndex ?? -1);
+    const { backend, storeId } = deps;
+    const { activity, held, safeTsPeers: peers } = backend;
+    const times = new ReplicaTimes(backend);
+    const allowsIdle = () => backend.isEnabled("idle-regions");
+    this.times = times;
+    this.#leader = new CheckLeader({ activity, allowsIdle, held, peers, storeId, times });
+    this.#reports = new RangeReports(backend, times);
+    peers.onMessage = (from, message) => {
+      if (!backend.hasFailed()) this.#leader.receive(from, message);
     };
   }
 
   /** Asks PD for the GC safe point. Garbage collection must get it from here. */
-  async gcSafePoint(): Promise<Timestamp> {
-    this.#followRegions();
-    this.#gcRequests.started += 1;
-    const request = this.#gcRequests.started;
-    const safePoint = await this.#deps.scheduler.safePoint.refresh();
-    this.#gcRequests.answered = Math.max(this.#gcRequests.answered, request);
-    return safePoint;
+  gcSafePoint(): Promise<Timestamp> {
+    return this.times.learnGc(() => this.#deps.scheduler.safePoint.refresh());
   }
 
   /**
@@ -114,14 +109,13 @@ export class StaleReads {
     };
     const start = boundOf(range?.startKey);
     const end = boundOf(range?.endKey);
-    let least: Timestamp = 0n;
-    for (const { endKey, id, startKey } of backend.held.all) {
-      if (start !== null && endKey !== null && Buffer.compare(endKey, start) <= 0) continue;
-      if (end !== null && Buffer.compare(startKey, end) >= 0) break;
-      const safeTs = this.safeTs(id);
-      if (safeTs !== 0n && (least === 0n || safeTs < least)) least = safeTs;
-    }
-    return least;
+    if (backend.hasFailed()) return 0n;
+    const all =
+      start === null && end === null
+        ? this.times.all()
+        : backend.held.scan(start ?? noKey, end).map(({ id }) => this.times.safeTs(id));
+    const known = all.filter((safeTs) => safeTs !== 0n);
+    return known.reduce(earliest, known[0] ?? 0n);
   }
 
   /** Runs an extra round in a standalone store, whose periodic ones are rare. */
@@ -154,10 +148,9 @@ export class StaleReads {
         const round = await this.#advance();
         pausedUntilMs = clock.monotonic() + pauseAfter(round);
         abandoned?.check(round, signal);
-        let least = round.timestamp;
-        for (const { id } of backend.held.all) least = earliest(least, this.safeTs(id));
+        const least = this.times.all().reduce(earliest, round.timestamp);
         if (least > 0n) await placement.reportSafeTs?.(storeId, least);
-        await this.#advanceClusterSafeTs();
+        await this.#advanceClusterSafeTs(round);
       } catch (error) {
         if (signal.aborted) return;
         ignoreIoError(error);
@@ -170,16 +163,17 @@ export class StaleReads {
   }
 
   /** Learns the safe timestamp of all keys from PD, or sooner from the store's own replicas. */
-  async #advanceClusterSafeTs(): Promise<void> {
+  async #advanceClusterSafeTs({ timestamp }: Round): Promise<void> {
     const { backend, placement, scheduler, storeId } = this.#deps;
-    const ranges = backend.held.all.map(({ endKey, id, startKey }) => {
-      return { startKey, endKey: endKey ?? noKey, safeTs: this.safeTs(id) };
-    });
-    let { safeTs } = safeEverywhere(ranges);
+    const isWhole = backend.held.size <= wholeRegionsMax && backend.held.isWhole;
+    let safeTs = isWhole ? this.times.all().reduce(earliest) : 0n;
     const nowMs = this.#env.clock.monotonic();
     if (nowMs >= this.#rangesDueMs) {
       this.#rangesDueMs = nowMs + rangesIntervalMs;
-      safeTs = latest(safeTs, (await placement.exchangeSafeRanges?.(storeId, ranges)) ?? 0n);
+      const fromPd = await this.#reports.exchange(timestamp, (report) =>
+        placement.exchangeSafeRanges?.(storeId, report),
+      );
+      safeTs = latest(safeTs, fromPd);
     }
     const known = scheduler.safePoint.clusterSafeTs;
     if (known !== null && safeTs > known) scheduler.safePoint.clusterSafeTs = safeTs;
@@ -187,11 +181,11 @@ export class StaleReads {
 
   /** Runs a round, or joins the one in progress. */
   #advance(): Promise<Round> {
-    const { backend, placement, scheduler } = this.#deps;
+    const { placement, scheduler } = this.#deps;
     const advance = async (): Promise<Round> => {
-      if (backend.held.all.some(({ id }) => !this.#knowsGc(id))) await this.gcSafePoint();
+      if (!this.times.knowsGcOfAll) await this.gcSafePoint();
       const { pipelined } = this;
-      return resolveTimestamps({ peers: backend.safeTsPeers, pipelined, placement, scheduler });
+      return resolveTimestamps({ leader: this.#leader, pipelined, placement, scheduler });
     };
     return this.#rounds.run(null, advance);
   }
@@ -201,7 +195,7 @@ export class StaleReads {
     const readTs = "version" in request ? request.version : request.startTs;
     const { held, safeTsPeers: peers } = this.#deps.backend;
     const id = Number(context?.regionId);
-    const safeTs = this.safeTs(id);
+    const safeTs = this.times.safeTs(id);
     const place = { regionId: BigInt(id), peerId: context?.peer?.id ?? 0n, safeTs };
     const message = `the replica of region ${id} is not ready for a stale read at ${readTs}`;
     const notReady = { regionError: { message, dataIsNotReady: place } };
@@ -214,15 +208,16 @@ export class StaleReads {
       response = await run.locally(unlocked);
       // Removal of the peer, or a snapshot, may have deleted rows during the read.
       const isSameRange = held.byId(id)?.epoch.version === region?.epoch.version;
-      if (peers.readable(id) !== replica || !isSameRange || !this.#knowsGc(id)) return notReady;
+      if (peers.readable(id) !== replica || !isSameRange || !this.times.knowsGc(id))
+        return notReady;
     } else {
       response = await run.onLeader();
       if (response.regionError?.notLeader != null) return notReady;
       if (response.regionError?.regionNotFound != null) return this.#redirect(request) ?? response;
       if (response.regionError != null) return response;
       // An exception would end the client's whole stream of commands.
-      if (!this.#knowsGc(id)) await this.gcSafePoint().catch(ignoreIoError);
-      if (!this.#knowsGc(id)) return notReady;
+      if (!this.times.knowsGc(id)) await this.gcSafePoint().catch(ignoreIoError);
+      if (!this.times.knowsGc(id)) return notReady;
     }
     // This is checked last, because garbage collection may have started during the read.
     const collected = this.#deps.scheduler.safePoint.value;
@@ -246,31 +241,6 @@ export class StaleReads {
     return {
       regionError: regionErrorToWire({ code: "epoch-not-match", currentRegions: [region] }),
     };
-  }
-
-  /** Returns 0 if the replica cannot serve stale reads. */
-  safeTs(id: RegionId): Timestamp {
-    const replica = this.#deps.backend.safeTsPeers.readable(id);
-    return replica === null || !this.#knowsGc(id) ? 0n : this.#current.of(id, replica.visibleIndex);
-  }
-
-  #knowsGc(id: RegionId): boolean {
-    return this.#current.dataMark(id) < this.#gcRequests.answered;
-  }
-
-  get #current(): SafeTimestamps {
-    this.#followRegions();
-    return this.#safe;
-  }
-
-  #followRegions(): void {
-    const { backend } = this.#deps;
-    if (backend.held.all === this.#regions) return;
-    const ingested = backend.ingested === undefined ? 0 : backend.ingested();
-    const mayBeRestored = ingested === null || ingested !== this.#ingested;
-    this.#regions = backend.held.all;
-    this.#ingested = ingested;
-    this.#safe.setRegions(this.#regions, this.#gcRequests.started, mayBeRestored);
   }
 }
 
