@@ -92,3 +92,31 @@ test("replicated stores: a snapshot carries the mark of a deleted range", () =>
     },
     shortLogs,
   ));
+
+test("replicated stores: hibernating regions stay resolved without spans, also with a store down", () =>
+  withReplicatedCluster(1, async (cluster) => {
+    cluster.network.isCalm = true;
+    const { clock } = cluster.world.env;
+    const client = await cluster.connect();
+    await client.regions("transactional").split(["f", "m", "t"]);
+    const consumer = new Consumer(clock, await client.timestamp());
+    for (const store of cluster.stores) void consumer.follow(storeOf(store));
+    const expectIdle = async (stores: readonly ReplicatedStore[]) => {
+      await write(client, stores.length);
+      await clock.sleep(15_000);
+      const types = new Set<string>();
+      consumer.onEvent = ({ type }) => void types.add(type);
+      const now = await client.timestamp();
+      await clock.sleep(2_500);
+      assert.deepEqual([...types], ["idle"]);
+      assert.ok(consumer.resolvedTs >= now);
+      for (const store of stores) assert.equal(storeOf(store).countAwake?.(), 0);
+    };
+    await expectIdle(cluster.stores);
+    const leader = (await cluster.leader()) ?? assert.fail();
+    const back = cluster.losePower(leader, 40_000);
+    await expectIdle(cluster.stores.filter((store) => store !== leader));
+    await back;
+    assert.equal(consumer.values.size, 4);
+    await client.close();
+  }));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { safeEverywhere } from "./safe-ranges.ts";
+import { SafeRanges, type Segment, safeEverywhere } from "./safe-ranges.ts";
+import { SharedTs } from "./shared-timestamps.ts";
 
 test("all keys are as safe as the key whose best replica is furthest behind", () => {
   const cases = [
@@ -21,5 +22,27 @@ test("all keys are as safe as the key whose best replica is furthest behind", ()
       }),
     );
     assert.equal(`${laggingKey}@${safeTs}`, expected, ranges.join(" "));
+  }
+});
+
+test("keys that are idle on two stores follow the later timestamp, and keep it when they leave", () => {
+  const ranges = new SafeRanges();
+  const [old, current] = [new SharedTs<Segment>(), new SharedTs<Segment>()];
+  const parse = (range: string) => {
+    const [start = "", end = ""] = range.split("-");
+    return { startKey: Buffer.from(start), endKey: Buffer.from(end) };
+  };
+  const steps = [
+    [current, [], 5n, ["-f", "f-m"], "m@0"],
+    [old, [], 3n, ["-"], "m@3"],
+    [current, [], 6n, ["m-"], "@6"],
+    [current, ["f-m"], 8n, [], "f@6"],
+    [old, ["-"], 20n, [], "f@6"],
+    [current, ["m-"], 9n, ["f-p"], "p@8"],
+  ] as const;
+  for (const [store, left, timestamp, joined, expected] of steps) {
+    ranges.updateIdle(store, { left: left.map(parse), timestamp, joined: joined.map(parse) });
+    const { laggingKey, safeTs } = ranges.least();
+    assert.equal(`${laggingKey}@${safeTs}`, expected);
   }
 });

@@ -1,6 +1,7 @@
 // A store's change feed. The protocol is Sampan's own, and not compatible with TiCDC's.
 
-import { bool, bytes, many, uint64, type Values } from "./field.ts";
+import { bool, bytes, many, one, uint64, type Values } from "./field.ts";
+import { IdleRanges } from "./idle-ranges.ts";
 import { message } from "./message.ts";
 import { service, stream, unary } from "./service.ts";
 
@@ -10,6 +11,8 @@ const followRequest = {
   checkpoint: uint64(2),
   /** See `FeedRequest.readsDeletions`. */
   readsDeletions: bool(3),
+  /** See `FeedRequest.readsIdle`. It holds for the rest of the call. */
+  readsIdle: bool(4),
 };
 export interface FollowRequest extends Values<typeof followRequest> {}
 export const FollowRequest = message<FollowRequest>("sampan.FollowRequest", followRequest);
@@ -54,6 +57,8 @@ const followResponse = {
   collectedTs: uint64(3),
   /** If true, `collectedTs` is the time of a write that bypassed transactions. */
   isBypass: bool(4),
+  /** Each call starts with no idle ranges. */
+  idle: one(5, IdleRanges),
 };
 export interface FollowResponse extends Values<typeof followResponse> {}
 export const FollowResponse = message<FollowResponse>("sampan.FollowResponse", followResponse);

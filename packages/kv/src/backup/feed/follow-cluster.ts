@@ -8,10 +8,11 @@ import { Channel, sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import { Backoffer } from "../../client/routing/backoffer.ts";
 import { statusOf, unimplemented } from "../../client/transport.ts";
 import type { Timestamp } from "../../core/index.ts";
+import { SharedTs } from "../../core/shared-timestamps.ts";
 import type * as feedpb from "../../proto/feedpb.ts";
 import type { Change, FeedEvent } from "../../store/feed/change-feed.ts";
 import type { ClusterAccess } from "../cluster-access.ts";
-import { Frontier } from "./frontier.ts";
+import { Frontier, type IdleOfCall } from "./frontier.ts";
 import { streamFromStore } from "./store-stream.ts";
 
 /** Changes come in no particular order. One may come again, even after it was resolved. */
@@ -32,6 +33,7 @@ const retryMs = 1_000;
 
 /** A store's stream waits until its response has been consumed, which bounds the queue. */
 interface Delivery {
+  readonly call: IdleOfCall;
   readonly response: feedpb.FollowResponse;
   readonly consumed: () => void;
 }
@@ -69,9 +71,9 @@ export async function* followCluster(
     (error: unknown) => deliveries.end(error),
   );
   try {
-    for await (const { consumed, response } of deliveries) {
+    for await (const { call, consumed, response } of deliveries) {
       if (signal.aborted) return;
-      const { changes, collectedTs, isBypass, resolved } = response;
+      const { changes, collectedTs, idle, isBypass, resolved } = response;
       const before = frontier.timestamp;
       // A lower safe point has passed only the store's copy of the checkpoint, which a new call renews.
       if (collectedTs > before || isBypass) {
@@ -79,6 +81,7 @@ export async function* followCluster(
       }
       if (changes.length > 0) yield { type: "changes", changes: changes.map(changeOf) };
       if (resolved.length > 0) frontier.add(resolved);
+      if (idle !== null) frontier.updateIdle(call, idle);
       if (frontier.timestamp > before) yield { type: "resolved", timestamp: frontier.timestamp };
       consumed();
     }
@@ -139,13 +142,20 @@ async function followStore(
   signal: AbortSignal,
 ): Promise<void> {
   const { clusterId, transport } = access;
-  const request = () => ({ clusterId, checkpoint: frontier.timestamp, readsDeletions });
+  const request = () => ({
+    clusterId,
+    checkpoint: frontier.timestamp,
+    readsDeletions,
+    readsIdle: true,
+  });
   let loggedStatus: number | null | undefined;
   do {
+    const call: IdleOfCall = new SharedTs();
+    let delivered = Promise.resolve();
     try {
       for await (const response of streamFromStore(env, { address, request, transport }, signal)) {
         loggedStatus = undefined;
-        const delivered = new Promise<void>((consumed) => deliveries.push({ consumed, response }));
+        delivered = new Promise<void>((consumed) => deliveries.push({ call, consumed, response }));
         await unlessAborted(delivered, signal);
       }
     } catch (cause) {
@@ -161,6 +171,8 @@ async function followStore(
         address,
         why: errorMessage(error),
       });
+    } finally {
+      void delivered.then(() => frontier.endCall(call));
     }
   } while (await sleepUnlessAborted(env.clock, retryMs, signal));
 }

@@ -18,10 +18,22 @@ export interface ResolvedSpan {
   readonly resolvedTs: Timestamp;
 }
 
+/**
+ * A change to the feed's idle regions, which get no spans. Once `left` is removed and `joined` is added,
+ * earlier events had every commit of all idle regions that is above the checkpoint, up to `resolvedTs`.
+ */
+export interface IdleEvent {
+  readonly type: "idle";
+  readonly left: readonly Region[];
+  readonly joined: readonly Region[];
+  readonly resolvedTs: Timestamp;
+}
+
 /** Changes come in no particular order, and one may come more than once. */
 export type FeedEvent =
   | { readonly type: "changes"; readonly changes: readonly Change[] }
   | { readonly type: "resolved"; readonly spans: readonly ResolvedSpan[] }
+  | IdleEvent
   /**
    * The last event: garbage collection has passed the checkpoint, so commits may be gone. For `isBypass`,
    * see `endsAtBypass`. Either way, the consumer needs a full copy from `safePoint` or later.
@@ -44,6 +56,8 @@ export interface FeedRequest {
    * ends it only once the checkpoint has reached the import's start.
    */
   readonly readsDeletions?: boolean;
+  /** The consumer reads `idle` events. Any other gets a span for every region each second. */
+  readonly readsIdle?: boolean;
 }
 
 export interface ChangeFeed {

@@ -11,7 +11,15 @@
 
 import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
-import { earliest, latest, type Timestamp, timestampMax } from "../../core/index.ts";
+import {
+  type ActivityCursor,
+  earliest,
+  latest,
+  type Region,
+  type RegionId,
+  type Timestamp,
+  timestampMax,
+} from "../../core/index.ts";
 import { eachPut } from "../../engine/write-batch.ts";
 import type { WriteObserver } from "../apply.ts";
 import { awaitEarlierWrites } from "../garbage-index.ts";
@@ -22,11 +30,18 @@ import { walkRows } from "../transactional/row-walk.ts";
 import type { TxnScheduler } from "../transactional/txn-scheduler.ts";
 import type { FeedEvent, FeedRequest, ResolvedSpan } from "./change-feed.ts";
 import { commitTsOf, readChanges } from "./read-changes.ts";
-import { contains, miss, type RegionFeed, RegionFeeds, type Scan } from "./region-feeds.ts";
+import {
+  contains,
+  type FeedStore,
+  needsScan,
+  type RegionFeed,
+  RegionFeeds,
+  type Scan,
+} from "./region-feeds.ts";
 import { RowQueue } from "./row-queue.ts";
 
 export interface FeedDeps {
-  readonly backend: Pick<RegionBackend, "hasFailed" | "held" | "leads">;
+  readonly backend: Pick<RegionBackend, "activity" | "hasFailed" | "held" | "leads">;
   readonly keyMode: Pick<StoreMode, "excludes">;
   readonly scheduler: TxnScheduler;
   readonly stale: Pick<StaleReads, "refresh" | "times">;
@@ -58,13 +73,30 @@ export class ConsumerFeed implements WriteObserver {
   /** Resolves once all observed writes have ended. */
   #written: Promise<void> = Promise.resolve();
   #failure: unknown = null;
-  /** The index of the region whose turn it is to be scanned. */
-  #turn = 0;
+  readonly #store: FeedStore;
+  readonly #cursor: ActivityCursor;
+  /** The regions whose safe timestamp may have ceased to be that of the idle ones. */
+  readonly #changed = new Set<RegionId>();
 
   constructor(env: Env, deps: FeedDeps, request: FeedRequest) {
     this.#env = env;
     this.#deps = deps;
     this.#request = request;
+    const { activity, held, leads } = deps.backend;
+    const { times } = deps.stale;
+    this.#store = {
+      regionOf: (id) => held.byId(id),
+      leads,
+      isIdle: (region) => times.isIdle(region.id) && this.#safeTs({ region }) > 0n,
+      idleTs: () => times.idle.timestamp,
+    };
+    this.#cursor = activity.follow();
+    times.watchers.add(this.#changed);
+  }
+
+  close(): void {
+    this.#cursor.close();
+    this.#deps.stale.times.watchers.delete(this.#changed);
   }
 
   // hot path
@@ -79,7 +111,7 @@ export class ConsumerFeed implements WriteObserver {
 
   readonly #observeRow = (key: Buffer, record: Buffer): void => {
     const feed = this.#feeds.byKey(key);
-    if (feed === null || commitTsOf(key) <= feed.resolvedTs) return;
+    if (feed === null || commitTsOf(key) <= this.#feeds.resolvedTsOf(feed)) return;
     this.#offer(feed, key, record, this.#deps.limits.queueBytesMax);
   };
 
@@ -87,7 +119,7 @@ export class ConsumerFeed implements WriteObserver {
   #offer(feed: RegionFeed, key: Buffer, record: Buffer, queueBytesMax: number): void {
     if (contains(feed.missed, key)) return;
     if (this.#queue.bytes < queueBytesMax) this.#queue.add(key, record);
-    else miss(feed, key);
+    else this.#feeds.miss(feed, key);
   }
 
   async *events(signal: AbortSignal): AsyncGenerator<FeedEvent> {
@@ -119,15 +151,17 @@ export class ConsumerFeed implements WriteObserver {
     const { backend } = this.#deps;
     if (backend.hasFailed()) throw new IoError("io", "the store's disk has failed");
     this.#checkpoint = this.#request.checkpoint();
-    this.#feeds.update(backend.held.all, backend.leads, this.#env.clock.monotonic());
-    for (const feed of this.#feeds.all) {
+    for (const id of this.#cursor.take()) this.#changed.add(id);
+    this.#feeds.update(this.#changed, this.#store, this.#env.clock.monotonic());
+    this.#changed.clear();
+    for (const feed of this.#feeds.active) {
       feed.resolvedTs = latest(feed.resolvedTs, this.#checkpoint);
-      if (feed.missed === null && feed.scan === null) feed.queuedTs = this.#safeTs(feed);
+      if (!needsScan(feed)) feed.queuedTs = this.#safeTs(feed);
     }
   }
 
   /** Returns 0 unless the store leads exactly these keys, and knows how far they were collected. */
-  #safeTs({ region }: RegionFeed): Timestamp {
+  #safeTs({ region }: { readonly region: Region }): Timestamp {
     const { backend, stale } = this.#deps;
     const isCurrent = backend.held.byId(region.id)?.epoch.version === region.epoch.version;
     return isCurrent && backend.leads(region) ? stale.times.safeTs(region.id) : 0n;
@@ -135,20 +169,19 @@ export class ConsumerFeed implements WriteObserver {
 
   /** Scans the regions in turn. Returns true if there is more to read at once. */
   async #scanSlice(): Promise<boolean> {
-    const { all } = this.#feeds;
+    const { active } = this.#feeds;
     let bytesLeft = this.#deps.limits.sliceBytes;
-    for (let count = 0; count < all.length; count += 1) {
-      const feed = all[this.#turn % all.length];
-      if (feed !== undefined && (feed.missed !== null || feed.scan !== null)) {
+    for (const feed of [...active].filter(needsScan)) {
+      if (bytesLeft <= 0) return true;
+      await this.#beginScan(feed);
+      // The replica may be removed between two reads, and come back with less.
+      while (feed.scan !== null && this.#safeTs(feed) >= latest(feed.scan.safeTs, 1n)) {
         if (bytesLeft <= 0) return true;
-        await this.#beginScan(feed);
-        // The replica may be removed between two reads, and come back with less.
-        while (feed.scan !== null && this.#safeTs(feed) >= latest(feed.scan.safeTs, 1n)) {
-          if (bytesLeft <= 0) return true;
-          bytesLeft -= seekBytes + (await this.#scanPage(feed, feed.scan, bytesLeft));
-        }
+        bytesLeft -= seekBytes + (await this.#scanPage(feed, feed.scan, bytesLeft));
       }
-      this.#turn = (this.#turn + 1) % all.length;
+      // Its next turn comes after those of all the others.
+      active.delete(feed);
+      active.add(feed);
     }
     return false;
   }
@@ -230,8 +263,9 @@ export class ConsumerFeed implements WriteObserver {
     this.#checkpoint = this.#request.checkpoint();
     const safePoint = scheduler.safePoint.value;
     if (safePoint <= this.#checkpoint) return null;
-    const isLost = this.#feeds.all.some(({ queuedTs, region, resolvedTs }) => {
-      return resolvedTs < safePoint && (queuedTs > resolvedTs || backend.leads(region));
+    const isLost = this.#feeds.below(safePoint).some((feed) => {
+      const advances = feed.queuedTs > feed.resolvedTs || this.#feeds.idle.has(feed);
+      return advances || backend.leads(feed.region);
     });
     return isLost ? { type: "collected", safePoint } : null;
   }
@@ -239,12 +273,15 @@ export class ConsumerFeed implements WriteObserver {
   *#sendResolved(): Generator<FeedEvent> {
     const fromTs = this.#checkpoint;
     const spans: ResolvedSpan[] = [];
-    for (const feed of this.#feeds.all) {
+    for (const feed of this.#feeds.active) {
       const resolvedTs = earliest(feed.queuedTs, this.#endTs);
       if (resolvedTs <= latest(feed.resolvedTs, fromTs)) continue;
       feed.resolvedTs = resolvedTs;
       spans.push({ region: feed.region, fromTs, resolvedTs });
     }
+    const { readsIdle = false } = this.#request;
+    const idle = readsIdle ? this.#feeds.resolveIdle(this.#store, this.#endTs) : null;
+    if (idle !== null) yield idle;
     while (spans.length > 0) yield { type: "resolved", spans: spans.splice(0, spansPerEventMax) };
   }
 }

@@ -34,7 +34,7 @@ function call(eventMs: number, sizes: readonly number[]) {
   const responses = (Follow ?? assert.fail())(requests, client)[Symbol.asyncIterator]();
   /** Returns the number of changes in the next response, or null at the end. */
   async function ask(checkpoint = 0n): Promise<number | null> {
-    requests.push({ clusterId: 1n, checkpoint, readsDeletions: false });
+    requests.push({ clusterId: 1n, checkpoint, readsDeletions: false, readsIdle: false });
     const next = await world.drive(responses.next());
     return next.done === true ? null : (next.value.changes?.length ?? 0);
   }

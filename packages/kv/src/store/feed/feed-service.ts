@@ -3,6 +3,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { Channel } from "@sampan/env/async";
 import { latest, type Timestamp } from "../../core/index.ts";
+import { type Bounds, boundsOf } from "../../core/safe-ranges.ts";
 import type { Draft } from "../../proto/codec.ts";
 import type { Feed, FollowRequest, FollowResponse } from "../../proto/feedpb.ts";
 import { CallRefused, type Handlers } from "../../rpc/handlers.ts";
@@ -28,7 +29,6 @@ const responseBytesMax = 2 ** 20;
 /** The most that the timestamps, tags and lengths of a change or span take. */
 const overheadBytes = 40;
 const heartbeat: Response = {};
-const noBytes = new Uint8Array();
 
 export function createFeedHandlers(env: Env, deps: FeedServiceDeps): FeedHandlers {
   let bootId: Uint8Array | undefined;
@@ -49,7 +49,12 @@ async function* serve(
 ): AsyncGenerator<Response> {
   let checkpoint: Timestamp = 0n;
   const ended = new AbortController();
-  const wanted = { checkpoint: () => checkpoint, endsAtBypass: true, readsDeletions: false };
+  const wanted = {
+    checkpoint: () => checkpoint,
+    endsAtBypass: true,
+    readsDeletions: false,
+    readsIdle: false,
+  };
   const responses = readFeed(deps.feed, wanted, ended.signal);
   const end = (): void => {
     idle.cancel();
@@ -66,6 +71,7 @@ async function* serve(
       await admit(deps, request);
       checkpoint = latest(checkpoint, request.checkpoint);
       wanted.readsDeletions = request.readsDeletions;
+      wanted.readsIdle ||= request.readsIdle;
       const next = await nextResponse();
       if (next.done === true) return;
       yield next.value;
@@ -127,14 +133,23 @@ function responsesOf(event: FeedEvent): Response[] {
     }
     case "resolved": {
       const all = event.spans.map(({ fromTs, region, resolvedTs }) => {
-        return { startKey: region.startKey, endKey: region.endKey ?? noBytes, fromTs, resolvedTs };
+        return { ...boundsOf(region), fromTs, resolvedTs };
       });
-      const parts = divide(all, ({ endKey, startKey }) => startKey.length + endKey.length);
-      return parts.map((resolved) => ({ resolved }));
+      return divide(all, boundsBytes).map((resolved) => ({ resolved }));
     }
+    case "idle":
+      return [
+        ...divide(event.left.map(boundsOf), boundsBytes).map((left) => ({ left })),
+        { timestamp: event.resolvedTs },
+        ...divide(event.joined.map(boundsOf), boundsBytes).map((joined) => ({ joined })),
+      ].map((idle) => ({ idle }));
     case "collected":
       return [{ collectedTs: event.safePoint, isBypass: event.isBypass ?? false }];
   }
+}
+
+function boundsBytes({ endKey, startKey }: Bounds): number {
+  return startKey.length + endKey.length;
 }
 
 /** Divides the items into parts that each fit a response. */

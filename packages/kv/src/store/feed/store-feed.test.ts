@@ -288,3 +288,22 @@ test("consumers are limited, and one that aborts frees its place without reading
     void consumer.follow(store);
     await consumer.untilResolved(now());
   }));
+
+for (const readsIdle of [true, false]) {
+  test(`a quiet region gets ${readsIdle ? "no" : "its own"} spans, and still stops at a lock`, () =>
+    withFeed(async ({ clock, commit, now, prewrite, store }, consumer) => {
+      consumer.readsIdle = readsIdle;
+      void consumer.follow(store);
+      await clock.sleep(5_000);
+      const types = new Set<string>();
+      consumer.onEvent = ({ type }) => void types.add(type);
+      await consumer.untilResolved(now());
+      assert.deepEqual([...types], [readsIdle ? "idle" : "resolved"]);
+      const locked = await prewrite({ k: "v" });
+      await clock.sleep(5_000);
+      assert.equal(consumer.resolvedTs, locked.startVersion - 1n);
+      const commitTs = await commit(locked);
+      await consumer.untilResolved(commitTs);
+      assert.deepEqual([...consumer.values], [[`k@${commitTs}`, "v"]]);
+    }));
+}

@@ -22,7 +22,10 @@ export function createChangeFeed(
       }
       const feed = new ConsumerFeed(env, { ...deps, limits }, request);
       // A consumer that has aborted may never ask for another event.
-      const leave = () => observers.delete(feed);
+      const leave = () => {
+        observers.delete(feed);
+        feed.close();
+      };
       observers.add(feed);
       signal.addEventListener("abort", leave);
       try {

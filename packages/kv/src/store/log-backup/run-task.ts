@@ -15,6 +15,7 @@ import type { StreamBackupTaskInfo } from "../../proto/brpb.ts";
 import type { KeyValue } from "../../proto/etcdserverpb.ts";
 import { type BackupDeps, openLogStorage } from "../backup/storage.ts";
 import type { Change, ChangeFeed, ResolvedSpan } from "../feed/change-feed.ts";
+import { IdleSpans } from "../feed/idle-spans.ts";
 import type { PlacementDriver, PlacementEtcd } from "../placement.ts";
 import { LogBatch } from "./log-batch.ts";
 import { type LogWriter, openLogWriter } from "./log-writer.ts";
@@ -88,6 +89,8 @@ class Copier {
   readonly #room = new Wakeup();
   #flushed: Flush["spans"] = new Map();
   #filling: Flush;
+  /** TiDB needs a span for each region, but only with each flush. */
+  #idle = new IdleSpans();
   #writing: Flush | null = null;
   #isFlushDue = false;
   /** The log has every commit of the cluster up to here. */
@@ -117,30 +120,35 @@ class Copier {
   }
 
   async #follow(): Promise<never> {
-    const { createdTs, feed } = this.#deps;
+    const request = { checkpoint: () => this.#checkpointTs, readsIdle: true };
+    this.#idle = new IdleSpans();
     await this.#readProgress();
-    for await (const event of feed.follow({ checkpoint: () => this.#checkpointTs }, this.#signal)) {
+    for await (const event of this.#deps.feed.follow(request, this.#signal)) {
       if (event.type === "collected") {
         await this.#failIfCollected(event.safePoint);
         break;
       }
       this.#hasFeedFailed = false;
-      const { batch, spans } = this.#filling;
+      const { batch } = this.#filling;
       if (event.type === "changes") {
         for (const change of event.changes) if (this.#isWanted(change)) batch.add(change);
         this.#deps.onChanges(event.changes.length);
-      } else {
-        for (const span of event.spans) {
-          const advances = span.fromTs <= this.#checkpointTs && span.resolvedTs > createdTs;
-          if (advances) spans.set(span.region.id, span);
-        }
-      }
+      } else if (event.type === "idle")
+        this.#addSpans(this.#idle.update(event, this.#checkpointTs));
+      else this.#addSpans(event.spans);
       while (this.#filling.batch.bytes >= batchBytesMax) {
         this.#requestFlush();
         await this.#room.wait(this.#signal);
       }
     }
     throw new IoError("closed", "the change feed has ended");
+  }
+
+  #addSpans(spans: readonly ResolvedSpan[]): void {
+    for (const span of spans) {
+      const advances = span.fromTs <= this.#checkpointTs && span.resolvedTs > this.#deps.createdTs;
+      if (advances) this.#filling.spans.set(span.region.id, span);
+    }
   }
 
   #isWanted({ commitTs, key }: Change): boolean {
@@ -172,6 +180,7 @@ class Copier {
   async #write(): Promise<void> {
     const { errors, writer } = this.#deps;
     if (this.#writing === null && this.#isFlushDue) {
+      this.#addSpans(this.#idle.all());
       this.#writing = this.#filling;
       this.#filling = this.#newFlush();
       this.#isFlushDue = false;

@@ -6,11 +6,13 @@ import { encodeRegionKey, isBeforeEnd, latest, type Timestamp } from "../../../c
 import { safeEverywhere } from "../../../core/safe-ranges.ts";
 import type { Store } from "../../store.ts";
 import type { Change, FeedEvent, ResolvedSpan } from "../change-feed.ts";
+import { IdleSpans } from "../idle-spans.ts";
 
 export class Consumer {
   checkpoint: Timestamp;
   endsAtBypass = false;
   readsDeletions = false;
+  readsIdle = true;
   /** Awaited after each event. */
   onEvent: (event: FeedEvent) => Promise<void> | void = () => undefined;
   /** By `key@commitTs`. */
@@ -28,12 +30,16 @@ export class Consumer {
 
   async follow({ feed }: Store): Promise<void> {
     assert.ok(feed !== undefined);
-    const { endsAtBypass, readsDeletions } = this;
-    const request = { checkpoint: () => this.checkpoint, endsAtBypass, readsDeletions };
+    const { endsAtBypass, readsDeletions, readsIdle } = this;
+    const request = { checkpoint: () => this.checkpoint, endsAtBypass, readsDeletions, readsIdle };
+    const idle = new IdleSpans();
     for await (const event of feed.follow(request, this.#stop.signal)) {
       if (event.type === "collected") this.end = event;
       else if (event.type === "changes") for (const change of event.changes) this.#add(change);
-      else for (const span of event.spans) this.#resolve(span);
+      else if (event.type === "idle") {
+        idle.update(event, this.checkpoint);
+        for (const span of idle.all()) this.#resolve(span);
+      } else for (const span of event.spans) this.#resolve(span);
       await this.onEvent(event);
     }
   }
