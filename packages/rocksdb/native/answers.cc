@@ -1,10 +1,15 @@
 #include "answers.h"
 
+#include <chrono>
 #include <utility>
 
 namespace sampan {
 
 namespace {
+
+constexpr size_t kPostedBytesMax = 8 << 20;
+// The JavaScript thread may itself be waiting, for a borrower that needs a read thread.
+constexpr std::chrono::seconds kDeliveryWaitMax(1);
 
 napi_value Text(napi_env env, const std::string& text) {
   napi_value value = nullptr;
@@ -60,17 +65,23 @@ void Answers::Expect(size_t count) {
 }
 
 void Answers::Post(std::unique_ptr<Answer> answer) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const size_t bytes = answer->Bytes();
+  std::unique_lock<std::mutex> lock(mutex_);
   if (abandoned_) return;
+  posted_bytes_ += bytes;
   posted_.push_back(std::move(answer));
-  if (posted_.size() > 1) return;
-  napi_call_threadsafe_function(function_, nullptr, napi_tsfn_nonblocking);
+  if (posted_.size() == 1) napi_call_threadsafe_function(function_, nullptr, napi_tsfn_nonblocking);
+  // A busy borrower must not hold up the threads that it shares with the owner.
+  if (bytes == 0 || detaches_ || posted_bytes_ <= kPostedBytesMax) return;
+  taken_.wait_for(lock, kDeliveryWaitMax,
+                  [this] { return abandoned_ || posted_bytes_ <= kPostedBytesMax; });
 }
 
 void Answers::Abandon() {
   const std::lock_guard<std::mutex> lock(mutex_);
   abandoned_ = true;
   posted_.clear();
+  taken_.notify_all();
 }
 
 void Answers::Release() {
@@ -116,6 +127,7 @@ void Answers::DeliverAll(napi_env env) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     answers.swap(posted_);
+    if (std::exchange(posted_bytes_, 0) > kPostedBytesMax) taken_.notify_all();
   }
   // Update the count first: settling the last result may release everything.
   size_t count = 0;

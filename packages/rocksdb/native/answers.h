@@ -5,6 +5,7 @@
 
 #include <node_api.h>
 
+#include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <mutex>
@@ -26,6 +27,8 @@ class Answer {
   virtual void Settle(napi_env env, const Answers& answers) = 0;
   // The number of promises that it settles.
   virtual size_t Count() const { return 1; }
+  // The size of the values that it holds.
+  virtual size_t Bytes() const { return 0; }
 };
 
 class Answers {
@@ -47,7 +50,8 @@ class Answers {
   // Registers new promises. Pending promises keep the event loop alive.
   void Expect(size_t count);
 
-  // May be called on any thread.
+  // May be called on any thread. A read thread waits here while many bytes are undelivered, because
+  // JavaScript can count or drop a value only once it has it.
   void Post(std::unique_ptr<Answer> answer);
 
   // Call when the environment shuts down. Results posted from now on are dropped.
@@ -82,6 +86,8 @@ class Answers {
 
   std::mutex mutex_;
   std::vector<std::unique_ptr<Answer>> posted_;
+  size_t posted_bytes_ = 0;
+  std::condition_variable taken_;
   bool abandoned_ = false;
 };
 

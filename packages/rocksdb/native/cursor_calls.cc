@@ -229,6 +229,8 @@ class VisibleFilled : public Answer {
     }
   }
 
+  size_t Bytes() const override { return filled_.bytes; }
+
   void Settle(napi_env env, const Answers& answers) override {
     napi_value page = nullptr;
     void* data = nullptr;

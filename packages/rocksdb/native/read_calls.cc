@@ -54,6 +54,9 @@ Failure GetPastTombstones(const ReadTarget& place, Key key, rocksdb_pinnableslic
   return failure;
 }
 
+// A longer value is left to a read thread, whose results are limited in size (Answers::Post).
+constexpr size_t kCachedValueBytesMax = 1 << 20;
+
 Failure Get(const ReadTarget& place, ReadTier tier, Key key, rocksdb_pinnableslice_t** value) {
   const std::shared_ptr<const DeletedRanges> deleted = place.Deleted();
   const bool is_past =
@@ -66,7 +69,23 @@ Failure Get(const ReadTarget& place, ReadTier tier, Key key, rocksdb_pinnablesli
   // (db/table_cache.cc, TableCache::Get). So even a value that really is empty must be reread.
   size_t length = 0;
   rocksdb_pinnableslice_value(*value, &length);
-  return length > 0 ? Failure() : Failure(Code::kIncomplete, "the value may be on the disk");
+  if (length > 0 && length <= kCachedValueBytesMax) return Failure();
+  return Failure(Code::kIncomplete, "the value needs a read thread");
+}
+
+// Reads one key after another, and drops those that follow once the values exceed `bytes_max`,
+// unless that is 0. RocksDB's C API has no such limit for MultiGet.
+Failure GetEach(const ReadTarget& place, ReadTier tier, const Key* keys, size_t bytes_max,
+                PinnedValues* values) {
+  size_t bytes = 0;
+  for (size_t index = 0; index < values->Count(); index++) {
+    if (Failure failure = Get(place, tier, keys[index], values->Slices() + index)) return failure;
+    size_t length = 0;
+    values->Value(index, &length);
+    bytes += length;
+    if (bytes_max > 0 && bytes > bytes_max) values->Truncate(index + 1);
+  }
+  return Failure();
 }
 
 // The keys [lower, upper) that a Search may return, and their tombstones.
@@ -194,6 +213,8 @@ class Got : public Answer {
     }
   }
 
+  size_t Bytes() const override { return value.size(); }
+
   Failure failure;
   bool found = false;
   std::string value;
@@ -215,6 +236,8 @@ class GotMany : public Answer {
       answers.Resolve(env, deferred_, settled);
     }
   }
+
+  size_t Bytes() const override { return packed.size(); }
 
   Failure failure;
   std::string packed;
@@ -340,9 +363,9 @@ napi_value FirstFull(napi_env env, napi_callback_info info) {
   });
 }
 
-// getManyCached(database, family, snapshot, scratch, packedBytes, count). The packed keys are at
-// the start of `scratch`. Returns the length of the packed values, which are now in `scratch`; a
-// Buffer if they do not fit; or undefined on any cache miss.
+// getManyCached(database, family, snapshot, scratch, packedBytes, count, bytesMax). The packed keys
+// are at the start of `scratch`. Returns the length of the packed values, which are now in
+// `scratch`; a Buffer if they do not fit; or undefined on any cache miss.
 napi_value GetManyCached(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   ReadTarget place = ReadTargetOf(&arguments);
@@ -351,6 +374,7 @@ napi_value GetManyCached(napi_env env, napi_callback_info info) {
   arguments.Bytes(3, &scratch, &scratch_bytes);
   const size_t packed_bytes = arguments.Number(4);
   const size_t count = arguments.Number(5);
+  const size_t bytes_max = arguments.Number(6);
   if (!arguments.Ok() || packed_bytes > scratch_bytes) return nullptr;
   // The values overwrite the keys in `scratch`.
   const std::vector<uint8_t> packed_keys(scratch, scratch + packed_bytes);
@@ -363,12 +387,9 @@ napi_value GetManyCached(napi_env env, napi_callback_info info) {
   PackedWriter neighbours(scratch, scratch_bytes);
   const size_t done = ReadNeighbours(place, keys, &neighbours);
   PinnedValues values(count - done);
-  for (size_t index = 0; index < values.Count(); index++) {
-    const Failure failure =
-        Get(place, ReadTier::kCached, keys[done + index], values.Slices() + index);
-    if (failure.code == Code::kIncomplete) return nullptr;
-    if (failure) return Throw(env, *place.database, failure);
-  }
+  const Failure failure = GetEach(place, ReadTier::kCached, keys.data() + done, bytes_max, &values);
+  if (failure.code == Code::kIncomplete) return nullptr;
+  if (failure) return Throw(env, *place.database, failure);
   const size_t bytes = neighbours.Bytes() + PackedBytes(values);
   if (bytes <= scratch_bytes) {
     PackValues(values, scratch + neighbours.Bytes());
@@ -383,18 +404,20 @@ napi_value GetManyCached(napi_env env, napi_callback_info info) {
   return packed;
 }
 
-// getMany(database, family, snapshot, packedKeys, count): Promise<Buffer>, the packed values.
+// getMany(database, family, snapshot, packedKeys, count, bytesMax): Promise<Buffer>, packed values.
 napi_value GetManyFull(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   ReadTarget place = ReadTargetOf(&arguments);
   std::string packed = arguments.Copy(3);
   const size_t count = arguments.Number(4);
+  const size_t bytes_max = arguments.Number(5);
   if (!arguments.Ok()) return nullptr;
   const std::shared_ptr<Database> database = place.database;
   place.Pin();
   return Promised(
       env, database,
-      [place = std::move(place), packed = std::move(packed), count](napi_deferred deferred) {
+      [place = std::move(place), packed = std::move(packed), count,
+       bytes_max](napi_deferred deferred) {
         auto got = std::make_unique<GotMany>(deferred);
         std::vector<Key> keys;
         if (!UnpackKeys(reinterpret_cast<const uint8_t*>(packed.data()), packed.size(), count,
@@ -403,8 +426,10 @@ napi_value GetManyFull(napi_env env, napi_callback_info info) {
           return got;
         }
         PinnedValues values(count);
-        got->failure = place.database->Rocks().GetMany(
-            place.family, place.Options(ReadTier::kFull), keys, &values);
+        got->failure = bytes_max > 0
+                           ? GetEach(place, ReadTier::kFull, keys.data(), bytes_max, &values)
+                           : place.database->Rocks().GetMany(
+                                 place.family, place.Options(ReadTier::kFull), keys, &values);
         if (got->failure) return got;
         got->packed.resize(PackedBytes(values));
         PackValues(values, reinterpret_cast<uint8_t*>(got->packed.data()));

@@ -74,6 +74,8 @@ class PinnedValues {
   PinnedValues& operator=(const PinnedValues&) = delete;
 
   size_t Count() const { return slices_.size(); }
+  // The values from `count` on must not have been read.
+  void Truncate(size_t count) { slices_.resize(count); }
   rocksdb_pinnableslice_t** Slices() { return slices_.data(); }
   const char* Value(size_t index, size_t* length) const {
     return rocksdb_pinnableslice_value(slices_[index], length);

@@ -179,7 +179,7 @@ test("keys and values are any bytes, empty and huge ones too", () =>
     const values = await database.getMany("write", keys, null);
     assert.ok(values.every((found, index) => found?.equals(pairs[index]?.[1] ?? bytes("?"))));
     const some = database.getMany("write", [every, bytes("huge")], null);
-    assert.ok(Array.isArray(some) && some[1]?.equals(huge));
+    assert.ok(some instanceof Promise && (await some)[1]?.equals(huge));
   }));
 
 test("a key may be any view of bytes", () =>

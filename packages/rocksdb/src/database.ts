@@ -166,12 +166,14 @@ export class Database {
 
   /**
    * Like `get`, for many keys from one snapshot, in the order of `keys`. The values may share one
-   * buffer, so copy any that is retained for long.
+   * buffer, so copy any that is retained for long. With `bytesMax`, the result ends early once its
+   * values exceed about that size.
    */
   getMany(
     family: string,
     keys: readonly Uint8Array[],
     snapshot: Snapshot | null,
+    bytesMax = 0,
   ): (Buffer | null)[] | Promise<(Buffer | null)[]> {
     const index = this.#familyIndex(family);
     const snapshotHandle = this.#snapshotHandle(snapshot);
@@ -179,7 +181,7 @@ export class Database {
     if (keys.length === 0) return [];
     const bytes = packedBytes(keys);
     if (keys.length > keysCachedMax || bytes > scratchBytes) {
-      return this.#getManyFromDisk(index, keys, snapshotHandle);
+      return this.#getManyFromDisk(index, keys, snapshotHandle, bytesMax);
     }
     const scratch = this.#scratch;
     packInto(scratch, keys);
@@ -190,10 +192,11 @@ export class Database {
       scratch,
       bytes,
       keys.length,
+      bytesMax,
     );
-    if (got === undefined) return this.#getManyFromDisk(index, keys, snapshotHandle);
+    if (got === undefined) return this.#getManyFromDisk(index, keys, snapshotHandle, bytesMax);
     const packed = typeof got === "number" ? copyOf(scratch, 0, got) : got;
-    return unpack(packed, keys.length);
+    return unpack(packed);
   }
 
   /**
@@ -513,12 +516,13 @@ export class Database {
     family: number,
     keys: readonly Uint8Array[],
     snapshot: SnapshotHandle | null,
+    bytesMax: number,
   ): Promise<(Buffer | null)[]> {
     const packed = Buffer.allocUnsafe(packedBytes(keys));
     packInto(packed, keys);
     return this.#reads
-      .track(this.#native.getMany(this.#handle, family, snapshot, packed, keys.length))
-      .then((values) => unpack(values, keys.length));
+      .track(this.#native.getMany(this.#handle, family, snapshot, packed, keys.length, bytesMax))
+      .then(unpack);
   }
 
   readonly #flushWal = () => {

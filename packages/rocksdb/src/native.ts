@@ -84,9 +84,11 @@ export interface Native {
   ): number | Buffer | null | undefined;
   get(...args: [...ReadTarget, key: Uint8Array]): Promise<Buffer | null>;
   getManyCached(
-    ...args: [...ReadTarget, scratch: Buffer, packedBytes: number, count: number]
+    ...args: [...ReadTarget, scratch: Buffer, packedBytes: number, count: number, bytesMax: number]
   ): number | Buffer | undefined;
-  getMany(...args: [...ReadTarget, packedKeys: Buffer, count: number]): Promise<Buffer>;
+  getMany(
+    ...args: [...ReadTarget, packedKeys: Buffer, count: number, bytesMax: number]
+  ): Promise<Buffer>;
   firstCached(
     ...args: [...ReadTarget, scratch: Buffer, lowerBytes: number, upperBytes: number]
   ): number | null | undefined;

@@ -24,16 +24,16 @@ export function packInto(packed: Buffer, items: readonly Uint8Array[], start = 0
 }
 
 /** Returns the items as views of `packed`. */
-export function unpack(packed: Buffer, count: number): (Buffer | null)[] {
-  const items: (Buffer | null)[] = new Array(count);
+export function unpack(packed: Buffer): (Buffer | null)[] {
+  const items: (Buffer | null)[] = [];
   let offset = 0;
-  for (let index = 0; index < count; index++) {
+  while (offset < packed.length) {
     const length = packed.readUInt32LE(offset);
     offset += lengthBytes;
     if (length === none) {
-      items[index] = null;
+      items.push(null);
     } else {
-      items[index] = packed.subarray(offset, offset + length);
+      items.push(packed.subarray(offset, offset + length));
       offset += aligned(length);
     }
   }

@@ -26,11 +26,15 @@ export interface Engine {
    */
   get(family: Family, key: Uint8Array, snapshot: EngineSnapshot | null): Maybe<Buffer | null>;
 
-  /** Like `get`. The results are in the order of `keys`. */
+  /**
+   * Like `get`. The results are in the order of `keys`. With `bytesMax`, they end early once they exceed
+   * about that size.
+   */
   getMany(
     family: Family,
     keys: readonly Uint8Array[],
     snapshot: EngineSnapshot | null,
+    bytesMax?: number,
   ): Maybe<(Buffer | null)[]>;
 
   /**

@@ -120,8 +120,19 @@ class InMemoryEngine implements MemoryEngine {
     family: Family,
     keys: readonly Uint8Array[],
     snapshot: EngineSnapshot | null,
+    bytesMax = Infinity,
   ): Maybe<(Buffer | null)[]> {
-    return this.#pass(() => keys.map((key) => this.#read(family, key, snapshot)));
+    return this.#pass(() => {
+      const values: (Buffer | null)[] = [];
+      let bytes = 0;
+      for (const key of keys) {
+        const value = this.#read(family, key, snapshot);
+        values.push(value);
+        bytes += value?.length ?? 0;
+        if (bytes > bytesMax) break;
+      }
+      return values;
+    });
   }
 
   first(

@@ -179,8 +179,13 @@ class RocksReader implements EngineReader {
     return this.#database.get(family, key, snapshot as Snapshot | null);
   }
 
-  getMany(family: Family, keys: readonly Uint8Array[], snapshot: EngineSnapshot | null) {
-    return this.#database.getMany(family, keys, snapshot as Snapshot | null);
+  getMany(
+    family: Family,
+    keys: readonly Uint8Array[],
+    snapshot: EngineSnapshot | null,
+    bytesMax?: number,
+  ) {
+    return this.#database.getMany(family, keys, snapshot as Snapshot | null, bytesMax);
   }
 
   first(family: Family, bounds: EngineBounds, snapshot: EngineSnapshot | null) {
@@ -253,7 +258,8 @@ class RocksEngine extends RocksReader implements DiskEngine {
     };
     return {
       get: (family, key, at) => inBulk((latest) => this.get(family, key, at ?? latest)),
-      getMany: (family, keys, at) => inBulk((latest) => this.getMany(family, keys, at ?? latest)),
+      getMany: (family, keys, at, bytesMax) =>
+        inBulk((latest) => this.getMany(family, keys, at ?? latest, bytesMax)),
       iterate: (family, options) =>
         inBulk((latest) =>
           this.iterate(family, { ...options, snapshot: options.snapshot ?? latest }),

@@ -6,7 +6,7 @@ import type { Engine } from "./engine.ts";
 export function withWrites(engine: Engine, write: Engine["write"]): Engine {
   return {
     get: (family, key, snapshot) => engine.get(family, key, snapshot),
-    getMany: (family, keys, snapshot) => engine.getMany(family, keys, snapshot),
+    getMany: (...read) => engine.getMany(...read),
     first: (family, bounds, snapshot) => engine.first(family, bounds, snapshot),
     snapshot: () => engine.snapshot(),
     iterate: (family, options) => engine.iterate(family, options),

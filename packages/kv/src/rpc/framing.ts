@@ -67,6 +67,7 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   readonly #intake: Intake | undefined;
   /** The memory for the current message, if that is large. */
   #room: { isGranted: boolean; readonly leave: () => void } | null = null;
+  #leaveExpanded: (() => void) | null = null;
   #chunks: Buffer[] = [];
   /** The number of bytes of the first chunk that have been read. */
   #offset = 0;
@@ -94,11 +95,24 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   }
 
   next(): Promise<Step> {
-    if (this.#room !== null && this.#intake?.streams === true) this.#leaveRoom();
+    if (this.#intake?.streams === true) this.#leaveRoom();
     return new Promise((resolve, reject) => {
       this.#reader = { resolve, reject };
       this.#serve();
     });
+  }
+
+  /** See `Call.keepRoom`. */
+  keepRoom(): (() => void) | null {
+    const room = this.#room;
+    const leaveExpanded = this.#leaveExpanded;
+    if (room === null && leaveExpanded === null) return null;
+    this.#room = null;
+    this.#leaveExpanded = null;
+    return () => {
+      room?.leave();
+      leaveExpanded?.();
+    };
   }
 
   /** Fails all further reads, and discards what the client still sends. */
@@ -173,7 +187,25 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
     const bytes = chunk.subarray(end - length, end);
     this.#consume(chunk, end);
     if (!isCompressed || this.#encoding === "identity") return this.#decode(bytes);
-    return decompress(this.#encoding, bytes, this.#bytesMax).then((plain) => this.#decode(plain));
+    return this.#decompress(bytes).then((plain) => this.#decode(plain));
+  }
+
+  /** A message that proves to be large starts again in its turn. */
+  async #decompress(bytes: Buffer): Promise<Buffer> {
+    const whole = async () => {
+      if (this.#state === "closed") throw new Error("the call has ended");
+      const plain = await decompress(this.#encoding, bytes, this.#bytesMax);
+      if (plain === null) throw tooLarge(this.#bytesMax);
+      return plain;
+    };
+    const large = this.#intake?.large;
+    if (large === undefined) return whole();
+    const short = await decompress(this.#encoding, bytes, largeBytesMin);
+    if (short !== null) return short;
+    const { plain, leave } = await large.expand(whole);
+    this.#leaveExpanded = leave;
+    if (this.#state === "closed") this.#leaveRoom();
+    return plain;
   }
 
   get #bytesMax(): number {
@@ -194,8 +226,7 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   }
 
   #leaveRoom(): void {
-    this.#room?.leave();
-    this.#room = null;
+    this.keepRoom()?.();
   }
 
   /** Takes the uncompressed messages that are next in the first chunk, and returns their bounds. */
@@ -240,7 +271,12 @@ export class IncomingMessages implements AsyncIterableIterator<unknown> {
   }
 }
 
-async function decompress(encoding: string, bytes: Buffer, bytesMax: number): Promise<Buffer> {
+/** Returns null if the result is longer than `bytesMax`. */
+async function decompress(
+  encoding: string,
+  bytes: Buffer,
+  bytesMax: number,
+): Promise<Buffer | null> {
   const decompressor = decompressors.get(encoding);
   if (decompressor === undefined) {
     const reason = `the compression "${encoding}" is not supported: use one of ${acceptedEncodings}`;
@@ -249,7 +285,7 @@ async function decompress(encoding: string, bytes: Buffer, bytesMax: number): Pr
   try {
     return await decompressor(bytes, { maxOutputLength: bytesMax });
   } catch (error) {
-    if (errorCode(error) === "ERR_BUFFER_TOO_LARGE") throw tooLarge(bytesMax);
+    if (errorCode(error) === "ERR_BUFFER_TOO_LARGE") return null;
     throw new CallRefused("invalid-argument", `the message is not valid ${encoding} data`);
   }
 }

@@ -4,6 +4,11 @@ import type { Draft } from "../proto/codec.ts";
 import type { Method } from "../proto/service.ts";
 
 export interface Call {
+  /**
+   * Lets a stream's latest message count as memory in use until the returned function is called, even if
+   * further ones are read. Returns null if the message is too short to count.
+   */
+  readonly keepRoom?: () => (() => void) | null;
   /** Aborted when the client cancels the call or its connection breaks. */
   readonly signal: AbortSignal;
   /** The `user-agent` header of a unary call. */

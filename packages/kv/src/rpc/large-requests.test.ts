@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { gzipSync } from "node:zlib";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { Tikv } from "../proto/tikvpb.ts";
 import { encodeFramed, IncomingMessages } from "./framing.ts";
@@ -17,7 +18,7 @@ const { BatchCommands, RawBatchGet, RawPut } = Tikv.methods;
 /** There is room for one message of 2 MiB. */
 function open() {
   const world = createSimulatedWorld(1);
-  const large = new LargeRequests(world.env.clock, 10 * MiB);
+  const large = new LargeRequests(world.env.clock, 10 * MiB, "standalone");
   const put = (bytes: number) => {
     const stream = new PassThrough();
     stream.write(encodeFramed(RawPut.request, { value: Buffer.alloc(bytes) }));
@@ -48,6 +49,29 @@ test("a call that is stuck holds up the next large message only for a while", as
   const next = put(2 * MiB);
   await world.drive(world.env.clock.sleep(6_000));
   assert.equal((await next.read).done, false);
+});
+
+test("a compressed message counts with its full size, and a short one passes", async () => {
+  const { large } = open();
+  const put = async (bytes: number) => {
+    const zipped = gzipSync(RawPut.request.encode({ value: Buffer.alloc(bytes) }));
+    const frame = Buffer.concat([Buffer.of(1, 0, 0, 0, 0), zipped]);
+    frame.writeUInt32BE(zipped.length, 1);
+    const stream = new PassThrough().end(frame);
+    const messages = new IncomingMessages(stream, RawPut.request, "gzip", {
+      large,
+      streams: false,
+    });
+    await messages.next();
+    return messages;
+  };
+  await assert.rejects(put(11 * MiB), /larger than 10485760 bytes/);
+  const first = await put(2 * MiB);
+  const next = large.expand(async () => Buffer.alloc(2 * MiB));
+  await put(100);
+  assert.equal(await Promise.race([next, setImmediate("waiting")]), "waiting");
+  first.close();
+  assert.equal((await next).plain.length, 2 * MiB);
 });
 
 test("a message that can never fit is refused", () =>

@@ -86,7 +86,11 @@ class ServerCall implements Outbox {
         this.#deadline = this.#env.clock.timer(parseTimeoutMs(this.#timeout), expire);
       }
       if (route.streams) {
-        const call = { signal: this.#signal(), outbox: this };
+        const call = {
+          signal: this.#signal(),
+          outbox: this,
+          keepRoom: () => this.#requests.keepRoom(),
+        };
         for await (const response of route.answer(this.#requests, call)) {
           if (!this.#send(response) && !this.#isOver) await drained(this.#stream);
           if (this.#isOver) return;

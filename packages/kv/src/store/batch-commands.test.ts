@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { Draft } from "../proto/codec.ts";
 import {
   BatchCommandsRequest,
@@ -22,6 +23,7 @@ const get = (key: string): Draft<CommandRequest> => ({
 async function* answers(
   commands: Commands,
   frames: AsyncIterable<Frame> | Iterable<Frame>,
+  keepRoom: () => (() => void) | null = () => null,
 ): AsyncGenerator<string> {
   async function* requests(): AsyncGenerator<BatchCommandsRequest> {
     for await (const frame of frames) {
@@ -31,7 +33,7 @@ async function* answers(
       });
     }
   }
-  const call = { signal: new AbortController().signal };
+  const call = { signal: new AbortController().signal, keepRoom };
   const dispatch = ({ type, value }: CommandRequest) =>
     commands[type]?.(value as never, call) as never;
   const flood = { queue: { pauseReading: () => null, hasBacklog: false } } as never;
@@ -61,6 +63,27 @@ test("ready responses share a frame, in which those to unknown commands are empt
   const frames = await collected(answers(commands, [frame]));
   assert.deepEqual(frames.join(" ").split(" ").toSorted(), ["10=b", "7=a", "8=undefined"]);
   assert.ok(frames.length <= 2, "as many frames as answers");
+});
+
+test("a large frame keeps its memory until its requests end, while later frames are served", async () => {
+  const finishes: (() => void)[] = [];
+  const commands: Commands = {
+    rawGet: () => new Promise((resolve) => finishes.push(() => resolve({}))),
+  };
+  let held = 0;
+  const keepRoom = () => {
+    held += 1;
+    return () => {
+      held -= 1;
+    };
+  };
+  const all = collected(answers(commands, [[[1n, get("a")]], [[2n, get("b")]]], keepRoom));
+  for (const expected of [2, 1, 0]) {
+    await setImmediate();
+    assert.equal(held, expected);
+    finishes.pop()?.();
+  }
+  await all;
 });
 
 test("a slow command blocks no other, in its frame or a later one", async () => {
@@ -156,7 +179,7 @@ test("the number of large reads in flight is limited", async () => {
     rawScan: async () => {
       open += 1;
       openMost = Math.max(openMost, open);
-      await new Promise((resolve) => setImmediate(resolve));
+      await setImmediate();
       open -= 1;
       return {};
     },

@@ -43,7 +43,7 @@ export function batchCommands(
   call: Call,
 ): AsyncIterable<Draft<BatchCommandsResponse>> {
   const stream = new BatchStream(dispatcher, call);
-  void stream.read(frames);
+  void stream.read(frames, call);
   return stream.frames();
 }
 
@@ -55,6 +55,8 @@ class BatchStream {
   #requestIds: bigint[] = [];
   /** client-go reads the feedback from the frame, not from the response to its request. */
   #healthFeedback: Draft<HealthFeedback> | null = null;
+  /** The requests of the frame that is being read, if it is large. It takes memory until they end. */
+  #frameWork: Promise<object>[] | null = null;
   #open = 0;
   #largeOpen = 0;
   /** The size of `#responses` plus the frame that is being sent. */
@@ -79,16 +81,20 @@ class BatchStream {
     call.signal.addEventListener("abort", () => this.#notifyChange());
   }
 
-  async read(frames: AsyncIterable<BatchCommandsRequest>): Promise<void> {
+  async read(frames: AsyncIterable<BatchCommandsRequest>, { keepRoom }: Call): Promise<void> {
     const { queue } = this.#dispatcher.flood;
     try {
       for await (const frame of frames) {
         const requests = new EncodedRequests(frame);
+        const leave = keepRoom?.() ?? null;
+        this.#frameWork = leave && [];
         let next = this.#accept(requests, 0);
         while (next < requests.count) {
           await this.#changed();
           next = this.#accept(requests, next);
         }
+        if (this.#frameWork !== null) void Promise.allSettled(this.#frameWork).then(leave);
+        this.#frameWork = null;
         const pause = queue.pauseReading();
         if (pause !== null) await pause;
       }
@@ -165,6 +171,8 @@ class BatchStream {
       };
       const response = this.#dispatcher.dispatch(request, this.#call);
       if (response instanceof Promise) {
+        // A lock request may wait for a transaction whose prewrite needs the room.
+        if (type !== "pessimisticLock") this.#frameWork?.push(response);
         response.then(end, (cause: unknown) => this.#fail(cause));
       } else end(response);
     } catch (cause) {

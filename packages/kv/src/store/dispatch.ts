@@ -250,7 +250,7 @@ export class Dispatcher {
       case "rawCoprocessor":
         return { error: noCoprocessor };
       default:
-        return runTransactional(this.#deps.scheduler, command, call);
+        return runTransactional(this.#deps.scheduler, command, call, this.reads);
     }
   }
 }

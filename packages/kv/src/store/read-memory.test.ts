@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import type { Message } from "../proto/codec.ts";
 import { RequestType } from "../proto/coprocessor.ts";
+import { Op } from "../proto/kvrpcpb.ts";
 import { Tikv } from "../proto/tikvpb.ts";
 import type { Call } from "../rpc/handlers.ts";
 import { rangeOf, rowKey, rowValue, scanOf } from "./coprocessor/testing/table-store.ts";
@@ -19,6 +20,13 @@ const long = { key: rowKey(0), value: Buffer.alloc(310_000) };
 const reads = {
   RawGet: { key: long.key },
   KvGet: { key: long.key, version: 20n },
+  KvPessimisticLock: {
+    mutations: keys.map((key) => ({ op: Op.pessimisticLock, key })),
+    primaryLock: long.key,
+    startVersion: 20n,
+    forUpdateTs: 20n,
+    returnValues: true,
+  },
   RawScan: { limit: 100 },
   RawBatchScan: { ranges: [{}], eachLimit: 100 },
   RawBatchGet: { keys },
@@ -85,7 +93,14 @@ test("a scan that is larger than the share for running reads is served", () =>
 
 test("a read that can never fit in the store's memory fails, and returns no rows", async () => {
   const tooLarge = /too large: .* 200000 bytes/;
-  for (const name of ["RawScan", "RawBatchScan", "RawBatchGet", "KvScan", "KvBatchGet"] as const) {
+  for (const name of [
+    "RawScan",
+    "RawBatchScan",
+    "RawBatchGet",
+    "KvScan",
+    "KvBatchGet",
+    "KvPessimisticLock",
+  ] as const) {
     await withStore({ queryBytes: 200_000 }, async (world) => {
       await prepare(world, name);
       const context = contextOf(world.regions()[0] ?? assert.fail(), "v1");

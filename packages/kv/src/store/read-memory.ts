@@ -14,7 +14,8 @@ import { type QueuedRequest, refuse } from "./queued-work.ts";
 import { responseBytes } from "./response-size.ts";
 import type { UnsentResponses } from "./unsent-responses.ts";
 
-const pageBytes = 256 * 1024;
+/** A read may hold this much without asking. */
+export const pageBytes = 256 * 1024;
 const placesMin = 32;
 /** Further reads get ServerIsBusy. */
 const placeWaitersMax = 4096;

@@ -6,8 +6,8 @@ export interface ResponseLimits {
   readonly rowsMax: number;
   /** The total size of the keys and values. */
   readonly bytesMax: number;
-  /** The same for a raw batch get, which only the store's memory limits. */
-  readonly rawBatchBytesMax?: number;
+  /** The same for a raw batch get or a pessimistic lock, which only the store's memory limits. */
+  readonly valuesBytesMax?: number;
   /** See `Call.mayHold`. */
   readonly mayHold?: ((bytes: number) => boolean) | undefined;
 }
@@ -19,7 +19,7 @@ export const responseLimitsDefault: ResponseLimits = {
 
 export function withinMemory(limits: ResponseLimits, memoryBytes: number): ResponseLimits {
   return {
-    rawBatchBytesMax: memoryBytes,
+    valuesBytesMax: memoryBytes,
     ...limits,
     bytesMax: Math.min(limits.bytesMax, memoryBytes),
   };

@@ -126,7 +126,11 @@ export async function openStore(
     store.receiveTables,
   );
   // Raft's messages must not wait behind the writes that need them.
-  const large = new LargeRequests(env.clock, queryBytes);
+  const large = new LargeRequests(
+    env.clock,
+    queryBytes,
+    links === null ? "standalone" : "replicated",
+  );
   const answers = [
     ...routes(tikvpb.Tikv, store.tikv, large),
     ...routes(brpb.Backup, store.backup),

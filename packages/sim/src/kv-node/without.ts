@@ -38,7 +38,7 @@ export function withoutTimeBound(engine: Engine): Engine {
 export function changed(engine: Engine, changes: Partial<Engine>): Engine {
   return {
     get: (family, key, snapshot) => engine.get(family, key, snapshot),
-    getMany: (family, keys, snapshot) => engine.getMany(family, keys, snapshot),
+    getMany: (...read) => engine.getMany(...read),
     first: (family, bounds, snapshot) => engine.first(family, bounds, snapshot),
     snapshot: () => engine.snapshot(),
     iterate: (family, options) => engine.iterate(family, options),

@@ -80,6 +80,20 @@ export const readCases: readonly EngineCase[] = [
     },
   },
   {
+    sentence: "getMany ends with the value that exceeds its limit in bytes",
+    run: async ({ engine }) => {
+      const keys = ["a", "x", "a", "a"].map(bytes);
+      for (const length of [5, 1_100_000]) {
+        await put(engine, { a: "v".repeat(length) });
+        const values = await engine.getMany("default", keys, null, length);
+        assert.deepEqual(
+          values.map((value) => value?.length),
+          [length, undefined, length],
+        );
+      }
+    },
+  },
+  {
     sentence: "getMany returns values in key order, including missing and duplicate keys",
     run: async (under) => {
       const { engine } = under;

@@ -44,11 +44,11 @@ export function withoutRawRows(engine: EngineReader, clock: Clock, mixing: Mixin
       const found = engine.get(family, key, snapshot);
       return filters(family) ? andThen(found, (value) => unlessRaw(family, key, value)) : found;
     },
-    getMany(family, keys, snapshot) {
-      const found = engine.getMany(family, keys, snapshot);
+    getMany(family, keys, snapshot, bytesMax) {
+      const found = engine.getMany(family, keys, snapshot, bytesMax);
       if (!filters(family)) return found;
       return andThen(found, (all) =>
-        keys.map((key, at) => unlessRaw(family, key, all[at] ?? null)),
+        keys.slice(0, all.length).map((key, at) => unlessRaw(family, key, all[at] ?? null)),
       );
     },
     first(family, bounds, snapshot) {

@@ -10,7 +10,7 @@ import { createRawScans, refusePairs } from "./raw-scans.ts";
 import type { RawValue } from "./raw-value.ts";
 
 export function createRawReads(rows: RawRows, requests: RawRequests, limits: ResponseLimits) {
-  const { rawBatchBytesMax: bytesMax = limits.bytesMax } = limits;
+  const { valuesBytesMax: bytesMax = limits.bytesMax } = limits;
   return {
     rawGet: (request) =>
       requests.onKeys<Draft<RawGetResponse>>(

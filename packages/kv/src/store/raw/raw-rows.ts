@@ -54,14 +54,14 @@ export class RawRows {
     keys: readonly Uint8Array[],
     mayHold?: (bytes: number) => boolean,
   ): Promise<(RawValue | null)[] | null> {
-    const snapshot = keys.length > lookup.keysFirst ? this.#engine.snapshot() : null;
+    const snapshot = keys.length > 1 ? this.#engine.snapshot() : null;
     try {
       const values: (RawValue | null)[] = [];
       for (let bytes = 0, count = lookup.keysFirst; values.length < keys.length; ) {
         const rowKeys = keys
           .slice(values.length, values.length + count)
           .map((key) => this.#rowKey(key));
-        for (const row of await this.#engine.getMany(family, rowKeys, snapshot)) {
+        for (const row of await this.#engine.getMany(family, rowKeys, snapshot, lookup.bytes)) {
           bytes += row?.length ?? 0;
           values.push(this.#aliveIn(row));
         }

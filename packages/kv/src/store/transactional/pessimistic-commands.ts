@@ -16,7 +16,10 @@ import {
   PessimisticLockKeyResultType as ResultType,
   PessimisticLockWakeUpMode as WakeUpMode,
 } from "../../proto/kvrpcpb.ts";
+import type { Call } from "../../rpc/handlers.ts";
 import type { RequestOf, ResponseOf } from "../commands.ts";
+import { pageBytes, type ReadMemory } from "../read-memory.ts";
+import { tooLargeReason } from "../response-limits.ts";
 import { deadlockError, keyError, lockInfo } from "./key-errors.ts";
 import { resolveRegionLocks } from "./lock-commands.ts";
 import type { Obstacle } from "./lock-waits.ts";
@@ -45,7 +48,8 @@ interface LockDecision extends Decision {
 interface LockCall {
   readonly scheduler: TxnScheduler;
   readonly request: Request;
-  readonly signal: AbortSignal;
+  readonly caller: Call;
+  readonly reads: ReadMemory | undefined;
   /** The monotonic time at which the first wait began, or null before it. */
   sinceMs: number | null;
 }
@@ -54,8 +58,14 @@ interface Turn extends KeyLock {
   readonly done: (clientRetries: boolean) => void;
 }
 
-export const pessimisticLock: TxnCommand<"pessimisticLock"> = (scheduler, request, { signal }) =>
-  tryLock({ scheduler, request, signal, sinceMs: null }, null);
+export function pessimisticLock(
+  scheduler: TxnScheduler,
+  request: Request,
+  caller: Call,
+  reads?: ReadMemory,
+): Maybe<Response> {
+  return tryLock({ scheduler, request, caller, reads, sinceMs: null }, null);
+}
 
 function tryLock(call: LockCall, turn: Turn | null): Maybe<Response> {
   const { scheduler, request } = call;
@@ -84,7 +94,7 @@ function tryLock(call: LockCall, turn: Turn | null): Maybe<Response> {
 }
 
 function beginWait(call: LockCall, met: Obstacle): Promise<WaitEnd> {
-  const { scheduler, request, signal } = call;
+  const { scheduler, request, caller } = call;
   const { isFirstLock, startVersion: startTs } = request;
   const nowMs = scheduler.env.clock.monotonic();
   call.sinceMs ??= nowMs;
@@ -92,7 +102,7 @@ function beginWait(call: LockCall, met: Obstacle): Promise<WaitEnd> {
     startTs,
     isFirstLock,
     untilMs: nowMs + waitMsLeft(call),
-    signal,
+    signal: caller.signal,
   });
 }
 
@@ -129,22 +139,44 @@ function ttlOf(call: LockCall): bigint {
   return extraMs > 0 && lockTtl < 2n ** 63n ? lockTtl + BigInt(Math.ceil(extraMs)) : lockTtl;
 }
 
-/** Only long values need a read. */
+/**
+ * Only long values need a read. More than a page of them shares the memory for reads. If that fails, the
+ * locks stay, as they do after a lost response, until the client repeats the request or rolls back.
+ */
 function withValues(
-  { request, scheduler }: LockCall,
+  { caller, reads, request, scheduler }: LockCall,
   acquired: readonly PessimisticLockResult[],
 ): Maybe<Response> {
   const respond = (values: Uint8Array[]) => lockResponse(request, acquired, values);
   if (acquired.every(({ row }) => row === null || row.valueKey === null)) {
     return respond(acquired.map(({ row }) => row?.value ?? noValue));
   }
-  const readAll = async (): Promise<Uint8Array[]> => {
+  const { engine, limits, regions } = scheduler;
+  const { valuesBytesMax: bytesMax = limits.bytesMax } = limits;
+  const readAll = async (fits: Call["mayHold"]): Promise<Response | null> => {
     const values: Uint8Array[] = [];
-    for (const { row } of acquired)
-      values.push(row === null ? noValue : await rowValue(scheduler.engine, row, null));
-    return values;
+    let bytes = 0;
+    for (const { row } of acquired) {
+      const value = row === null ? noValue : await rowValue(engine, row, null);
+      bytes += value.length;
+      if (bytes > bytesMax || fits?.(bytes) === false) return null;
+      values.push(value);
+    }
+    return respond(values);
   };
-  return readAll().then(respond);
+  const readLarge = async ({ mayHold }: Call): Promise<Response> => {
+    // The region may have left the store during the wait for memory.
+    const keys = request.mutations.map(({ key }) => key);
+    const regionError = regions.check(request.context, "transactional", keys);
+    if (regionError !== null) return { regionError };
+    return (
+      (await readAll(mayHold)) ??
+      failure(request, { abort: tooLargeReason({ ...limits, bytesMax }) })
+    );
+  };
+  return readAll((bytes) => bytes <= pageBytes).then(
+    (response) => response ?? reads?.run(request, caller, readLarge) ?? readLarge(caller),
+  );
 }
 
 function lockResponse(

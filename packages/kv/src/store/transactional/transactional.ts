@@ -3,6 +3,7 @@
 import type { Maybe } from "../../engine/engine.ts";
 import type { Call } from "../../rpc/handlers.ts";
 import { type CommandTimes, commandTimes, type TransactionalCommand } from "../commands.ts";
+import type { ReadMemory } from "../read-memory.ts";
 import { resolveLocks, scanLock } from "./lock-commands.ts";
 import { pessimisticLock, rollbackLocks } from "./pessimistic-commands.ts";
 import { bufferBatchGet, flushKeys } from "./pipelined-commands.ts";
@@ -17,11 +18,12 @@ export function runTransactional(
   scheduler: TxnScheduler,
   command: TransactionalCommand,
   call: Call,
+  reads?: ReadMemory,
 ): Maybe<object> {
   const times: CommandTimes<object> = commandTimes[command.type];
   const run = (): Maybe<object> => {
     for (const readTs of times.reads(command.value)) scheduler.times.raise(readTs);
-    return runHandler(scheduler, command, call);
+    return runHandler(scheduler, command, call, reads);
   };
   if (times.notFuture === undefined) return run();
   const checked = scheduler.checkNotFuture(times.notFuture(command.value));
@@ -32,6 +34,7 @@ function runHandler(
   scheduler: TxnScheduler,
   { type, value }: TransactionalCommand,
   call: Call,
+  reads?: ReadMemory,
 ): Maybe<object> {
   switch (type) {
     case "get":
@@ -45,7 +48,7 @@ function runHandler(
     case "scan":
       return scan(scheduler, value, call);
     case "pessimisticLock":
-      return pessimisticLock(scheduler, value, call);
+      return pessimisticLock(scheduler, value, call, reads);
     case "pessimisticRollback":
       return rollbackLocks(scheduler, value, call);
     case "flush":
