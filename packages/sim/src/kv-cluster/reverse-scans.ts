@@ -10,9 +10,10 @@ import { openProbeClient } from "./probe-client.ts";
 
 const folder = "reversed/";
 const descending = "fedcba";
-/** The pause between the two calls, in which the boundary may be merged away. */
-const lookupPauseMsMax = 3_000;
+/** Between the two calls, the scanner waits this many pauses for the boundary to be merged away. */
+const mergePollsMax = 50;
 const retryPauseMs = 300;
+const retriesMax = 20;
 
 export function createReverseScans(simulated: SimulatedCluster): ClusterFeature | null {
   const { operations, problem, random, settings } = simulated;
@@ -24,15 +25,35 @@ export function createReverseScans(simulated: SimulatedCluster): ClusterFeature 
   let isStopping = false;
   let running = Promise.resolve();
 
+  async function split(cluster: Cluster, name: string): Promise<void> {
+    const key = keyOf(name);
+    await cluster.once(key, (context) =>
+      cluster.tikv.SplitRegion({ context, splitKeys: [key], isRawKv }),
+    );
+    // PD learns of the split a little later.
+    await cluster.env.clock.sleep(retryPauseMs);
+  }
+
   async function regionBelow(cluster: Cluster, key: Uint8Array): Promise<Region | null> {
     const regionKey = cluster.regionKey(key);
-    const region = await cluster.lookUp("GetRegion", regionKey);
-    if (region === null || Buffer.compare(region.startKey, regionKey) !== 0) return region;
-    await cluster.env.clock.sleep(random.int(lookupPauseMsMax));
-    if (random.int(2) === 0) return cluster.lookUp("GetPrevRegion", regionKey);
+    const startsThere = (region: Region | null) =>
+      region !== null && Buffer.compare(region.startKey, regionKey) === 0;
+    let region = await cluster.lookUp("GetRegion", regionKey);
+    if (!startsThere(region)) return region;
+    if (!keyOf("e").equals(key)) return cluster.lookUp("GetPrevRegion", regionKey);
+    for (let polls = 0; polls < mergePollsMax && startsThere(region); polls++) {
+      await cluster.env.clock.sleep(retryPauseMs);
+      region = await cluster.lookUp("GetRegion", regionKey);
+    }
+    if (!startsThere(region)) {
+      operations.add("reverse-scans merged-boundary");
+      // This makes sure that there is an earlier region for PD to name.
+      await split(cluster, "a");
+      region = await cluster.lookUp("GetRegion", regionKey);
+    }
     // During an upgrade, an older PD names the region before the one that now contains the key.
-    const current = await cluster.lookUp("GetRegion", regionKey);
-    return current && cluster.lookUp("GetPrevRegion", current.startKey);
+    const isOlderPd = random.int(4) > 0;
+    return region && cluster.lookUp("GetPrevRegion", isOlderPd ? region.startKey : regionKey);
   }
 
   /** Returns the names of the keys, or null if the request must be repeated. */
@@ -51,18 +72,15 @@ export function createReverseScans(simulated: SimulatedCluster): ClusterFeature 
   }
 
   async function splitAndScan(cluster: Cluster): Promise<void> {
-    for (const key of ["c", "e"].map(keyOf)) {
-      await cluster.once(key, (context) =>
-        cluster.tikv.SplitRegion({ context, splitKeys: [key], isRawKv }),
-      );
-    }
+    await split(cluster, "e");
+    let retries = 0;
     let found = "";
     for (let from: Uint8Array = keyOf("z"); Buffer.compare(from, endKey) > 0; ) {
-      if (isStopping) return;
       const region = await regionBelow(cluster, from);
       // Each request has a new timestamp, so that it stays above the GC safe point.
       const names = region && (await read(cluster, region, from, await cluster.timestamp()));
       if (region === null || names === null) {
+        if (++retries > retriesMax) return;
         await cluster.env.clock.sleep(retryPauseMs);
         continue;
       }
@@ -74,7 +92,9 @@ export function createReverseScans(simulated: SimulatedCluster): ClusterFeature 
   }
 
   async function run(cluster: Cluster): Promise<void> {
-    while (!isStopping) {
+    // Faults hold up most merges, so the last scan starts after they have ended.
+    for (let isLast = false; !isLast; ) {
+      isLast = isStopping;
       await splitAndScan(cluster).catch(cluster.ifUnanswered(null));
       await cluster.env.clock.sleep(retryPauseMs);
     }
