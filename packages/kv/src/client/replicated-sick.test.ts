@@ -124,6 +124,20 @@ test("sick stores: a leader whose reads hang steps down, and the read goes to th
     assert.ok(!isSlowScore(storeOf(leader).slowScore()));
   }));
 
+test("sick stores: a disk that is slow only to read gets no leader back until it reads fast", () =>
+  withScene(async ({ client, cluster, leader, sleep }) => {
+    leader.node.data.stall(3_000, "reads");
+    await client.raw.get("key");
+    for (const stallMs of [3_000, 1_200, 0]) {
+      leader.node.data.stall(stallMs, "reads");
+      await sleep(70_000);
+      assert.equal(isSlowScore(storeOf(leader).slowScore()), stallMs > 0);
+      await transfer((await cluster.leader()) ?? assert.fail(), leader);
+      await sleep(1_000);
+      assert.equal((await cluster.leader()) === leader, stallMs === 0);
+    }
+  }));
+
 test("sick stores: a leader that is cut from PD steps down, and leads again after probation", () =>
   withScene(async ({ cluster, leader, followers: [cut, other], sleep, timeWrite }) => {
     cluster.cutFromPd = [cut.id, other.id];

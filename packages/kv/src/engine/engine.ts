@@ -98,6 +98,8 @@ export interface Engine {
   oldestRead?(): object | null;
   /** Makes `oldestRead` include another thread's read of a shared snapshot, until the promise settles. */
   trackRead?(read: Promise<void>): void;
+  /** Reads a little from the disk, past all caches. `oldestRead` omits it. Run one at a time. */
+  probeReads?(): Promise<void>;
 
   /** If this is absent, batches must not have tables. */
   readonly tables?: TableFiles;

@@ -226,6 +226,11 @@ class InMemoryEngine implements MemoryEngine {
     return this.#stalledReads.values().next().value ?? null;
   }
 
+  async probeReads(): Promise<void> {
+    for (let ms = 0; ms < this.#stallMs.reads; ms += stallPollMs)
+      await this.#env.clock.sleep(stallPollMs);
+  }
+
   #open(image: Image, env: Env): MemoryEngine {
     const checkpoints = new Map(this.#checkpoints);
     return new InMemoryEngine(env, this.#options, { image, checkpoints });
@@ -303,8 +308,7 @@ class InMemoryEngine implements MemoryEngine {
   async #passStalled<T>(answer: () => T): Promise<T> {
     const read = {};
     this.#stalledReads.add(read);
-    for (let ms = 0; ms < this.#stallMs.reads; ms += stallPollMs)
-      await this.#env.clock.sleep(stallPollMs);
+    await this.probeReads();
     this.#stalledReads.delete(read);
     return this.#isDead() ? unanswered() : answer();
   }

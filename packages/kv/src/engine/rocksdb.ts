@@ -31,6 +31,7 @@ import {
   type VisibleRead,
   type WriteBatch,
 } from "./engine.ts";
+import { ReadProbe } from "./rocksdb-probe.ts";
 import { type ReclaimOptions, SpaceReclaimer } from "./space-reclaimer.ts";
 import type { SstFiles } from "./sst-files.ts";
 import { DiskTables, tableThreads, throwFileError } from "./tables/disk-tables.ts";
@@ -136,7 +137,8 @@ export async function openRocksEngine(env: Env, options: RocksEngineOptions): Pr
   await writes.recover().catch((error) => database.close().then(() => throwFileError(error)));
   isOpen = true;
   env.log.debug("engine opened", { directory, ms: env.clock.monotonic() - started });
-  return new RocksEngine(env, { database, tables, writes }, sizes.fileBytes);
+  const probe = new ReadProbe(env.random, directory);
+  return new RocksEngine(env, { database, probe, tables, writes }, sizes.fileBytes);
 }
 
 async function checkFamilyIds(database: Database, directory: string): Promise<void> {
@@ -225,6 +227,7 @@ interface OpenDatabase {
   readonly database: Database;
   readonly tables: DiskTables;
   readonly writes: DiskWrites;
+  readonly probe: ReadProbe;
 }
 
 // hot path
@@ -234,13 +237,16 @@ class RocksEngine extends RocksReader implements DiskEngine {
   readonly #env: Env;
   readonly #database: Database;
   readonly #fileBytes: number;
+  readonly #probe: ReadProbe;
+  #probed: Promise<unknown> | null = null;
   #refusesWrites = false;
   #reclaimer: SpaceReclaimer | null = null;
 
-  constructor(env: Env, { database, tables, writes }: OpenDatabase, fileBytes: number) {
+  constructor(env: Env, { database, probe, tables, writes }: OpenDatabase, fileBytes: number) {
     super(database);
     this.tables = tables;
     this.#writes = writes;
+    this.#probe = probe;
     this.#fileBytes = fileBytes;
     this.#env = env;
     this.#database = database;
@@ -311,8 +317,14 @@ class RocksEngine extends RocksReader implements DiskEngine {
     return this.#writes.checkpoint(directory);
   }
 
-  close(): Promise<void> {
-    return this.#writes.close();
+  async probeReads(): Promise<void> {
+    const probing = this.#probe.run();
+    this.#probed = probing.catch(() => undefined);
+    await probing.catch(throwFileError);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#writes.close(), this.#probed]);
   }
 
   #onRefused(error: unknown): never {

@@ -18,6 +18,7 @@ export function withWrites(engine: Engine, write: Engine["write"]): Engine {
     ...(engine.measure && { measure: engine.measure.bind(engine) }),
     ...(engine.oldestRead && { oldestRead: engine.oldestRead.bind(engine) }),
     ...(engine.trackRead && { trackRead: engine.trackRead.bind(engine) }),
+    ...(engine.probeReads && { probeReads: engine.probeReads.bind(engine) }),
     ...(engine.tables && { tables: engine.tables }),
     checkpoint: (directory) => engine.checkpoint(directory),
     close: () => engine.close(),

@@ -9,6 +9,7 @@ const slowWriteTicks = 3;
 const bytesPerTick = 1024 * 1024;
 /** A read gets this many ticks more, because it may have to step over many deleted rows. */
 const readExtraTicks = 7;
+export const slowReadTicks = slowWriteTicks + readExtraTicks;
 /** A sync also writes the earlier unsynced bytes, of which the system has flushed all but these. */
 const unsyncedBytesMax = 64 * 1024 * 1024;
 /** The engine is slow once this many ticks in slow writes have added up. */
@@ -79,6 +80,10 @@ export class DiskMeter {
     this.#oldestRead = oldest;
     this.#pending = oldest === null ? 0 : 1;
     this.tick();
+  }
+
+  restartProbation(): void {
+    this.#fastTicks = 0;
   }
 
   tick(): void {

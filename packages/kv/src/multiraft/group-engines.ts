@@ -8,6 +8,7 @@ import { createWriteBatch } from "../engine/write-batch.ts";
 import { DiskMeter } from "./disk-meter.ts";
 import { appliedKey } from "./group-records.ts";
 import { withPlainDeletes } from "./plain-deletes.ts";
+import { ReadMeter } from "./read-meter.ts";
 import type { AmendBatch } from "./state-machine.ts";
 
 export interface GroupEnginesDeps {
@@ -28,11 +29,12 @@ export class GroupEngines {
   /** Serializes data writes in call order, because entries may follow a snapshot. */
   readonly #dataWrites = new Mutex();
   readonly #meters = { logs: new DiskMeter(), data: new DiskMeter() };
-  readonly #readMeters = { logs: new DiskMeter(), data: new DiskMeter() };
+  readonly #readMeters: { readonly logs: ReadMeter; readonly data: ReadMeter };
   #failure: IoError | null = null;
 
   constructor(deps: GroupEnginesDeps) {
     this.#deps = deps;
+    this.#readMeters = { logs: new ReadMeter(deps.logs), data: new ReadMeter(deps.data) };
   }
 
   /** The error for all requests after a failure, or null if there was none. */
@@ -54,8 +56,8 @@ export class GroupEngines {
     const { data, logs } = this.#meters;
     logs.tick();
     data.tick();
-    this.#readMeters.logs.tickReads(this.#deps.logs.oldestRead?.() ?? null);
-    this.#readMeters.data.tickReads(this.#deps.data.oldestRead?.() ?? null);
+    this.#readMeters.logs.tick();
+    this.#readMeters.data.tick();
     if (logs.isIdle || logs.isInDoubt) void this.guard(() => this.writeLog(diskProbe, true));
     if (data.isInDoubt) void this.guard(() => this.#write("data", diskProbe, true));
   }

@@ -29,6 +29,7 @@ export class AppliedCommits {
   watch(engine: Engine): Engine {
     return changed(engine, {
       oldestRead: () => engine.oldestRead?.() ?? null,
+      probeReads: async () => engine.probeReads?.(),
       write: (batch, options) => {
         const puts = [...decodeWriteBatch(batch.encoded())].filter((each) => each.type === "put");
         for (const { family, key, value } of puts) {

@@ -30,6 +30,12 @@ export class DualEngineDisk implements Disk<DualEngineDisk> {
     return new DualEngineDisk(this.data.reopen(env), this.logs.reopen(env));
   }
 
+  /** Takes a snapshot of the disk. It can be called only once. */
+  async copy(): Promise<DualEngineDisk> {
+    await Promise.all([this.data.checkpoint("copy"), this.logs.checkpoint("copy")]);
+    return new DualEngineDisk(this.data.openCheckpoint("copy"), this.logs.openCheckpoint("copy"));
+  }
+
   failNextWrite(code: "busy" | "disk-full" | "io"): void {
     this.data.failNextWrite(code);
     this.logs.failNextWrite(code);
@@ -52,11 +58,11 @@ export class DualEngineDisk implements Disk<DualEngineDisk> {
   }
 
   /** Returns the function that lets the reads go on. */
-  hangReads(): () => void {
+  stallReads(stallMs: number): () => void {
     const stall = (ms: number): void => {
       for (const engine of [this.logs, this.data]) engine.stall(ms, "reads");
     };
-    stall(Number.POSITIVE_INFINITY);
+    stall(stallMs);
     return () => stall(0);
   }
 

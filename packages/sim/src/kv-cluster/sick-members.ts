@@ -29,6 +29,8 @@ const leaveBehindTries = 3;
 const leaveBehindMs = 2_000;
 /** Long enough for regions to hibernate. */
 const idleMs = 4_000;
+/** Longer than the first few probations of a slow disk. */
+const probationMs = 30_000;
 const pollMs = 500;
 /** A throttled process runs for this share of each period, as under a cgroup's CPU limit. */
 const cpuShare = 0.1;
@@ -47,7 +49,8 @@ const slowCpus = {
 
 /** A leader with one of these may serve from memory for a while, but must not stay. */
 const hiddenFaults = {
-  "hung-reads": (_, { disk }) => disk.hangReads(),
+  "hung-reads": (_, { disk }) => disk.stallReads(Number.POSITIVE_INFINITY),
+  "slow-reads": ({ random }, { disk }) => disk.stallReads(4_000 + random.int(1_000)),
   "cut-from-pd": (cluster, { name }, forMs) => {
     return cut(
       cluster,
@@ -151,6 +154,8 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
     return [`requests did not resume while ${member.name} had the fault ${type}: ${failure}`];
   if (type in hiddenFaults && (await findLeader(cluster, probe.regionKeyOf("liveness"))) === member)
     return [`${member.name} still leads, although it has the fault ${type}`];
+  if (type === "slow-reads" && (await endsProbation(cluster, member)))
+    return [`${member.name} accepts leaders again, although its reads are still slow`];
   if (type === "full-disk" && !(await isLeftBehind(cluster, probe, member)))
     return [`${member.name} is full, but its leader does not leave it behind`];
   heal();
@@ -160,6 +165,18 @@ async function checkLiveness(cluster: SimulatedCluster): Promise<readonly string
   await clock.sleep(idleMs);
   await untilDisksAreFast(cluster);
   return [];
+}
+
+async function endsProbation({ pd, world }: SimulatedCluster, { name }: Member): Promise<boolean> {
+  let wasSlow = false;
+  for (let waitedMs = 0; waitedMs < probationMs; waitedMs += pollMs) {
+    await world.env.clock.sleep(pollMs);
+    const page = await pd.callApi({ method: "GET", path: `/pd/api/v1/store/${storeIdOf(name)}` });
+    const isSlow = isSlowScore(JSON.parse(page).status.slow_score ?? 0);
+    if (wasSlow && !isSlow) return true;
+    wasSlow = isSlow;
+  }
+  return false;
 }
 
 /** Returns true if the probe's writes pass the full store by, or PD has moved its replica away. */
