@@ -109,12 +109,13 @@ export class Machine<Own extends Disk<Own>> {
     });
   }
 
-  crash(downMs: number): void {
+  /** The machine boots from `disk`, which may be an earlier copy of its own. */
+  crash(downMs: number, disk: Own = this.#engine): void {
     this.#process.kill();
     this.#running = null;
     this.#parts.onCrash();
     this.#nextLife();
-    this.#engine = this.#engine.crash(this.#world.env.random, this.#process.env);
+    this.#engine = disk.crash(this.#world.env.random, this.#process.env);
     this.#startIn(downMs);
   }
 

@@ -45,6 +45,8 @@ export interface Envelope {
   readonly features?: readonly string[];
   /** The site of the PD member that sends `features`. */
   readonly zone?: string;
+  /** It is sent along with `features`, since release 0.6.0. */
+  readonly disk?: wire.DiskReport;
   /** The health of the sender's node, in a store's keepalives and along with `features`. */
   readonly health?: NodeHealth;
 }
@@ -54,6 +56,7 @@ const pdLinks = [undefined, "up", "silent", "cut", "probation"] as const;
 
 export function messageToWire({
   about,
+  disk,
   features = noFeatures,
   zone = "",
   group,
@@ -80,6 +83,7 @@ export function messageToWire({
     about,
     features,
     zone,
+    disk: disk ?? null,
     slowScore: health?.slowScore ?? 0,
     isStopping: health?.isStopping ?? false,
     isStarved: health?.isStarved ?? false,
@@ -122,7 +126,8 @@ export function messageFromWire(message: wire.GroupMessage): Envelope | null {
   const envelope =
     slowScore === 0 ? plain : { ...plain, health: { slowScore, isStarved, isStopping, pdLink } };
   if (message.features.length > 0) {
-    return { ...envelope, features: message.features, zone: message.zone };
+    const { disk, features, zone } = message;
+    return { ...envelope, features, zone, ...(disk && { disk }) };
   }
   if (message.safeTs !== null) return { ...envelope, safeTs: message.safeTs };
   return message.read === null ? envelope : { ...envelope, read: message.read };

@@ -103,6 +103,24 @@ const safeTsMessage = {
 export interface SafeTsMessage extends Values<typeof safeTsMessage> {}
 export const SafeTsMessage = message<SafeTsMessage>("sampan.SafeTsMessage", safeTsMessage);
 
+/** What one PD member tells another about their disks. See pd/members/disk-check.ts. */
+const diskReport = {
+  to: uint64(1),
+  /** The sender's generation, and the highest that it has seen of the receiver. */
+  generation: uint64(2),
+  seenGeneration: uint64(3),
+  /** The end of the sender's log. */
+  lastIndex: uint64(4),
+  lastTerm: uint64(5),
+};
+export interface DiskReport extends Values<typeof diskReport> {}
+export const DiskReport = message<DiskReport>("sampan.DiskReport", diskReport);
+
+/** The generations that a PD member has stored. Both lists have one item per member. */
+const diskGenerations = { peers: repeated(uint64(1)), generations: repeated(uint64(2)) };
+export interface DiskGenerations extends Values<typeof diskGenerations> {}
+export const DiskGenerations = message<DiskGenerations>("sampan.DiskGenerations", diskGenerations);
+
 const groupMessage = {
   group: uint64(1),
   type: enumeration(2),
@@ -129,6 +147,8 @@ const groupMessage = {
   features: repeated(string(30)),
   /** The site of a PD member. It is sent along with `features`. */
   zone: string(39),
+  /** It is sent along with `features`. */
+  disk: one(40, DiskReport),
   /** The health of the sender's node, in a store's keepalives and along with `features`. */
   slowScore: uint32(50),
   isStopping: bool(51),

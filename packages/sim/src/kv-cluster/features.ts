@@ -6,6 +6,7 @@ import type { CreateFeature } from "./feature.ts";
 import { createIdleRegions } from "./idle-regions.ts";
 import { createLongLocks } from "./long-locks.ts";
 import { createMerges } from "./merges.ts";
+import { createOldDisks } from "./old-disks.ts";
 import { createReadiness } from "./readiness.ts";
 import { createReverseScans } from "./reverse-scans.ts";
 import { createRuleChanges } from "./rule-changes.ts";
@@ -26,6 +27,7 @@ export const features: Readonly<Record<string, CreateFeature>> = {
   "change-feed": createChangeFeed,
   "wrong-clocks": createWrongClocks,
   "idle-regions": createIdleRegions,
+  "old-disks": createOldDisks,
   // This is last, because its check leaves a site cut off.
   "site-loss": createSiteLoss,
 };

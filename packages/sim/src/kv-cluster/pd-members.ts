@@ -74,6 +74,11 @@ export class PdMembers {
     for (const machine of this.machines) await machine.up();
   }
 
+  async haveCaughtUp(): Promise<boolean> {
+    const all = await Promise.all(this.hosts.map((name) => this.#members.get(name)?.hasCaughtUp()));
+    return all.every(Boolean);
+  }
+
   injectFaults(random: Random, durationMs: number): void {
     for (const machine of this.machines) {
       const faults = [...planFaults(random, durationMs), ...planHangs(random, durationMs)];

@@ -3,7 +3,7 @@
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically, sleepUnlessAborted } from "@sampan/env/async";
-import { isVoter, type Message } from "@sampan/raft";
+import { isVoter, type Message, newMessage, noPeer } from "@sampan/raft";
 import { supportedFeatures } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Group } from "../../multiraft/group.ts";
@@ -18,6 +18,7 @@ import type { RpcConnection } from "../../rpc/client.ts";
 import { RequestQueue } from "../../rpc/request-queue.ts";
 import type { PlacementDriverOptions } from "../pd.ts";
 import type { PdMembers } from "../pd-members.ts";
+import { DiskCheck, readGenerations } from "./disk-check.ts";
 import { hasJoined, type IdentityOptions, openIdentity } from "./identity.ts";
 import { LeaderLink } from "./leader-link.ts";
 import { type MemberRecord, memberMessage } from "./member-records.ts";
@@ -44,6 +45,7 @@ export interface PdMemberOptions extends IdentityOptions {
 interface OpenGroup {
   readonly group: Group;
   readonly membership: Membership;
+  readonly diskCheck: DiskCheck;
 }
 
 const tickMs = 100;
@@ -102,6 +104,7 @@ export class PdMember {
     if (await isMarkedStale(deps.logs)) throw staleDisk(options.name);
     const identity = await openIdentity(env, deps, options, signal);
     const machine = await PdStateMachine.open(env.clock, deps.data);
+    const generations = await readGenerations(deps.logs);
     const member = new PdMember(env, deps, { ...options, machine });
     const { group: id, peer } = identity;
     const group = await member.#groups.open({ id, peer, machine, isEmpty: hasJoined(identity) });
@@ -113,7 +116,11 @@ export class PdMember {
       machine,
       ...memberRecords,
     });
-    member.#openGroup = { group, membership };
+    // Every release keeps a message that is addressed to no peer away from Raft.
+    const blank = newMessage("heartbeat-response", noPeer, { from: peer });
+    const sendReport = (to: number) => member.#send(id, blank, to);
+    const diskCheck = new DiskCheck(env, { ...deps, generations, group, member, sendReport });
+    member.#openGroup = { group, membership, diskCheck };
     const { incoming, outgoing } = group.node.status.configuration;
     if (isVoter({ incoming, outgoing }, peer) && incoming.size === 1 && outgoing.size === 0) {
       // The only voter need not wait for an election timeout.
@@ -235,9 +242,11 @@ export class PdMember {
   /** Handles a Raft message from another member. */
   receive(envelope: Envelope): void {
     const { group: id, message } = envelope;
-    const { group, membership } = this.#opened;
-    if (id !== group.id || message.to !== group.node.status.id) return;
-    if (membership.heard(envelope)) this.#groups.receive(id, message);
+    const { diskCheck, group, membership } = this.#opened;
+    if (id !== group.id) return;
+    const isAdmitted = diskCheck.admits(envelope);
+    if (message.to !== group.node.status.id) return;
+    if (membership.heard(envelope) && isAdmitted) this.#groups.receive(id, message);
   }
 
   /** See `Membership.join`. Only the leader accepts this. */
@@ -300,7 +309,9 @@ export class PdMember {
 
   /** Runs until the signal is aborted. */
   async run(signal: AbortSignal): Promise<void> {
-    const running = [this.#groups.run(signal), this.#links.run(signal)];
+    const running = [this.#groups, this.#links, this.#opened.diskCheck].map((each) =>
+      each.run(signal),
+    );
     const poll = (run: () => Promise<void> | undefined) =>
       runPeriodically(this.#env.clock, { intervalMs: pollMs, run }, signal);
     // The loops are separate, because the second one may wait for a hung disk.
@@ -360,7 +371,7 @@ export class PdMember {
     return pdLeader;
   }
 
-  #send(group: number, message: Message): void {
+  #send(group: number, message: Message, to = message.to): void {
     // Every message describes this member, except appends, which carry most of the traffic.
     const sender =
       message.type === "append"
@@ -370,8 +381,9 @@ export class PdMember {
             features: supportedFeatures,
             zone: this.#options.zone ?? "",
             health: this.#groups.health,
+            ...(this.#openGroup && { disk: this.#openGroup.diskCheck.reportFor(to) }),
           };
-    this.#links.send(message.to, { group, message, ...sender });
+    this.#links.send(to, { group, message, ...sender });
   }
 }
 
