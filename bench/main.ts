@@ -22,6 +22,7 @@ import { benchKvCluster } from "./kv/cluster.ts";
 import { benchKvData } from "./kv/data/data.ts";
 import { benchKv } from "./kv/kv.ts";
 import { benchKvOverload } from "./kv/overload.ts";
+import { benchKvPd } from "./kv/pd/pd.ts";
 import { benchKvProfile } from "./kv/profile.ts";
 import { benchKvRegions } from "./kv/regions/regions.ts";
 import { benchKvRestart } from "./kv/restart.ts";
@@ -71,6 +72,7 @@ const benches: Record<string, (options: BenchOptions) => Promise<Row[]>> = {
   "kv-cluster": benchKvCluster,
   "kv-data": benchKvData,
   "kv-overload": benchKvOverload,
+  "kv-pd": benchKvPd,
   "kv-profile": benchKvProfile,
   "kv-regions": benchKvRegions,
   "kv-restart": benchKvRestart,
@@ -132,6 +134,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                  the data or the peer 0.5.0; move a quarter of it as one region (--only cluster or region)
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
                  and cgroup v1); peers: 0.5.0 (--only one-phase or two-phase)
+  kv-pd          three PD members with many regions on light stores: idle, lists, a failover, a new member
+                 and a rebuild (--only service or rebuild); a million regions need 10 GB of memory
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
   kv-regions     three stores with 1 GiB of memory and many regions, beside 300 regions: idle, through a
                  store's failure and return, and under load (--only failure or load)
@@ -195,7 +199,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                blob size (100), link rate (50); for lazy: 4, 500 and 100
   --size MIB, --row-size BYTES  for kv-data: all rows (8192) and one (4096); it needs three times the
                disk space
-  --regions N  for kv-regions: number of regions (20000)
+  --regions N  for kv-regions and kv-pd: number of regions (20000 and 1000000)
+  --stores N   for kv-pd: number of light stores (150)
   --size MIB   for p2p-large: file size (1024); it needs four times as much disk space
   --nodes N, --size MB  for p2p-rollout: number of agents (4) and image size (300); each pull needs
                disk space for N + 3 copies
@@ -226,6 +231,7 @@ function readArguments() {
         size: { type: "string" },
         "row-size": { type: "string", default: "4096" },
         regions: { type: "string" },
+        stores: { type: "string", default: "150" },
         layer: { type: "string" },
         rate: { type: "string" },
         images: { type: "string", default: "1000" },
@@ -262,7 +268,8 @@ const kvData = {
   bytes: Math.ceil(Number(values.size ?? 8192) * 2 ** 20),
   rowBytes: Number(values["row-size"]),
 };
-const regions = Number(values.regions ?? 20_000);
+const regions = Number(values.regions ?? (name === "kv-pd" ? 1_000_000 : 20_000));
+const stores = Number(values.stores);
 const replication = {
   smallImages: Number(values.images),
   largeImageMiB: Number(values["image-size"]),
@@ -284,6 +291,7 @@ const counts = [
   artifacts,
   tableRows,
   regions,
+  stores,
   seconds,
   ...Object.values(kvData),
   ...Object.values(swarm),
@@ -324,6 +332,7 @@ try {
     longLoadSeconds: seconds,
     kvData,
     regions,
+    stores,
     swarm,
     replication,
     production,

@@ -43,6 +43,8 @@ export interface BenchOptions {
   readonly kvData: { readonly bytes: number; readonly rowBytes: number };
   /** The number of regions in the benchmarks of many regions. */
   readonly regions: number;
+  /** The number of light stores in the benchmark `kv-pd`. */
+  readonly stores: number;
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
   readonly production: ProductionOptions;
