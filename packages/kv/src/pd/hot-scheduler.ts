@@ -16,6 +16,9 @@ import {
   type StoreId,
   withPeerMoved,
 } from "../core/index.ts";
+import { planHotFollower } from "../core/placement/hot-regions.ts";
+import { isOnStore } from "../core/placement/shares.ts";
+import type { Move } from "../core/region/next-operator.ts";
 import type { OperatorRequest } from "./operators/operators.ts";
 import type { Regions } from "./regions.ts";
 import { Planner } from "./rules/planner.ts";
@@ -56,22 +59,22 @@ export function scheduleHotRegions(env: Env, deps: HotDeps, signal: AbortSignal)
     if (operators.all.some(({ kind }) => kind === "hot-region"))
       dueMs = clock.monotonic() + settleMs;
     if (clock.monotonic() < dueMs || !deps.regions.isBootstrapped) return;
-    for (const plan of plansOf(deps)) {
-      operators.add(operatorFor(plan));
+    for (const operator of operatorsOf(deps)) {
+      operators.add(operator);
       dueMs = clock.monotonic() + settleMs;
     }
   };
   return runPeriodically(clock, { intervalMs, delayMs: intervalMs, run }, signal);
 }
 
-function plansOf({
+function operatorsOf({
   hot,
   isMovable,
   regions,
   rules,
   scheduler,
   settings,
-}: HotDeps): readonly HotPlan[] {
+}: HotDeps): readonly OperatorRequest[] {
   const loaded = [...hot].flatMap((id): LoadedRegion[] => {
     const region = regions.byId(id);
     const reported = region && regions.reportedRegion(region);
@@ -83,19 +86,28 @@ function plansOf({
   const mayChange = ({ pending, region }: LoadedRegion) =>
     pending.length === 0 && isMovable(region) && scheduler.isSettled(region);
   const mayLeadAt = (one: LoadedRegion, to: StoreId) =>
-    planner.repair(ledAt(one, to), stores) === null;
+    planner.repair({ ...moved(one, { from: one.leader, to }), leader: to }, stores) === null;
   const limit = settings.limitOf("balance-hot-region-scheduler");
-  return planHotRegions({ regions: loaded, stores, mayChange, mayLeadAt }, limit);
+  const input = { regions: loaded, stores, mayChange, mayLeadAt };
+  const plans = planHotRegions(input, limit);
+  if (plans.length > 0 || limit === 0) return plans.map(operatorFor);
+  const move = planHotFollower(
+    input,
+    (one, each) => planner.repair(moved(one, each), stores) === null,
+  );
+  if (move === null) return [];
+  const { region } = move.region;
+  const goal = withPeerMoved(currentGoal(region), move.from, move.to);
+  return [{ kind: "hot-region", name: "move-hot-peer", region, goal }];
 }
 
-const isOn = ({ peers }: Region, store: StoreId) => peers.some(({ storeId }) => storeId === store);
-
-/** Returns the region as it would be after the move. */
-function ledAt({ leader, pending, region }: ReportedRegion, to: StoreId): ReportedRegion {
-  const peers = region.peers.map((peer) => {
-    return peer.storeId === leader && !isOn(region, to) ? { ...peer, storeId: to } : peer;
-  });
-  return { region: { ...region, peers }, leader: to, pending };
+/** Returns the region as it would be after the move. Nothing moves to a store that has a peer. */
+function moved(one: ReportedRegion, { from, to }: Move): ReportedRegion {
+  if (isOnStore(one.region, to)) return one;
+  const peers = one.region.peers.map((peer) =>
+    peer.storeId === from ? { ...peer, storeId: to } : peer,
+  );
+  return { ...one, region: { ...one.region, peers } };
 }
 
 function operatorFor(plan: HotPlan): OperatorRequest {
@@ -105,6 +117,6 @@ function operatorFor(plan: HotPlan): OperatorRequest {
     return { ...common, name: "split-hot-region", goal: { type: "split", keys: [plan.key] } };
   }
   const goal = { ...currentGoal(region), leader: plan.to };
-  if (isOn(region, plan.to)) return { ...common, name: "transfer-hot-leader", goal };
+  if (isOnStore(region, plan.to)) return { ...common, name: "transfer-hot-leader", goal };
   return { ...common, name: "move-hot-peer", goal: withPeerMoved(goal, leader, plan.to) };
 }

@@ -249,6 +249,7 @@ function statsOf(beat: RegionHeartbeatRequest): RegionStats | undefined {
   };
   return {
     mebibytes: Number(beat.estimatedSize),
+    kibibytes: Number(beat.estimatedKibibytes) || undefined,
     keys: Number(beat.estimatedKeys),
     read: flow(beat.bytesRead, beat.keysRead, queryStats.get, beat.readHotDegree),
     write: flow(beat.bytesWritten, beat.keysWritten, queryStats.put, beat.writeHotDegree),

@@ -139,7 +139,7 @@ function storePage(
       region_count: own.size,
       slow_score: deps.stores.slowScoreOf(store.id),
       region_weight: regionWeight,
-      region_score: own.size / Math.max(regionWeight, weightMin),
+      region_score: regionMebibytes / Math.max(regionWeight, weightMin),
       region_size: regionMebibytes,
       last_heartbeat_ts: new Date(heardMs),
       ...(startMs > 0 && {

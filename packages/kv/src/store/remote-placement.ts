@@ -167,6 +167,7 @@ function statsToWire(stats: RegionStats): Draft<RegionHeartbeatRequest> {
     keysRead: BigInt(read.keys),
     queryStats: { get: BigInt(read.queries), put: BigInt(write.queries) },
     estimatedSize: BigInt(stats.mebibytes),
+    estimatedKibibytes: BigInt(stats.kibibytes ?? 0),
     estimatedKeys: BigInt(stats.keys),
     readHotDegree: read.hotDegree,
     writeHotDegree: write.hotDegree,

@@ -1,13 +1,20 @@
 // Chooses how to relieve the store whose leaders have the most work, like PD's hot region scheduler.
 // In order of cost: transfer a leader, move a leader's replica, or split a region that is too busy to
-// move as a whole.
+// move as a whole. A store that follows too many written regions gives one of them away.
 
 import { staysVoter } from "../region/change-peers.ts";
-import { closeness, least, type ReportedRegion } from "../region/next-operator.ts";
-import type { StoreId } from "../region/region.ts";
-import { hotDegreeOf, noFlow, type RegionLoad, workOf } from "../region/region-stats.ts";
+import { closeness, least, type Move, type ReportedRegion } from "../region/next-operator.ts";
+import type { Region, StoreId } from "../region/region.ts";
+import {
+  hotDegreeOf,
+  noFlow,
+  type RegionLoad,
+  workOf,
+  writeWorkOf,
+} from "../region/region-stats.ts";
 import { replicaBeside } from "./hosts.ts";
 import type { LabeledStore } from "./layout.ts";
+import { isOnStore } from "./shares.ts";
 
 export interface LoadedRegion extends ReportedRegion {
   readonly load: RegionLoad;
@@ -73,6 +80,43 @@ export function planHotRegions(input: HotInput, limit: number): readonly HotPlan
   return plans;
 }
 
+/** Returns a move of a follower off the store that replicates the most writes, if that store is busy. */
+export function planHotFollower(
+  input: Omit<HotInput, "mayLeadAt">,
+  meetsRules: (region: LoadedRegion, move: Move) => boolean,
+): (Move & { readonly region: LoadedRegion }) | null {
+  const stores = input.stores.filter((each) => each.isUp && !each.isLeaving);
+  const work = new Map<StoreId, number>();
+  const workAt = (store: StoreId) => work.get(store) ?? 0;
+  for (const { load, region } of input.regions) {
+    for (const { storeId } of region.peers) work.set(storeId, workAt(storeId) + writeWorkOf(load));
+  }
+  const from = least(stores, ({ id }) => [-workAt(id), id])?.id;
+  if (from === undefined || workAt(from) < busyWork(stores.map(({ id }) => workAt(id))))
+    return null;
+  const candidates = input.regions
+    .filter(({ leader, region }) => leader !== from && isOnStore(region, from))
+    .filter((one) => one.load.write.hotDegree >= hotDegreeMin && input.mayChange(one))
+    .toSorted((a, b) => writeWorkOf(b.load) - writeWorkOf(a.load))
+    .slice(0, candidatesMax);
+  for (const one of candidates) {
+    const targets = stores
+      .filter(
+        ({ id, isEvicted }) =>
+          !isEvicted && helps(writeWorkOf(one.load), workAt(from) - workAt(id)),
+      )
+      .filter((to) => !isOnStore(one.region, to.id) && canTake(stores, one.region, from, to));
+    const to = least(targets, ({ id }) => [workAt(id), id])?.id;
+    if (to !== undefined && meetsRules(one, { from, to })) return { region: one, from, to };
+  }
+  return null;
+}
+
+/** A move must leave the two stores clearly closer, or noise would move the region back. */
+function helps(work: number, gap: number): boolean {
+  return 3 * work < 2 * gap && 20 * work > gap;
+}
+
 interface Relief {
   readonly busiest: LabeledStore;
   readonly candidates: readonly LoadedRegion[];
@@ -82,7 +126,9 @@ interface Relief {
 function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotPlan | null {
   const options = candidates.flatMap((region) => {
     return input.stores
-      .filter((store) => store !== busiest && canTake(input, region, store))
+      .filter(
+        (store) => store !== busiest && canTake(input.stores, region.region, region.leader, store),
+      )
       .map(({ id: to }) => {
         const isCopy = region.region.peers.every(({ storeId }) => storeId !== to);
         return {
@@ -94,8 +140,6 @@ function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotP
         };
       });
   });
-  // A move must leave the two stores clearly closer, or noise would move the region back.
-  const helps = (work: number, gap: number) => 3 * work < 2 * gap && 20 * work > gap;
   const move = options
     .filter(({ gap, work }) => helps(work, gap))
     .toSorted((a, b) => Number(a.isCopy) - Number(b.isCopy) || b.gap - a.gap)
@@ -114,8 +158,9 @@ function relieve(input: HotInput, { busiest, candidates, workAt }: Relief): HotP
 
 /** A store takes a new replica only if it has the space, and is no closer to the other replicas. */
 function canTake(
-  { stores }: HotInput,
-  { leader, region }: ReportedRegion,
+  stores: readonly LabeledStore[],
+  region: Region,
+  source: StoreId,
   to: LabeledStore,
 ): boolean {
   const own = region.peers.find(({ storeId }) => storeId === to.id);
@@ -124,7 +169,7 @@ function canTake(
     const store = stores.find(({ id }) => id === peer.storeId);
     return store === undefined ? [] : [{ peer, store }];
   });
-  const from = placed.find(({ store }) => store.id === leader);
+  const from = placed.find(({ store }) => store.id === source);
   if (from === undefined || placed.length < region.peers.length) return false;
   const others = placed.filter((each) => each !== from);
   if (replicaBeside(to, others) !== undefined) return false;

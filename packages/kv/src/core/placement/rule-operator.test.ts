@@ -9,7 +9,13 @@ import { nextOperator, type OperatorPlan } from "../region/next-operator.ts";
 import type { Peer, Region, StoreId } from "../region/region.ts";
 import { bestLayout, type LabeledStore } from "./layout.ts";
 import { defaultRule, isVoterRule, type PlacementRule, peerCount } from "./rule.ts";
-import { fitRegion, isSatisfied, nextBalanceOperator, nextRuleOperator } from "./rule-operator.ts";
+import {
+  fitInPlace,
+  fitRegion,
+  isSatisfied,
+  nextBalanceOperator,
+  nextRuleOperator,
+} from "./rule-operator.ts";
 
 function rule(role: PlacementRule["role"], count: number, ...zones: string[]): PlacementRule {
   const labelConstraints =
@@ -257,4 +263,28 @@ test("random rules, changed at random, are met whenever the stores allow it", ()
       model.down.clear();
     }
   }
+});
+
+test("a fit in place, where there is one, has the layout of a fit to all stores", () => {
+  const { random } = createSimulatedWorld(1).env;
+  let found = 0;
+  for (let count = 0; count < 400; count += 1) {
+    const zones = 1 + random.int(3);
+    const places = Array.from({ length: 8 }, () => `${"abc"[random.int(zones)]}${random.int(4)}`);
+    const model = new Model(places.join(" "));
+    model.down.add(random.int(16));
+    model.leaving.add(random.int(16));
+    const peers = Array.from({ length: 2 + random.int(3) }, (_, at): Peer => {
+      return { id: at + 1, storeId: at + 1, role: at === 3 ? "learner" : "voter" };
+    });
+    const rules = drawRules(random);
+    for (const { leader, region } of model.regions) {
+      const one = { region: { ...region, peers }, leader, pending: [] };
+      const fit = fitInPlace(one, model.stores, rules);
+      if (fit === null) continue;
+      found += 1;
+      assert.deepEqual(fit.layout, fitRegion(one, model.stores, rules).layout);
+    }
+  }
+  assert.ok(found > 20, `only ${found} fits`);
 });

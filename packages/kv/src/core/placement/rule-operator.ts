@@ -23,9 +23,16 @@ import {
   shareLeaders,
 } from "../region/next-operator.ts";
 import type { Peer } from "../region/region.ts";
+import { spaceCost } from "./disk-space.ts";
 import { isSibling, replicaBeside } from "./hosts.ts";
 import { bestLayout, type LabeledStore, type Layout } from "./layout.ts";
-import { isVoterRule, matchesLabels, type PlacementRule, peerCount } from "./rule.ts";
+import {
+  defaultLocationLabels,
+  isVoterRule,
+  matchesLabels,
+  type PlacementRule,
+  peerCount,
+} from "./rule.ts";
 
 interface Replica {
   readonly peer: Peer;
@@ -55,6 +62,42 @@ export function fitRegion(
     return { peer, store, rule: layout.get(peer.storeId) };
   });
   return { reported, rules, stores, layout, replicas };
+}
+
+/**
+ * Fits the region to its own stores alone, which is much cheaper in a large cluster. Returns null unless
+ * that gives the result of `fitRegion`, because no other store could improve the layout.
+ */
+export function fitInPlace(
+  reported: ReportedRegion,
+  stores: readonly LabeledStore[],
+  rules: readonly PlacementRule[],
+): RegionFit | null {
+  const own = stores.filter(({ id }) =>
+    reported.region.peers.some(({ storeId }) => storeId === id),
+  );
+  if (own.some(({ isLeaving, space }) => isLeaving || spaceCost(space, false) > 0)) return null;
+  const fit = fitRegion(reported, own, rules);
+  /** Returns whether the replicas all differ in the widest of the labels in which any stores differ. */
+  const areApart = (some: readonly Replica[], names: readonly string[]) => {
+    const widest = names.find((name) =>
+      stores.some(({ labels }) => labels.get(name) !== stores[0]?.labels.get(name)),
+    );
+    return (
+      widest === undefined ||
+      new Set(some.map(({ store }) => store.labels.get(widest) ?? "")).size === some.length
+    );
+  };
+  const isBest =
+    fit.layout.size === peerCount(rules) &&
+    areApart(fit.replicas.filter(shouldVote), defaultLocationLabels) &&
+    rules.every((rule) =>
+      areApart(
+        fit.replicas.filter((each) => each.rule === rule),
+        rule.locationLabels,
+      ),
+    );
+  return isBest ? { ...fit, stores } : null;
 }
 
 function lostStore({ storeId: id }: Peer): LabeledStore {

@@ -10,14 +10,14 @@ const burstMs = 500;
 
 export class StoreLimits {
   readonly #clock: Clock;
-  readonly #settings: Pick<Settings, "ofStore">;
+  readonly #settings: Pick<Settings, "rateOf">;
   /** When each store last got or lost a peer. */
   readonly #lastMs = {
     "add-peer": new Map<StoreId, number>(),
     "remove-peer": new Map<StoreId, number>(),
   };
 
-  constructor(clock: Clock, settings: Pick<Settings, "ofStore">) {
+  constructor(clock: Clock, settings: Pick<Settings, "rateOf">) {
     this.#clock = clock;
     this.#settings = settings;
   }
@@ -54,6 +54,6 @@ export class StoreLimits {
 
   #dueMs(store: StoreId, type: LimitType): number {
     const lastMs = this.#lastMs[type].get(store);
-    return lastMs === undefined ? -Infinity : lastMs + 60_000 / this.#settings.ofStore(store)[type];
+    return lastMs === undefined ? -Infinity : lastMs + 60_000 / this.#settings.rateOf(store, type);
   }
 }

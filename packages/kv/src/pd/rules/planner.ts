@@ -16,7 +16,7 @@ import {
   type RuleSet,
   type StoreId,
 } from "../../core/index.ts";
-import { balancingRuleMove, equalLeaders } from "../../core/placement/rule-operator.ts";
+import { balancingRuleMove, equalLeaders, fitInPlace } from "../../core/placement/rule-operator.ts";
 import {
   balancingMove,
   type Move,
@@ -109,9 +109,11 @@ export class Planner {
     const key = this.#keyOf(one);
     const known = this.#settled.get(key);
     if (known !== undefined) return { operator: null, fits: known.fits };
-    this.#fitsLeft -= 1;
+    const ownShare = one.region.peers.length / stores.length;
+    const inPlace = 2 * ownShare < 1 ? fitInPlace(one, stores, rules) : null;
+    this.#fitsLeft -= inPlace === null ? 1 : ownShare;
     this.#fitsSinceYield += 1;
-    const fit = fitRegion(one, stores, rules);
+    const fit = inPlace ?? fitRegion(one, stores, rules);
     const operator = nextRuleOperator(fit);
     const fits = isSatisfied(fit);
     if (operator === null)

@@ -16,6 +16,7 @@ import {
 import { isOnStore } from "../../core/placement/shares.ts";
 import { createMemoryEngine } from "../../engine/memory.ts";
 import { createPlacementDriver } from "../pd.ts";
+import { Regions } from "../regions.ts";
 import { page } from "../testing/page.ts";
 
 interface Layout {
@@ -53,7 +54,7 @@ async function startCluster(env: Env, layout: Layout) {
     placement: { replicas: 3, merge },
   });
   await pd.allocateIds(1_000);
-  const seen = { reads: 0, transfers: 0, copies: 0, copiesAtOnce: 0 };
+  const seen = { transfers: 0, copies: 0, copiesAtOnce: 0 };
   const all = Array.from({ length: layout.regions }, (_, at) => {
     const peers = layout
       .homes(at)
@@ -110,15 +111,6 @@ async function startCluster(env: Env, layout: Layout) {
   await Promise.all(all.map(tell));
   void pd.run(new AbortController().signal);
   const on = (store: StoreId) => all.filter(({ region }) => isOnStore(region, store));
-  // PD can learn nothing about a region without its ID, so these reads count the visits.
-  for (let id = 1; id <= layout.regions; id++) {
-    Object.defineProperty(await pd.region(id), "id", {
-      get() {
-        seen.reads += 1;
-        return id;
-      },
-    });
-  }
   return {
     all,
     faults,
@@ -152,20 +144,26 @@ async function withCluster<Value>(
 const ledByTwo = (at: number) => (at % 2 === 0 ? [1, 2, 3] : [2, 1, 3]);
 
 for (const trouble of ["no trouble", "a store that nothing can replace", "repairs switched off"]) {
-  test(`with ${trouble}, idle rounds visit no more of 9,000 regions than of 1,500`, async () => {
+  test(`with ${trouble}, idle rounds visit no more of 9,000 regions than of 1,500`, async ({
+    mock,
+  }) => {
     const stores = trouble === "repairs switched off" ? 4 : 3;
     const homes = trouble === "no trouble" ? around(3) : ledByTwo;
     const readsAt = (regions: number) =>
-      withCluster({ stores, regions, homes }, async ({ ask, faults, run, seen }) => {
+      withCluster({ stores, regions, homes }, async ({ ask, faults, run }) => {
         if (stores === 4) await ask("POST config", { "max-snapshot-count": 0 });
         if (homes === ledByTwo) {
           faults.down.add(3);
           await ask("DELETE store/3");
         }
         await run(10);
-        seen.reads = 0;
-        await run(6);
-        return seen.reads;
+        // Repairs and balancing need the first for each region, and merges need the second.
+        const spies = (["reportedRegion", "smallSizeOf"] as const).map((name) =>
+          mock.method(Regions.prototype, name),
+        );
+        await run(3);
+        mock.restoreAll();
+        return spies.reduce((sum, spy) => sum + spy.mock.callCount(), 0);
       });
     const [few, many] = [await readsAt(1_500), await readsAt(9_000)];
     assert.ok(few > 0 && many < 1.5 * few, `${few} and ${many} reads`);
@@ -258,3 +256,29 @@ test("one store's limit does not slow the moves to another", () =>
     assert.equal(on(4).length, 3);
     assert.ok(on(5).length >= 36, `${on(5).length}`);
   }));
+
+test("a store limit with a TTL ends by itself", () =>
+  withCluster({ stores: 4, regions: 20, homes: around(3) }, async ({ ask, on, run }) => {
+    await ask("POST stores/limit?ttlSecond=10", { rate: 1, type: "remove-peer" });
+    await run(9);
+    assert.equal(on(4).length, 3);
+    await run(15);
+    assert.equal(on(4).length, 15);
+  }));
+
+test("a store that follows all written regions gives some away, and does not get them back", () => {
+  const write = { bytes: 0, keys: 1_000, queries: 1_000, hotDegree: 5 };
+  // No leader is busy, and store 6 has over twice the writes of any other.
+  const homes = (at: number) => (at < 5 ? [...around(5)(at).slice(0, 2), 6] : around(6)(at));
+  const stats = (at: number) => (at < 5 ? { ...sized(100), write } : sized(65_536));
+  return withCluster(
+    { stores: 6, regions: 17, homes, stats },
+    async ({ on, run, seen, stores }) => {
+      await run(90);
+      const { copies } = seen;
+      await run(60);
+      const written = stores.map((id) => on(id).filter((one) => one.stats.write === write).length);
+      assert.deepEqual([written.sort(), seen.copies], [[2, 2, 2, 3, 3, 3], copies]);
+    },
+  );
+});

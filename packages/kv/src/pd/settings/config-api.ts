@@ -56,6 +56,12 @@ export function refusal({ features }: Pick<ConfigApiDeps, "features">): Reply | 
   return reason === null ? null : [409, reason];
 }
 
+export const badTtl: Reply = [400, '"ttlSecond" must be a whole number of seconds'];
+
+export function isTtl(text: string): boolean {
+  return /^\d+$/.test(text) && Number(text) <= delaySecondsMax;
+}
+
 async function setConfig(deps: ConfigApiDeps, request: RouteRequest): Promise<Reply> {
   const { body, caller, query } = request;
   const changes = parseSettings(body);
@@ -76,9 +82,7 @@ async function setConfig(deps: ConfigApiDeps, request: RouteRequest): Promise<Re
     const outcome = await deps.settings.set(changes.value);
     return outcome.ok ? [200, "The config is updated."] : [400, outcome.error];
   }
-  if (!/^\d+$/.test(ttl) || Number(ttl) > delaySecondsMax) {
-    return [400, '"ttlSecond" must be a whole number of seconds'];
-  }
+  if (!isTtl(ttl)) return badTtl;
   await deps.settings.setFor(changes.value, Number(ttl) * 1_000);
   return [200, `The ttl config is ${Number(ttl) === 0 ? "deleted" : "updated"}.`];
 }

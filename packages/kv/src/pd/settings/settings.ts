@@ -48,15 +48,22 @@ const storeDefaults: StoreSettings = {
   "remove-peer": unlimited,
 };
 
+interface Temporary {
+  readonly value: number;
+  readonly untilMs: number;
+}
+
 /** The property names are the stored names. */
 interface Stored {
   /** Only values that differ from the default, so that the others follow PD's flags. */
   readonly values: Partial<SettingValues>;
-  readonly temporary: Partial<Record<SettingName, { value: number; untilMs: number }>>;
+  readonly temporary: Partial<Record<SettingName, Temporary>>;
   readonly pauses: Partial<Record<SchedulerName, Pause>>;
   readonly disabled: readonly Balancer[];
   readonly allStores: Partial<StoreSettings>;
   readonly stores: Readonly<Record<StoreId, Partial<StoreSettings>>>;
+  /** By type of limit and store, as in `add-peer 4` or `add-peer all`. */
+  readonly temporaryLimits: Readonly<Record<string, Temporary>>;
   readonly hasBegunFlashback: boolean;
 }
 
@@ -67,6 +74,7 @@ const unchanged: Stored = {
   disabled: [],
   allStores: {},
   stores: {},
+  temporaryLimits: {},
   hasBegunFlashback: false,
 };
 
@@ -118,6 +126,33 @@ export class Settings {
 
   ofStore(id: StoreId): StoreSettings {
     return { ...storeDefaults, ...this.#stored.allStores, ...this.#stored.stores[id] };
+  }
+
+  /** Returns the store's limit that is in effect, in peers a minute. */
+  rateOf(id: StoreId, type: LimitType): number {
+    const { temporaryLimits: set } = this.#stored;
+    return (
+      this.#unexpired(set[`${type} ${id}`]) ??
+      this.#unexpired(set[`${type} all`]) ??
+      this.ofStore(id)[type]
+    );
+  }
+
+  /** Overrides the limits of the stores, or with null of all stores, for a time. */
+  setLimitsFor(
+    ids: readonly StoreId[] | null,
+    types: readonly LimitType[],
+    value: number,
+    ttlMs: number,
+  ): Promise<void> {
+    return this.#mutex.run(() => {
+      const temporaryLimits = { ...this.#stored.temporaryLimits };
+      const untilMs = this.#deps.nowMs() + ttlMs;
+      for (const id of ids ?? ["all"]) {
+        for (const type of types) temporaryLimits[`${type} ${id}`] = { value, untilMs };
+      }
+      return this.#write({ temporaryLimits });
+    });
   }
 
   /** True once TiDB has saved these settings, which is the first step of a flashback job. */
@@ -193,7 +228,10 @@ export class Settings {
   }
 
   #temporary(name: SettingName): number | undefined {
-    const set = this.#stored.temporary[name];
+    return this.#unexpired(this.#stored.temporary[name]);
+  }
+
+  #unexpired(set: Temporary | undefined): number | undefined {
     return set !== undefined && this.#deps.nowMs() < set.untilMs ? set.value : undefined;
   }
 

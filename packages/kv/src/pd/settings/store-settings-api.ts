@@ -1,10 +1,10 @@
 // The endpoints of pd-ctl's `store label`, `store weight` and `store limit`.
 
 import { firstStoreLabel } from "../../core/index.ts";
-import type { Reply, RouteTable } from "../route-table.ts";
+import type { Reply, RouteRequest, RouteTable } from "../route-table.ts";
 import type { StoreMessage, Stores } from "../stores.ts";
 import { withStore } from "../stores-api.ts";
-import { type ConfigApiDeps, refusal } from "./config-api.ts";
+import { badTtl, type ConfigApiDeps, isTtl, refusal } from "./config-api.ts";
 import { limitTypes, type StoreSettings } from "./settings.ts";
 
 export interface StoreSettingsApiDeps extends Pick<ConfigApiDeps, "features" | "settings"> {
@@ -51,17 +51,17 @@ export const storeSettingsRoutes: RouteTable<StoreSettingsApiDeps> = {
       const change = () => deps.settings.setOfStores([Number(store.id)], weights);
       return apply(deps, change, "The store's weight is updated.");
     }),
-  "POST store/{}/limit": (deps, { body, parameters: [id] }) =>
-    withStore(deps, id, (store) => setLimit(deps, [store], body)),
-  "POST stores/limit": (deps, { body }) => {
-    const { labels: json } = Object(body);
-    if (json === undefined) return setLimit(deps, null, body);
+  "POST store/{}/limit": (deps, request) =>
+    withStore(deps, request.parameters[0], (store) => setLimit(deps, [store], request)),
+  "POST stores/limit": (deps, request) => {
+    const { labels: json } = Object(request.body);
+    if (json === undefined) return setLimit(deps, null, request);
     const labels = parseLabels(json);
     if (labels === null) return [400, '"labels" must be JSON such as {"zone":"east"}'];
     const matching = deps.stores.all().filter((store) => {
       return store.labels?.some(({ key = "", value }) => labels.get(key) === value);
     });
-    return setLimit(deps, matching, body);
+    return setLimit(deps, matching, request);
   },
   "GET stores/limit": ({ settings, stores }) => {
     const present = stores.all().filter(({ id }) => !stores.hasLeft(id));
@@ -86,15 +86,20 @@ function parseLabels(json: unknown): ReadonlyMap<string, string> | null {
 function setLimit(
   deps: StoreSettingsApiDeps,
   stores: readonly StoreMessage[] | null,
-  body: unknown,
+  { body, query }: RouteRequest,
 ): Reply | Promise<Reply> {
   const { rate, type } = Object(body);
   if (!Number.isFinite(rate) || rate <= 0) return [400, '"rate" must be peers per minute, above 0'];
   const types = limitTypes.filter((each) => type === undefined || type === each);
   if (types.length === 0) return [400, `"type" must be ${limitTypes.join(" or ")}`];
   const limits: Partial<StoreSettings> = Object.fromEntries(types.map((each) => [each, rate]));
+  const ttl = query.get("ttlSecond")?.toString() || "0";
+  if (!isTtl(ttl)) return badTtl;
+  const ids = stores?.map(({ id }) => Number(id)) ?? null;
   const change = () =>
-    deps.settings.setOfStores(stores?.map(({ id }) => Number(id)) ?? null, limits);
+    Number(ttl) > 0
+      ? deps.settings.setLimitsFor(ids, types, rate, Number(ttl) * 1_000)
+      : deps.settings.setOfStores(ids, limits);
   return apply(deps, change, "The store's limit is updated.");
 }
 

@@ -161,6 +161,7 @@ const regionHeartbeatRequest = {
   readHotDegree: uint32(1003),
   writeHotDegree: uint32(1004),
   loadSplitKey: bytes(1005),
+  estimatedKibibytes: uint64(1006),
 };
 export interface RegionHeartbeatRequest extends Values<typeof regionHeartbeatRequest> {}
 export const RegionHeartbeatRequest = message<RegionHeartbeatRequest>(

@@ -86,6 +86,7 @@ export class RegionStatistics {
     const stats: RegionStats = {
       ...deps.sampler.of(region),
       mebibytes: estimate === null ? 0 : Math.max(1, Math.ceil(estimate.bytes / 2 ** 20)),
+      kibibytes: Math.ceil((estimate?.bytes ?? 0) / 1024),
       keys: estimate?.rows ?? 0,
     };
     const known = this.of(region);
