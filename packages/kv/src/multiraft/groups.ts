@@ -268,7 +268,7 @@ export class Groups {
     if (message.type !== "heartbeat-response") group.wake();
     else {
       group.responded.add(message.from);
-      if (group.isHibernating && !group.hibernation.hasWholeLog(message.from)) group.wake();
+      if (group.isHibernating && !group.hibernation.expects(message)) group.wake();
     }
     if (isVoteRequest) group.hibernation.forgetLostLeader(electionTicks * this.#options.tickMs);
     group.node.step(message);

@@ -69,7 +69,7 @@ export class Hibernation {
   /** True if the group has a leader, and the leader has not left a peer behind. */
   get isSettled(): boolean {
     const { leader, progress } = this.#node.status;
-    return leader !== noPeer && [...progress.keys()].every((peer) => this.hasWholeLog(peer));
+    return leader !== noPeer && [...progress.keys()].every((peer) => this.#hasWholeLog(peer));
   }
 
   /** True if the group has something to do, given the nodes that are down now. */
@@ -84,8 +84,13 @@ export class Hibernation {
     return !this.#hasQuorum();
   }
 
+  /** Returns true for a heartbeat response that changes nothing. */
+  expects({ from, term }: Message): boolean {
+    return term === this.#node.status.term && this.#hasWholeLog(from);
+  }
+
   /** Only a leader can tell. */
-  hasWholeLog(peer: PeerId): boolean {
+  #hasWholeLog(peer: PeerId): boolean {
     const { lastIndex, progress } = this.#node.status;
     const known = progress.get(peer);
     return known?.match === lastIndex && known.state === "replicate";
@@ -93,7 +98,7 @@ export class Hibernation {
 
   /** Returns true if this leader must stay awake until the peer has caught up. */
   #awaits(peer: PeerId): boolean {
-    return !this.hasWholeLog(peer) && !this.#isDown(peer) && !this.#canLeaveBehind(peer);
+    return !this.#hasWholeLog(peer) && !this.#isDown(peer) && !this.#canLeaveBehind(peer);
   }
 
   /** Returns true for a message with which a stuck peer looks for the leader that has left it behind. */
@@ -102,7 +107,7 @@ export class Hibernation {
       return false;
     const { leader } = this.#node.status;
     if (leader === noPeer || leader === from) return false;
-    return this.#canLeaveBehind(from) && !this.hasWholeLog(from) && !this.hasWork;
+    return this.#canLeaveBehind(from) && !this.#hasWholeLog(from) && !this.hasWork;
   }
 
   /** Records activity and ends hibernation. */
@@ -130,7 +135,7 @@ export class Hibernation {
       this.#become("hibernating");
       // A peer that lacks entries would take this commit index as proof that it has lost them.
       return [...progress.keys()]
-        .filter((peer) => peer !== id && this.hasWholeLog(peer))
+        .filter((peer) => peer !== id && this.#hasWholeLog(peer))
         .map((to) => newMessage("heartbeat", to, { from: id, term, commit }));
     }
     if (this.#mayFollow(this.#announcement)) this.#become("hibernating");
