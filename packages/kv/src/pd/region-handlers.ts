@@ -48,11 +48,8 @@ export function regionHandlers({ facts, headers, regions, scatters, split }: Reg
     GetRegion: headers.checked(({ regionKey }) =>
       found(() => responseFor(regions.byKey(regionKey))),
     ),
-    // Clients pass a region's start key, and want the keys below it. If a merge has just removed that
-    // boundary, they are in the merged region. TiKV's PD names the one before it, or none, and
-    // client-go then skips keys or repeats the call until it times out.
     GetPrevRegion: headers.checked(({ regionKey }) =>
-      found(() => responseFor(regions.before(regionKey))),
+      found(() => responseFor(previousOf(regions, regionKey))),
     ),
     GetRegionByID: headers.checked(({ regionId }) =>
       found(() => responseFor(regions.byId(Number(regionId)))),
@@ -155,10 +152,18 @@ interface RegionQuery {
   readonly prevKeys: readonly Uint8Array[];
 }
 
+/**
+ * Clients pass a region's start key. If a merge into the first region has just removed that boundary,
+ * TiKV's PD names no region, and client-go repeats the call until it times out.
+ */
+function previousOf(regions: Regions, key: Uint8Array): Region | null {
+  return regions.previous(key) ?? regions.before(key);
+}
+
 /** Returns each region once, and for each key in order its region's ID, or 0 if there is none. */
 function query(regions: Regions, { ids, keys, prevKeys }: RegionQuery) {
   const byKeys = keys.map((key) => regions.byKey(key));
-  const byPrevKeys = prevKeys.map((key) => regions.before(key));
+  const byPrevKeys = prevKeys.map((key) => previousOf(regions, key));
   const byIds = ids.map((id) => regions.byId(Number(id)));
   const all = new Set([...byKeys, ...byPrevKeys, ...byIds]);
   all.delete(null);

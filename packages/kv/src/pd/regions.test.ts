@@ -97,7 +97,7 @@ test("regions are found by id, before a key, and many at once", async () => {
     assert.equal((await world.ask(GetPrevRegion, { regionKey: key("") })).region, null);
     // These keys are inside a region, as a boundary is after a merge.
     assert.equal((await world.ask(GetPrevRegion, { regionKey: key("a") })).region?.id, 2n);
-    assert.equal((await world.ask(GetPrevRegion, { regionKey: key("h") })).region?.id, 3n);
+    assert.equal((await world.ask(GetPrevRegion, { regionKey: key("h") })).region?.id, 2n);
 
     const found = await world.ask(QueryRegion, {
       keys: [key("z"), key("a"), key("b")],
@@ -105,7 +105,7 @@ test("regions are found by id, before a key, and many at once", async () => {
       ids: [3n, 99n],
     });
     assert.deepEqual(found.keyIdMap, [1n, 2n, 2n]);
-    assert.deepEqual(found.prevKeyIdMap, [0n, 3n, 1n]);
+    assert.deepEqual(found.prevKeyIdMap, [0n, 3n, 3n]);
     assert.deepEqual(found.regionsById.map((entry) => entry.key).sort(), [1n, 2n, 3n]);
     assert.ok(found.regionsById.every(({ key, value }) => value?.region?.id === key));
   });

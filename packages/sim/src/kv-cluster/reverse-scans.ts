@@ -51,9 +51,7 @@ export function createReverseScans(simulated: SimulatedCluster): ClusterFeature 
       await split(cluster, "a");
       region = await cluster.lookUp("GetRegion", regionKey);
     }
-    // During an upgrade, an older PD names the region before the one that now contains the key.
-    const isOlderPd = random.int(4) > 0;
-    return region && cluster.lookUp("GetPrevRegion", isOlderPd ? region.startKey : regionKey);
+    return cluster.lookUp("GetPrevRegion", regionKey);
   }
 
   /** Returns the names of the keys, or null if the request must be repeated. */
