@@ -33,7 +33,7 @@ interface WaitingEntry {
   readonly term: Term;
   /** True for a membership change. */
   readonly isChange: boolean;
-  readonly waiting: readonly Waiting[];
+  waiting: readonly Waiting[];
 }
 
 /** A proposal that waits to be passed to Raft in a batch. */
@@ -188,7 +188,10 @@ export class Proposals {
     if (entry === undefined) return null;
     this.#proposed.delete(index);
     this.#proposedCount -= entry.waiting.length;
-    return entry;
+    const taken = { ...entry };
+    // The map's dead tables keep the entry until the next full collection, but need not keep its data.
+    entry.waiting = [];
+    return taken;
   }
 
   #rejectEntry(index: Index, error: IoError): void {

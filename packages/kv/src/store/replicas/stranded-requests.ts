@@ -11,10 +11,12 @@ import type { RegionId } from "../../core/index.ts";
 import { isFit } from "../../multiraft/fitness.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import type { Rejected } from "../commands.ts";
+import { PendingList } from "../pending-list.ts";
 import type { Replicas } from "./replicas.ts";
 
 interface OpenRequest {
   readonly region: RegionId;
+  /** Also removes the request from the list. */
   readonly resolve: (response: Rejected) => void;
   strandedChecks: number;
 }
@@ -28,7 +30,7 @@ const strandedChecksMax = 3;
 
 export class StrandedRequests {
   readonly #replicas: Replicas;
-  readonly #open = new Set<OpenRequest>();
+  readonly #open = new PendingList<OpenRequest>();
 
   constructor(replicas: Replicas) {
     this.#replicas = replicas;
@@ -39,13 +41,12 @@ export class StrandedRequests {
     const run = (): undefined => {
       // A store that is only stopping still finishes its requests.
       const isUnfit = !isFit({ ...this.#replicas.health, isStopping: false });
-      for (const open of this.#open) {
+      for (const open of this.#open.items()) {
         const status = this.#replicas.group(open.region)?.node.status;
         const isLeaderless = status?.leader === noPeer;
         const isStranded = isLeaderless || (isUnfit && status?.role !== "leader");
         open.strandedChecks = isStranded ? open.strandedChecks + 1 : 0;
         if (open.strandedChecks < strandedChecksMax) continue;
-        this.#open.delete(open);
         const cause = isLeaderless
           ? "has lost the quorum of"
           : "has a slow disk or no link to PD, and no longer leads";
@@ -67,23 +68,17 @@ export class StrandedRequests {
   ): Promise<Response | Rejected> {
     return new Promise((respond, reject) => {
       const resolve = (response: Response | Rejected) => {
+        this.#open.remove(link);
         const unknown = (response as Partial<Rejected>).regionError?.undeterminedResult;
         if (mayCommit && unknown != null)
           reject(new CallRefused("unavailable", unknown.message ?? ""));
         else respond(response);
       };
-      const open = { region, resolve, strandedChecks: 0 };
-      this.#open.add(open);
-      pending.then(
-        (value) => {
-          this.#open.delete(open);
-          resolve(value);
-        },
-        (error: unknown) => {
-          if (this.#open.delete(open)) reject(error);
-          else if (error instanceof AssertionError) throw error;
-        },
-      );
+      const link = this.#open.add({ region, resolve, strandedChecks: 0 });
+      pending.then(resolve, (error: unknown) => {
+        if (this.#open.remove(link)) reject(error);
+        else if (error instanceof AssertionError) throw error;
+      });
     });
   }
 }

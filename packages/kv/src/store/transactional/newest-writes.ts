@@ -12,14 +12,13 @@ import {
   timestampBytes,
   timestampMax,
 } from "../../core/index.ts";
+import { slotCount, slotOf } from "./key-slots.ts";
 
 /** The shortest write-record key: `z`, one memcomparable group of nine bytes, and the timestamp. */
 const recordKeyBytesMin = 1 + 9 + timestampBytes;
-/** A power of two. Few writes happen during one transaction, so collisions are rare. */
-const positions = 65_536;
 
 export class NewestWrites {
-  readonly #times = new BigUint64Array(positions);
+  readonly #times = new BigUint64Array(slotCount);
   /** No record that `note` has not seen is newer than this. */
   #bound: Timestamp = timestampMax;
 
@@ -37,8 +36,8 @@ export class NewestWrites {
     if (recordKey.length < recordKeyBytesMin) return 0n;
     const end = recordKey.length - timestampBytes;
     const timestamp = readInvertedTimestamp(recordKey, end);
-    const position = positionOf(recordKey, end);
-    if (timestamp > (this.#times[position] ?? 0n)) this.#times[position] = timestamp;
+    const slot = slotOf(recordKey, end);
+    if (timestamp > (this.#times[slot] ?? 0n)) this.#times[slot] = timestamp;
     return timestamp;
   }
 
@@ -50,14 +49,6 @@ export class NewestWrites {
   /** Returns true only if all the key's records are older than `timestamp`. False means unknown. */
   areBefore(key: Key, timestamp: Timestamp): boolean {
     if (timestamp <= this.#bound) return false;
-    const name = dataKey(key);
-    return timestamp > (this.#times[positionOf(name, name.length)] ?? timestampMax);
+    return timestamp > (this.#times[slotOf(dataKey(key))] ?? timestampMax);
   }
-}
-
-/** Returns the slot: the FNV-1a hash of the data key, folded. */
-function positionOf(bytes: Buffer, end: number): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < end; at++) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
-  return (hash ^ (hash >>> 16)) & (positions - 1);
 }

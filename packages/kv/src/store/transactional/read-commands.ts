@@ -84,7 +84,7 @@ export const get: TxnCommand<"get"> = (scheduler, request) => {
   return read(
     scheduler,
     { context, readTs, ranges, reverse: false, keysOnly: false, withCommitTs, respond },
-    scheduler.times.begin(readTs, isOneOf(ranges)),
+    scheduler.times.beginKeys(readTs, ranges),
   );
 };
 
@@ -118,7 +118,7 @@ export const batchGet: TxnCommand<"batchGet"> = (scheduler, request, { mayHold }
   return read(
     scheduler,
     { context, readTs, ranges: keys, reverse: false, keysOnly: false, withCommitTs, respond },
-    scheduler.times.begin(readTs, isOneOf(keys)),
+    scheduler.times.beginKeys(readTs, keys),
   );
 };
 
@@ -173,23 +173,8 @@ function* readPairs(
   return pairs.finish();
 }
 
-/**
- * The set is built lazily, as it is needed only while an async or one-phase commit is in flight.
- */
-function isOneOf(keys: readonly Key[]): (key: Key) => boolean {
-  let names: ReadonlySet<string> | null = null;
-  return (key) => {
-    names ??= new Set(keys.map(nameOf));
-    return names.has(nameOf(key));
-  };
-}
-
 export function isWithin({ start, end }: KeyRange): (key: Key) => boolean {
   return (key) => Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0);
-}
-
-function nameOf(key: Key): string {
-  return Buffer.from(key).toString("latin1");
 }
 
 /** Older clients look for the error only in the pairs. */

@@ -5,6 +5,9 @@
 
 import { errorCode, IoError } from "@sampan/env";
 import { blocksRead, type Key, type Lock, latest, type Timestamp } from "../../core/index.ts";
+import { PendingList } from "../pending-list.ts";
+import { slotCount, slotOf } from "./key-slots.ts";
+import { nameOf } from "./sorted-names.ts";
 
 export interface KeyLock {
   readonly key: Key;
@@ -33,7 +36,9 @@ const untouched: ReadonlySet<string | null> = new Set([
 const latestMin: Timestamp = 2n ** 63n - 1n;
 
 export class ReadTimes {
-  readonly #writing = new Set<Writing>();
+  readonly #writing = new PendingList<Writing>();
+  /** The number of their locks in each slot. It lets most point reads skip the list. */
+  readonly #lockCounts = new Int32Array(slotCount);
   #maxTs: Timestamp = 0n;
   /** The latest read timestamp since `restart` last began. It is never above max_ts. */
   #recentTs: Timestamp = 0n;
@@ -68,9 +73,13 @@ export class ReadTimes {
    */
   announce(locks: readonly KeyLock[], written: Promise<void>): void {
     if (locks.length === 0) return;
-    const writing = { locks, written };
-    this.#writing.add(writing);
-    const end = () => void this.#writing.delete(writing);
+    const link = this.#writing.add({ locks, written });
+    const slots = locks.map(({ key }) => slotOf(key));
+    this.#count(slots, 1);
+    const end = (): void => {
+      this.#writing.remove(link);
+      this.#count(slots, -1);
+    };
     written.then(end, (error: unknown) => {
       if (untouched.has(errorCode(error))) end();
     });
@@ -78,7 +87,7 @@ export class ReadTimes {
 
   /** Returns the locks of the async and one-phase commits that the engine may not show yet. */
   inFlight(): readonly KeyLock[] {
-    return [...this.#writing].flatMap(({ locks }) => locks);
+    return this.#writing.items().flatMap(({ locks }) => locks);
   }
 
   /**
@@ -88,13 +97,28 @@ export class ReadTimes {
    */
   begin(readTs: Timestamp, reads: (key: Key) => boolean): Promise<unknown> | null {
     this.raise(readTs);
-    if (this.#writing.size === 0) return null;
+    if (this.#writing.isEmpty) return null;
     const isInTheWay = ({ key, lock }: KeyLock) => reads(key) && blocksRead(lock, key, readTs);
     // A write that is announced later gets a later commit timestamp, so one pass is enough.
-    const ends = [...this.#writing].filter(({ locks }) => locks.some(isInTheWay));
+    const ends = this.#writing.items().filter(({ locks }) => locks.some(isInTheWay));
     return ends.length === 0
       ? null
       : Promise.all(ends.map(({ written }) => written.catch(refuseOpen)));
+  }
+
+  /** Like `begin`, for a read of single keys. */
+  // hot path
+  beginKeys(readTs: Timestamp, keys: readonly Key[]): Promise<unknown> | null {
+    this.raise(readTs);
+    if (this.#writing.isEmpty) return null;
+    const doubtful = keys.filter((key) => this.#lockCounts[slotOf(key)] !== 0);
+    if (doubtful.length === 0) return null;
+    const names = new Set(doubtful.map(nameOf));
+    return this.begin(readTs, (key) => names.has(nameOf(key)));
+  }
+
+  #count(slots: readonly number[], change: 1 | -1): void {
+    for (const slot of slots) this.#lockCounts[slot] = (this.#lockCounts[slot] ?? 0) + change;
   }
 }
 
