@@ -29,8 +29,12 @@ export interface LightOptions {
 export interface LightStore {
   readonly placement: RemotePlacement;
   report(region: Region): Promise<void>;
-  /** True once PD has the safe ranges of all its regions. */
+  /** Sends the safe ranges of all its regions without the usual pauses. */
+  sendSafeRanges(): Promise<void>;
+  /** True if PD has all of them. */
   isSettled(): boolean;
+  /** Until this is called, the store sends only heartbeats, so that the set-up takes less time. */
+  startPeriodicCalls(): void;
 }
 
 export async function startLightStore(env: Env, options: LightOptions): Promise<LightStore> {
@@ -49,28 +53,34 @@ export async function startLightStore(env: Env, options: LightOptions): Promise<
   } as const;
   const sync = { clusterId: placement.clusterId, storeId: BigInt(id), copyDigest: noKey };
   let timestamp = await placement.timestamp();
-  void Promise.all([
-    placement.run({ split: async () => undefined, applyOperator: async () => undefined }, signal),
-    every(1_000, async () => {
-      timestamp = await placement.timestamp();
-      await placement.reportSafeTs?.(id, timestamp);
-    }),
-    every(2_000, () => placement.beat(id, disk)),
-    every(2_000, () => placement.exchangeFacts?.({ ...facts, hasStrays: false, isWrite: false })),
-    every(2_000, async () => {
-      const { copy } = await client.reach(({ pd }, signal) => pd.SyncRecovery(sync, { signal }));
-      if (copy.length > 0) sync.copyDigest = createHash("sha256").update(copy).digest();
-    }),
-    every(3_000, () =>
-      placement.exchangeTime?.(id, () => ({ wallMs: Date.now(), earliestMs: Date.now() })),
-    ),
-    every(5_000, () => ranges.exchange(timestamp)),
-    every(10_000, () => placement.safePoint()),
-    every(10_000, () => placement.unfinishedRestore()),
-  ]).finally(() => client.close());
+  const commands = { split: async () => undefined, applyOperator: async () => undefined };
+  void placement.run(commands, signal).finally(() => client.close());
+  void every(2_000, () => placement.beat(id, disk));
+  const startPeriodicCalls = () =>
+    void Promise.all([
+      every(1_000, async () => {
+        timestamp = await placement.timestamp();
+        await placement.reportSafeTs?.(id, timestamp);
+      }),
+      every(2_000, () => placement.exchangeFacts?.({ ...facts, hasStrays: false, isWrite: false })),
+      every(2_000, async () => {
+        const { copy } = await client.reach(({ pd }, signal) => pd.SyncRecovery(sync, { signal }));
+        if (copy.length > 0) sync.copyDigest = createHash("sha256").update(copy).digest();
+      }),
+      every(3_000, () =>
+        placement.exchangeTime?.(id, () => ({ wallMs: Date.now(), earliestMs: Date.now() })),
+      ),
+      every(5_000, () => ranges.exchange(timestamp)),
+      every(10_000, () => placement.safePoint()),
+      every(10_000, () => placement.unfinishedRestore()),
+    ]);
   return {
     placement,
+    startPeriodicCalls,
     isSettled: ranges.isSettled,
+    async sendSafeRanges() {
+      while (!ranges.isSettled()) await ranges.exchange(++timestamp);
+    },
     report: (region) => placement.report([region], id, leading),
   };
 }

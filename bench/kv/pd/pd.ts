@@ -21,6 +21,7 @@ import {
 } from "./light-store.ts";
 import { Members, memberCount } from "./members.ts";
 
+const settleMs = 15_000;
 const idleMs = 30_000;
 const megabytesMax = 2 ** 32 / 1e6;
 const patiently = { timeoutMs: 600_000, pollMs: 250, retryErrors: true };
@@ -83,6 +84,10 @@ async function service(site: Site): Promise<void> {
     "s",
     await seconds(() => fill(site, stores)),
   );
+  for (const store of stores) await store.sendSafeRanges();
+  for (const store of stores) store.startPeriodicCalls();
+  await sleep(settleMs);
+  // A store whose ranges PD has dropped during a slow set-up sends them again.
   await waitFor("the safe ranges", () => stores.every((store) => store.isSettled()), patiently);
   const cpuSeconds = leader.cpuSeconds();
   const idleSeconds = await seconds(() => sleep(idleMs));
@@ -131,11 +136,12 @@ async function rebuild({ env, layout, members, note, stores }: Site): Promise<vo
 async function fill({ layout, members }: Site, stores: readonly LightStore[]): Promise<void> {
   const report = (region: Region) => stores[(region.peers[0]?.storeId ?? 0) - 1]?.report(region);
   await stores[0]?.placement.begin(layout.rest(0), 1);
-  for (let at = 0; at < layout.regions; await untilCount(members, at)) {
+  for (let at = 0; at < layout.regions; await untilCount(members, at - splitParts)) {
     for (const end = Math.min(at + splitParts, layout.regions); at < end; at++)
       void report(layout.region(at));
     if (at < layout.regions) await report(layout.rest(at));
   }
+  await untilCount(members, layout.regions);
 }
 
 async function untilCount(members: Members, wanted: number): Promise<void> {
