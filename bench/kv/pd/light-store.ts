@@ -2,6 +2,7 @@
 // calls at the same intervals. It ignores operators.
 
 import { createHash } from "node:crypto";
+import { setMaxListeners } from "node:events";
 import { type Env, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { createGrpcTransport, openPdClient } from "@sampan/kv/client";
@@ -18,7 +19,18 @@ const joinedMax = 512;
 /** As in the store's offers for a rebuild. */
 const offerBytesPerMs = 100;
 
+/** If this process lacks CPU time, further calls are skipped, so that they do not all time out. */
+const runningMax = 32;
+
+/** Counts the periodic tasks of all stores. */
+export interface Tasks {
+  running: number;
+  done: number;
+  duePerSecond: number;
+}
+
 export interface LightOptions {
+  readonly tasks: Tasks;
   readonly id: StoreId;
   readonly address: string;
   readonly endpoints: readonly string[];
@@ -38,11 +50,25 @@ export interface LightStore {
 }
 
 export async function startLightStore(env: Env, options: LightOptions): Promise<LightStore> {
-  const { address, id, signal } = options;
-  const client = openPdClient(env, createGrpcTransport(), options);
+  const { address, endpoints, id, tasks } = options;
+  // Adding a listener takes longer the more a signal has.
+  const own = new AbortController();
+  const { signal } = own;
+  setMaxListeners(0, signal);
+  options.signal.addEventListener("abort", () => own.abort());
+  const client = openPdClient(env, createGrpcTransport(), { endpoints, signal });
   const placement = await connectPlacement(env, client, signal);
   await placement.register({ id, address, statusAddress: "", labels: [] });
-  const every = (intervalMs: number, call: () => unknown) => repeat(env, intervalMs, call, signal);
+  const every = (intervalMs: number, call: () => unknown): Promise<void> => {
+    tasks.duePerSecond += 1_000 / intervalMs;
+    const run = async (): Promise<void> => {
+      if (tasks.running >= runningMax) return;
+      tasks.running += 1;
+      await Promise.resolve(call()).finally(() => tasks.running--);
+      tasks.done += 1;
+    };
+    return repeat(env, intervalMs, run, signal);
+  };
   const ranges = safeRanges(placement, options);
   const facts = {
     storeId: id,
@@ -55,7 +81,7 @@ export async function startLightStore(env: Env, options: LightOptions): Promise<
   let timestamp = await placement.timestamp();
   const commands = { split: async () => undefined, applyOperator: async () => undefined };
   void placement.run(commands, signal).finally(() => client.close());
-  void every(2_000, () => placement.beat(id, disk));
+  void repeat(env, 2_000, () => placement.beat(id, disk), signal);
   const startPeriodicCalls = () =>
     void Promise.all([
       every(1_000, async () => {

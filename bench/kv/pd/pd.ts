@@ -18,6 +18,7 @@ import {
   type LightStore,
   startLightStore,
   startOffering,
+  type Tasks,
 } from "./light-store.ts";
 import { Members, memberCount } from "./members.ts";
 
@@ -29,6 +30,7 @@ const pages = ["stores", "health/state", "stats/region", "regions/size", "region
 
 interface Site {
   readonly env: Env;
+  readonly tasks: Tasks;
   readonly layout: Layout;
   readonly members: Members;
   readonly stores: readonly LightOptions[];
@@ -55,6 +57,7 @@ export async function benchKvPd(options: BenchOptions): Promise<Row[]> {
     setMaxListeners(0, signal);
     try {
       await members.start();
+      const tasks = { running: 0, done: 0, duePerSecond: 0 };
       const stores: LightOptions[] = [];
       for (let id = 1; id <= layout.stores; id++) {
         stores.push({
@@ -63,9 +66,10 @@ export async function benchKvPd(options: BenchOptions): Promise<Row[]> {
           endpoints: members.endpoints,
           layout,
           signal,
+          tasks,
         });
       }
-      await measure({ env, layout, members, note, stores });
+      await measure({ env, layout, members, note, stores, tasks });
     } finally {
       stopping.abort();
       await members.stop();
@@ -76,7 +80,7 @@ export async function benchKvPd(options: BenchOptions): Promise<Row[]> {
 }
 
 async function service(site: Site): Promise<void> {
-  const { env, layout, members, note } = site;
+  const { env, layout, members, note, tasks } = site;
   const stores = await Promise.all(site.stores.map((options) => startLightStore(env, options)));
   const leader = await members.leader();
   note(
@@ -89,9 +93,15 @@ async function service(site: Site): Promise<void> {
   await sleep(settleMs);
   // A store whose ranges PD has dropped during a slow set-up sends them again.
   await waitFor("the safe ranges", () => stores.every((store) => store.isSettled()), patiently);
+  tasks.done = 0;
   const cpuSeconds = leader.cpuSeconds();
   const idleSeconds = await seconds(() => sleep(idleMs));
   note("idle leader", "% of a core", (100 * (leader.cpuSeconds() - cpuSeconds)) / idleSeconds, 25);
+  note(
+    "periodic calls that the stores had no time for",
+    "%",
+    Math.max(0, 100 - (100 * tasks.done) / tasks.duePerSecond / idleSeconds),
+  );
   for (const path of pages) {
     note(
       `GET ${path}`,
