@@ -194,6 +194,8 @@ export class Scheduler {
     steps.expect(this.#lastStores);
     balancer.begin();
     this.#planner.renewBudget(steps.stores.length);
+    queue.resume();
+    this.#planner.renewBudget(steps.stores.length);
     queue.drain();
     if (isRound) queue.patrol();
     this.#planner.renewBudget(steps.stores.length);
@@ -245,8 +247,7 @@ export class Scheduler {
     if (one === null || steps.has(id)) return null;
     const isTaken = isReserved?.(id) === true || this.scatters.of(id)?.isRunning === true;
     if (isTaken || this.operators.has(id) || !this.#isHeard(one.leader)) steps.endMove(id);
-    if (steps.moveOf(id) !== undefined || this.#isAdding(one)) steps.copying.add(id);
-    else steps.copying.delete(id);
+    this.#countCopy(one);
     if (isTaken || this.operators.has(id)) this.#queue.postpone(id);
     if (!commands.has(one.leader) || isReserved?.(id)) return null;
     if (this.operators.has(id)) return this.#advanceOperator(one);
@@ -256,21 +257,16 @@ export class Scheduler {
   }
 
   #repair(one: ReportedRegion): string | null {
-    const { settings } = this.#deps;
     const { pending, region } = one;
     const steps = this.#steps;
     const move = steps.moveOf(region.id);
-    // Each peer that is being added needs a snapshot of its region.
-    const copiesMax = () =>
-      Math.min(settings.get("max-snapshot-count"), settings.get("replica-schedule-limit"));
-    const mustWait = (plan: OperatorPlan) =>
-      plan.type === "add"
-        ? steps.copying.size >= copiesMax()
-        : removesVoter(region, plan) && copiesMax() === 0;
     // The stores' sizes do not decide whether a step is needed, so they are weighed only if one is.
     let plan = move === undefined ? this.#planner.repair(one, steps.stores) : null;
-    if (move !== undefined || (plan !== null && plan.type !== "hand-over" && !mustWait(plan))) {
-      plan = this.#planner.repair(one, this.#balancer.storesFor(region));
+    if (
+      move !== undefined ||
+      (plan !== null && plan.type !== "hand-over" && this.#copyLimit(one, plan) === null)
+    ) {
+      plan = this.#planner.repair(one, this.#balancer.storesFor(region, "repair"));
     }
     const mayGoOn = plan === null ? pending.length > 0 : plan.type !== "add";
     if (move !== undefined && !(mayGoOn && canCatchUp(steps.stores, move.to))) {
@@ -282,10 +278,39 @@ export class Scheduler {
       this.#balancer.offerLeader(one);
       return null;
     }
-    if (mustWait(plan)) return "copies";
-    const limit = move === undefined ? this.#limits.take(region, plan) : null;
+    const limit =
+      this.#copyLimit(one, plan) ??
+      (plan.type === "add" && this.#isBusy(plan.storeId) ? `copies to ${plan.storeId}` : null) ??
+      (move === undefined ? this.#limits.take(region, plan) : null);
     if (limit === null) steps.add(one, plan);
     return limit;
+  }
+
+  /** Returns the limit that a repair must wait for, whichever store would get the replica. */
+  #copyLimit({ leader, region }: ReportedRegion, plan: OperatorPlan): string | null {
+    const { settings } = this.#deps;
+    if (plan.type !== "add" && !removesVoter(region, plan)) return null;
+    const repairsMax = settings.get("replica-schedule-limit");
+    if (repairsMax === 0 || settings.get("max-snapshot-count") === 0) return "repairs";
+    if (plan.type !== "add") return null;
+    if (this.#isBusy(leader)) return `copies from ${leader}`;
+    return this.#steps.copying.size - this.#steps.moves >= repairsMax ? "repairs" : null;
+  }
+
+  #isBusy(store: StoreId): boolean {
+    return this.#steps.copying.countOn(store) >= this.#deps.settings.get("max-snapshot-count");
+  }
+
+  /** A copy whose leader is silent does not count, because it may never end. */
+  #countCopy(one: ReportedRegion): void {
+    const { leader, region } = one;
+    const { copying } = this.#steps;
+    const move = this.#steps.moveOf(region.id);
+    if (move !== undefined) copying.set(region.id, [leader, move.to]);
+    else if (this.#isAdding(one) && this.#isHeard(leader)) {
+      const learners = region.peers.filter(({ role }) => role === "learner");
+      copying.set(region.id, [leader, ...learners.map(({ storeId }) => storeId)]);
+    } else copying.delete(region.id);
   }
 
   /** Sends the next step of the region's operator. Only the eviction of its leader comes first. */
@@ -348,7 +373,7 @@ export class Scheduler {
     return this.#deps.rules.splitKeys(region);
   }
 
-  /** Returns whether the region counts towards `max-snapshot-count`. */
+  /** Returns whether the region is getting a replica, or still has the one that it replaces. */
   #isAdding({ pending, region }: ReportedRegion): boolean {
     const { rules } = this.#deps;
     const { stores } = this.#steps;

@@ -12,7 +12,7 @@ import {
 } from "../../core/index.ts";
 import { busyWork } from "../../core/placement/hot-regions.ts";
 import { crowded, isOnStore, peersLike, shareTolerance } from "../../core/placement/shares.ts";
-import { leaderScore } from "../../core/region/next-operator.ts";
+import { leaderScore, type Move } from "../../core/region/next-operator.ts";
 import { hotDegreeOf, workOf, writeWorkOf } from "../../core/region/region-stats.ts";
 import type { StoreLimits } from "../operators/store-limits.ts";
 import type { Regions } from "../regions.ts";
@@ -126,15 +126,13 @@ export class Balancer {
     }
   }
 
-  /** Starts as many moves as the limits allow after the repairs, and leaves room for `reserved` copies. */
+  /** Starts as many moves as the limits allow, and leaves each store room for `reserved` copies. */
   moveReplicas(isRound: boolean, reserved: number): void {
-    const { planner, settings, shares, steps } = this.#deps;
+    const { limits, planner, settings, shares, steps } = this.#deps;
     if (!isRound && this.#clock.monotonic() >= this.#eagerUntilMs) return;
-    const movesMax = Math.min(
-      settings.get("max-snapshot-count") - reserved,
-      settings.limitOf("balance-region-scheduler"),
-    );
-    if (shares.awaitsReports || shares.awaitsSizes) return;
+    const movesMax = settings.limitOf("balance-region-scheduler");
+    const copiesMax = settings.get("max-snapshot-count") - reserved;
+    if (copiesMax <= 0 || shares.awaitsReports || shares.awaitsSizes) return;
     if (this.#batch.length === 0) {
       this.#batch = this.#sweep
         .take(batchLength)
@@ -143,20 +141,31 @@ export class Balancer {
     }
     let left = Math.min(this.#batch.length, comparisonsPerTick / steps.stores.length);
     for (; left > 0 && steps.copying.size < movesMax && planner.hasBudget; left -= 1) {
-      const one = this.#reported(this.#batch.pop());
-      if (one !== null) this.#offerReplica(one);
+      const one = this.#reported(this.#batch.at(-1));
+      const move = one && this.#moveFor(one);
+      // The batch waits for the best store. A replica that went to another would have to move again.
+      if (move !== null && steps.copying.countOn(move.to) >= copiesMax) return;
+      this.#batch.pop();
+      if (one === null || move === null) continue;
+      if (steps.copying.countOn(one.leader) >= copiesMax || !limits.takeMove(move)) continue;
+      steps.beginMove(one, move);
+      this.#eagerUntilMs = this.#clock.monotonic() + eagerMs;
     }
   }
 
   /** Returns the stores as the planner must compare them for the region's next step. */
-  storesFor(region: Region, tolerance = 0): readonly LabeledStore[] {
-    const { limits, regions, shares, steps } = this.#deps;
+  storesFor(region: Region, purpose: "balance" | "repair"): readonly LabeledStore[] {
+    const { limits, regions, settings, shares, steps } = this.#deps;
+    const tolerance = purpose === "balance" ? shareTolerance : 0;
+    const copiesMax = purpose === "repair" ? settings.get("max-snapshot-count") : Infinity;
+    const mayReceive = (id: StoreId) =>
+      steps.copying.countOn(id) < copiesMax && limits.allows(id, "add-peer");
     const move = steps.moveOf(region.id);
     const weighing = { region, size: shares.sizeOf(region), regionCount: regions.count, tolerance };
     return steps.stores.map((store) => {
       // A move that has begun is finished, however the sizes have changed since.
       if (store.id === move?.to) return { ...store, peers: 0 };
-      const isLimited = !isOnStore(region, store.id) && !limits.allows(store.id, "add-peer");
+      const isLimited = !isOnStore(region, store.id) && !mayReceive(store.id);
       return {
         ...store,
         peers: isLimited || store.id === move?.from ? crowded : peersLike(store, weighing),
@@ -164,21 +173,18 @@ export class Balancer {
     });
   }
 
-  #offerReplica(one: ReportedRegion): void {
-    const { isFree, limits, planner, regions, shares, steps } = this.#deps;
+  #moveFor(one: ReportedRegion): Move | null {
+    const { isFree, planner, regions, shares, steps } = this.#deps;
     const { region } = one;
     if (region.peers.length >= steps.stores.length || shares.awaitsSize(region) || !isFree(one))
-      return;
-    const move = planner.nextMove(one, this.storesFor(region, shareTolerance));
-    if (move === null) return;
+      return null;
+    const move = planner.nextMove(one, this.storesFor(region, "balance"));
+    if (move === null) return null;
     const [from, to] = [steps.store(move.from), steps.store(move.to)];
     const stats = regions.statsOf(region);
     const work = stats.write.hotDegree > 0 ? writeWorkOf(stats) : 0;
-    if (from === undefined || to === undefined || this.#overloads("writeWork", work, from, to))
-      return;
-    if (!limits.takeMove(move)) return;
-    steps.beginMove(one, move);
-    this.#eagerUntilMs = this.#clock.monotonic() + eagerMs;
+    if (from === undefined || to === undefined) return null;
+    return this.#overloads("writeWork", work, from, to) ? null : move;
   }
 
   #overloads(

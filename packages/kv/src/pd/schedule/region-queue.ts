@@ -74,13 +74,20 @@ export class RegionQueue {
     if (concernsAll) this.#passes.set("all", this.#allIds());
   }
 
-  /** Visits the regions that have changed, and those whose limit has room again. */
-  drain(): void {
+  /** Visits the regions whose step has ended, and those whose limit has room again. */
+  resume(): void {
     this.#take(this.#urgent, changedPerTick);
     for (const [limit, line] of [...this.#lines]) {
+      if (!this.#hasBudget()) return;
       this.#take(line, passPerTick, limit);
-      if (line.size === 0) this.#lines.delete(limit);
+      // The lines take turns, because the budget may not reach all of them.
+      this.#lines.delete(limit);
+      if (line.size > 0) this.#lines.set(limit, line);
     }
+  }
+
+  /** Visits the regions that have changed, or whose stores or rules have. */
+  drain(): void {
     const stores = [...this.#passes.keys()].filter((each) => each !== "all");
     for (const store of stores) this.#pass(store, passPerTick / stores.length);
     this.#take(this.#changed, changedPerTick);

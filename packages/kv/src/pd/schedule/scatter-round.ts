@@ -48,6 +48,8 @@ export async function runScatterRound(
   const isCatchingUp = ({ pending, region }: ReportedRegion) =>
     region.peers.some(({ id, storeId }) => pending.includes(id) && canCatchUp(stores, storeId));
   let isDone = isQuiet && reported.length === own.length && !reported.some(isCatchingUp);
+  const isBusy = (store: StoreId) =>
+    steps.copying.countOn(store) >= settings.get("max-snapshot-count");
   let hasAdded = false;
   for (const [at, one] of reported.entries()) {
     if (at % fitsPerYield === fitsPerYield - 1) {
@@ -61,11 +63,7 @@ export async function runScatterRound(
     const plan = planner.repair(one, stores) ?? (mayBalance ? planner.balance(one, stores) : null);
     if (plan === null) continue;
     isDone = false;
-    if (
-      plan.type === "add" &&
-      (hasAdded || steps.copying.size >= settings.get("max-snapshot-count"))
-    )
-      continue;
+    if (plan.type === "add" && (hasAdded || isBusy(one.leader) || isBusy(plan.storeId))) continue;
     if (!steps.hasRoom(one.leader) || limits.take(one.region, plan) !== null) continue;
     if (plan.type === "add") hasAdded = true;
     if (plan.type === "hand-over") stores = afterLeaderTransfer(stores, one, plan.peer);

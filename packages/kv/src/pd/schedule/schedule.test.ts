@@ -54,7 +54,7 @@ async function startCluster(env: Env, layout: Layout) {
     placement: { replicas: 3, merge },
   });
   await pd.allocateIds(1_000);
-  const seen = { transfers: 0, copies: 0, copiesAtOnce: 0 };
+  const seen = { transfers: 0, copies: 0, copiesAtOnce: 0, copiesOnOneStore: 0 };
   const all = Array.from({ length: layout.regions }, (_, at) => {
     const peers = layout
       .homes(at)
@@ -73,10 +73,10 @@ async function startCluster(env: Env, layout: Layout) {
       stats: layout.stats?.(at) ?? sized(65_536),
     };
   });
-  const copying = new Set<number>();
+  const copying = new Map<number, readonly StoreId[]>();
   const tell = ({ leader, region, stats, term }: (typeof all)[number]) =>
-    pd.report([region], leader, { term, pending: [...copying], stats });
-  const faults = { down: new Set<StoreId>(), ignoresSteps: false };
+    pd.report([region], leader, { term, pending: [...copying.keys()], stats });
+  const faults = { down: new Set<StoreId>(), ignoresSteps: false, stallsCopies: false };
   const applyOperator = async (asked: Region, step: Operator) => {
     const one = all[asked.id - 1];
     seen.transfers += Number(step.type === "hand-over");
@@ -92,7 +92,13 @@ async function startCluster(env: Env, layout: Layout) {
     );
     if (step.type === "add") {
       seen.copies += 1;
-      seen.copiesAtOnce = Math.max(seen.copiesAtOnce, copying.add(step.peer.id).size);
+      const ends = [one.leader, step.peer.storeId];
+      seen.copiesAtOnce = Math.max(seen.copiesAtOnce, copying.set(step.peer.id, ends).size);
+      const counts = ends.map(
+        (id) => [...copying.values()].filter((each) => each.includes(id)).length,
+      );
+      seen.copiesOnOneStore = Math.max(seen.copiesOnOneStore, ...counts);
+      if (faults.stallsCopies) return;
     }
     env.clock.timer(copyMs, () => {
       if (step.type === "add") copying.delete(step.peer.id);
@@ -282,3 +288,61 @@ test("a store that follows all written regions gives some away, and does not get
     },
   );
 });
+
+test("repairs on many stores run in parallel, within each store's limit", () =>
+  withCluster({ stores: 20, regions: 200, homes: around(20) }, async ({ ask, on, run, seen }) => {
+    await ask("POST config", { "max-snapshot-count": 2, "region-schedule-limit": 0 });
+    for (const store of [5, 15]) await ask(`DELETE store/${store}`);
+    await run(25);
+    assert.ok(seen.copiesAtOnce > 8, `${seen.copiesAtOnce} copies at once`);
+    assert.equal(seen.copiesOnOneStore, 2);
+    assert.deepEqual([on(5), on(15)], [[], []]);
+  }));
+
+test("balancing does not use up the limit of repairs", () =>
+  withCluster({ stores: 4, regions: 200, homes: around(3) }, async ({ all, ask, run, tell }) => {
+    await ask("POST config", { "replica-schedule-limit": 1 });
+    // This staggers the moves, so that some are always running.
+    await ask("POST store/4/limit", { rate: 120 });
+    await run(3);
+    const [first] = all;
+    assert.ok(first !== undefined);
+    first.region = changePeers(first.region, { type: "remove", peer: 2 }) ?? first.region;
+    await tell(first);
+    await run(5);
+    assert.equal(first.region.peers.length, 3);
+  }));
+
+test("a copy whose leader has gone silent does not hold up other repairs", () =>
+  withCluster(
+    { stores: 6, regions: 2, homes: (at) => around(6)(3 * at) },
+    async ({ ask, faults, on, run }) => {
+      await ask("POST config", { "replica-schedule-limit": 1 });
+      faults.down.add(1);
+      await run(5);
+      await ask("DELETE store/2");
+      await run(4);
+      await ask("DELETE store/6");
+      await run(6);
+      assert.deepEqual([on(2).length, on(6).length], [1, 0]);
+    },
+  ));
+
+test("under a custom rule, repairs that wait for their limits do not hold up an eviction", () =>
+  withCluster(
+    { stores: 64, regions: 256, homes: around(64) },
+    async ({ ask, faults, leaders, run }) => {
+      faults.stallsCopies = true;
+      await ask("POST config/rule", customRule);
+      await ask("POST config", {
+        "max-snapshot-count": 1,
+        "region-schedule-limit": 0,
+        "leader-schedule-limit": 0,
+      });
+      for (const store of [5, 15]) await ask(`DELETE store/${store}`);
+      await run(2);
+      await ask("POST schedulers", { name: "evict-leader-scheduler", store_id: 40 });
+      await run(2);
+      assert.equal(leaders()[39], 0);
+    },
+  ));

@@ -17,6 +17,7 @@ import { workOf, writeWorkOf } from "../../core/region/region-stats.ts";
 import type { Ids } from "../ids.ts";
 import type { SplitPlan } from "../operators/operators.ts";
 import type { Regions } from "../regions.ts";
+import { Copies } from "./copies.ts";
 import { addPeer, type StoreShares } from "./store-shares.ts";
 
 /** The commands that PD can send to a store. */
@@ -60,8 +61,7 @@ export const stepRetryMs = 3_000;
 const stepsPerStoreMax = 128;
 
 export class Steps {
-  /** The regions that count towards `max-snapshot-count`. */
-  readonly copying = new Set<RegionId>();
+  readonly copying = new Copies();
   readonly #env: Env;
   readonly #deps: StepsDeps;
   readonly #sent = new Map<RegionId, SentStep>();
@@ -83,6 +83,11 @@ export class Steps {
   /** The number of running leader transfers. */
   get transfers(): number {
     return this.#transfers;
+  }
+
+  /** The number of running copies that balance the stores. */
+  get moves(): number {
+    return this.#moves.size;
   }
 
   /** The steps that have neither taken effect nor timed out. */
@@ -137,7 +142,7 @@ export class Steps {
     this.#sent.set(one.region.id, step);
     this.#unsent.push(step);
     this.#count(step);
-    if (plan.type === "add") this.copying.add(one.region.id);
+    if (plan.type === "add") this.copying.set(one.region.id, [one.leader, plan.storeId]);
   }
 
   beginMove(one: ReportedRegion, move: Move): void {
