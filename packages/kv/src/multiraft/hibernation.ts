@@ -42,6 +42,11 @@ export class Hibernation {
   #silentTicks = 0;
   /** The leader's last heartbeat before it hibernated, until this peer has followed it. */
   #announcement: Message | null = null;
+  /**
+   * True if this peer has had neither a leader nor a quorum since it last woke. The others may still
+   * take it for their leader, so it must wake them when they return, even if it is stuck.
+   */
+  #wasCutOff = false;
 
   constructor(deps: HibernationDeps, id: GroupId, node: RaftNode) {
     this.#deps = deps;
@@ -75,7 +80,10 @@ export class Hibernation {
   /** True if the group has something to do, given the nodes that are down now. */
   get hasWork(): boolean {
     const { leader, progress, role } = this.#node.status;
-    if (leader === noPeer) return this.#state === "unstarted" || this.#needsLeader();
+    if (leader === noPeer) {
+      if (this.#state === "unstarted") return true;
+      return this.#wasCutOff ? this.#hasQuorum() : this.#needsLeader();
+    }
     if (role !== "leader") return this.#isDown(leader);
     for (const [peer, { state }] of progress) {
       if (state === "snapshot" || this.#awaits(peer)) return true;
@@ -89,7 +97,7 @@ export class Hibernation {
     return term === this.#node.status.term && this.#hasWholeLog(from);
   }
 
-  /** Only a leader can tell. */
+  /** Always false on a follower, which does not track the other peers. */
   #hasWholeLog(peer: PeerId): boolean {
     const { lastIndex, progress } = this.#node.status;
     const known = progress.get(peer);
@@ -138,6 +146,7 @@ export class Hibernation {
         .filter((peer) => peer !== id && this.#hasWholeLog(peer))
         .map((to) => newMessage("heartbeat", to, { from: id, term, commit }));
     }
+    this.#wasCutOff ||= leader === noPeer && !this.#hasQuorum();
     if (this.#mayFollow(this.#announcement)) this.#become("hibernating");
     else if (idleMs >= leaderlessMsMax && !this.#needsLeader()) {
       this.#node.forgetLeader();
@@ -211,6 +220,7 @@ export class Hibernation {
     this.#changedMs = this.#deps.clock.monotonic();
     this.#announcement = null;
     if (state === "hibernating") this.#node.resetBackoff();
+    else this.#wasCutOff = false;
     this.#deps.onChange(this.#id);
   }
 }

@@ -29,11 +29,13 @@ class Cluster {
   readonly running = new Map<number, Replicas>();
   /** A full store gets no entries. */
   full = 0;
+  isPartitioned = false;
   messages = 0;
 
   async start(storeId: number): Promise<Replicas> {
     const { data, life, logs } = this.nodes.get(storeId) ?? assert.fail();
     const send = (to: number, envelope: Envelope) => {
+      if (this.isPartitioned) return;
       if (envelope.group !== 0) this.messages += 1;
       if (to === this.full && envelope.message.type === "append") return;
       this.clock.timer(1, () => this.running.get(to)?.receive(envelope));
@@ -140,6 +142,17 @@ test("regions without a quorum hibernate, and elect leaders when a store returns
     await cluster.start(2);
     await cluster.assertSettles(0);
     await cluster.writeAll();
+  }));
+
+test("a full store that has stepped down unnoticed wakes its former followers", () =>
+  withCluster(async (cluster) => {
+    cluster.full = 1;
+    cluster.isPartitioned = true;
+    for (const store of [2, 3]) cluster.nodes.get(store)?.life.pause(settleMs);
+    await cluster.clock.sleep(settleMs);
+    cluster.isPartitioned = false;
+    await cluster.clock.sleep(2 * settleMs);
+    assert.equal(regions.filter((region) => !cluster.leaderOf(region)).length, 0);
   }));
 
 for (const ending of ["it has space again", "the leader fails"]) {
