@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SafeRanges, type Segment, safeEverywhere } from "./safe-ranges.ts";
+import { SafeRanges, type Segment } from "./safe-ranges.ts";
 import { SharedTs } from "./shared-timestamps.ts";
 
 test("all keys are as safe as the key whose best replica is furthest behind", () => {
@@ -15,12 +15,12 @@ test("all keys are as safe as the key whose best replica is furthest behind", ()
     [["-p@9", "b-c@9", "m-@8", "-@1"], "p@8"],
   ] as const;
   for (const [ranges, expected] of cases) {
-    const { laggingKey, safeTs } = safeEverywhere(
-      ranges.map((range) => {
-        const [start = "", end = "", time = ""] = range.split(/[-@]/);
-        return { startKey: Buffer.from(start), endKey: Buffer.from(end), safeTs: BigInt(time) };
-      }),
-    );
+    const all = new SafeRanges();
+    for (const range of ranges) {
+      const [start = "", end = "", time = ""] = range.split(/[-@]/);
+      all.raise({ startKey: Buffer.from(start), endKey: Buffer.from(end) }, BigInt(time));
+    }
+    const { laggingKey, safeTs } = all.least();
     assert.equal(`${laggingKey}@${safeTs}`, expected, ranges.join(" "));
   }
 });

@@ -142,10 +142,3 @@ function areEqual(a: Segment, b: Segment): boolean {
   if (a.shared.length !== b.shared.length || timestampOf(a) !== timestampOf(b)) return false;
   return a.shared.every((shared) => b.shared.includes(shared));
 }
-
-/** The timestamp is 0 if some key is in none of the ranges. */
-export function safeEverywhere(ranges: readonly SafeRange[]): SafeEverywhere {
-  const all = new SafeRanges();
-  for (const range of ranges) all.raise(range, range.safeTs);
-  return all.least();
-}

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import type { Clock } from "@sampan/env";
 import { encodeRegionKey, isBeforeEnd, latest, type Timestamp } from "../../../core/index.ts";
-import { safeEverywhere } from "../../../core/safe-ranges.ts";
+import { boundsOf, SafeRanges } from "../../../core/safe-ranges.ts";
 import type { Store } from "../../store.ts";
 import type { Change, FeedEvent, ResolvedSpan } from "../change-feed.ts";
 import { IdleSpans } from "../idle-spans.ts";
@@ -50,10 +50,9 @@ export class Consumer {
 
   /** The timestamp up to which all keys are resolved. */
   get resolvedTs(): Timestamp {
-    const ranges = [...this.#spans.values()].map(({ region, resolvedTs: safeTs }) => {
-      return { startKey: region.startKey, endKey: region.endKey ?? Buffer.alloc(0), safeTs };
-    });
-    return safeEverywhere(ranges).safeTs;
+    const ranges = new SafeRanges();
+    for (const span of this.#spans.values()) ranges.raise(boundsOf(span.region), span.resolvedTs);
+    return ranges.least().safeTs;
   }
 
   /** Waits on the simulated clock. */
