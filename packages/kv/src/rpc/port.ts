@@ -2,7 +2,7 @@
 // address: a connection that starts with the HTTP/2 preface goes to gRPC, any other to the HTTP
 // server.
 
-import type { Server as PageServer } from "node:http";
+import type { IncomingMessage, Server as PageServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, TLSSocket, type Server as TlsServer } from "node:tls";
 import { type Clock, errorMessage, IoError } from "@sampan/env";
@@ -42,6 +42,8 @@ const preface = Buffer.from("PRI ");
 const greetingMs = 10_000;
 /** The time limit for an HTTP API connection, from the request to the last byte. */
 const pageMs = 30_000;
+/** The further time for a request that has arrived in full, such as for a list of all regions. */
+const responseMsMax = 600_000;
 
 /**
  * The kernel probes a silent client, and closes the connection if its machine is gone. Unlike an HTTP/2
@@ -64,8 +66,13 @@ export async function openPort(
   };
   /** All sockets except gRPC's, which close on their own or with the gRPC server. */
   const others = new Set<Socket>();
+  const requests = new WeakMap<Socket, IncomingMessage>();
+  pages?.on("request", (request) => requests.set(request.socket, request));
   const handleHttpApi = (server: PageServer, socket: Socket): void => {
-    const timer = clock.timer(pageMs, () => socket.destroy());
+    let timer = clock.timer(pageMs, () => {
+      if (requests.get(socket)?.complete !== true) socket.destroy();
+      else timer = clock.timer(responseMsMax, () => socket.destroy());
+    });
     socket.once("close", () => timer.cancel());
     server.emit("connection", socket);
   };
