@@ -40,7 +40,7 @@ export interface Port {
 const preface = Buffer.from("PRI ");
 /** The timeout for the TLS handshake and for a connection's first bytes. */
 const greetingMs = 10_000;
-/** The time limit for an HTTP API connection, from the request to the last byte. */
+/** The time in which a request to the HTTP API must arrive. */
 const pageMs = 30_000;
 /** The further time for a request that has arrived in full, such as for a list of all regions. */
 const responseMsMax = 600_000;
