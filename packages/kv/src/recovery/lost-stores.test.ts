@@ -122,8 +122,11 @@ test("keys without a replica become an empty region, and the plan names them", (
   withLossyCluster({ seed: 4, stores: 2, placement: { replicas: 1 } }, async (cluster) => {
     const [survivor = assert.fail(), lost = assert.fail()] = cluster.stores;
     await startBank(cluster, ["b", "d", "f", "h", "j"]);
-    const isBalanced = () => replicasOf(lost).length === 3 && replicasOf(survivor).length === 3;
-    await cluster.until("balance", isBalanced);
+    // In the middle of a move, a region has a peer on each store.
+    const hasHalf = (store: TestStore) =>
+      replicasOf(store).filter(({ region }) => region.peers.length === 1).length === 3;
+    await cluster.until("balance", () => hasHalf(lost) && hasHalf(survivor));
+    await cluster.untilVoters(1);
     const gone = await cluster.regions().then((all) => all.map(({ peers }) => peers[0]?.storeId));
     await cluster.stop(lost);
     const { ranges } = await cluster.recover([lost]);
