@@ -26,7 +26,14 @@ const settleMs = 15_000;
 const idleMs = 30_000;
 const megabytesMax = 2 ** 32 / 1e6;
 const patiently = { timeoutMs: 600_000, pollMs: 250, retryErrors: true };
-const pages = ["stores", "health/state", "stats/region", "regions/size", "regions"];
+const pages = [
+  "stores",
+  "health/state",
+  "stats/region",
+  "regions/size",
+  "config/rules/status",
+  "regions",
+];
 
 interface Site {
   readonly env: Env;

@@ -132,6 +132,8 @@ function reportOf({ findings: found, state }: Examination): DoctorReport {
   const skipped: string[] = [];
   if (state === null) skipped.push("everything else, until PD responds.");
   if (state?.isPartial) skipped.push(`replicas, slow disks and the safe point (${otherPd}).`);
+  if (state?.regions.isCounting)
+    skipped.push("some regions, which PD is still checking; try again in a few seconds.");
   const status = statusOf(findings.filter(({ mute }) => mute === undefined));
   return { status, findings, mutes: mutes.map(apiMuteOf), checks, skipped };
 }

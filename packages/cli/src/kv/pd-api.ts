@@ -19,6 +19,8 @@ import {
 } from "./cluster.ts";
 
 const waitMsMax = 5_000;
+/** The `waitMs` of a request for which PD visits every region. */
+export const allRegionsMsMax = 120_000;
 
 export interface PdResponse {
   readonly status: number;
@@ -64,6 +66,9 @@ export async function callPd(
     let isThere = false;
     for (const address of addresses) {
       try {
+        // A member that hangs must not use up the longer wait.
+        if (request.method === "GET" && request.waitMs !== undefined)
+          await callMember(address, tls, { method: "GET", path: "version" });
         const response = await callMember(address, tls, request);
         if (response.status !== unavailable) return response;
         isThere = true;

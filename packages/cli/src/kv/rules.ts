@@ -7,7 +7,7 @@ import { CommandFailure } from "../failure.ts";
 import { printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { addKeyOptions, type ClusterOptions } from "./cluster.ts";
-import { addPdOptions, callPd, type PdRequest, required } from "./pd-api.ts";
+import { addPdOptions, allRegionsMsMax, callPd, type PdRequest, required } from "./pd-api.ts";
 import { parseRuleName, type RuleFlags, ruleFromFlags, rulesFromFile } from "./rule-input.ts";
 import { report } from "./stores.ts";
 import { showBytes } from "./text.ts";
@@ -87,7 +87,7 @@ export async function readRules(terminal: Terminal, options: ClusterOptions) {
 
 /** Returns null for an upstream PD, which has no such endpoint. */
 async function readStatus(terminal: Terminal, options: ClusterOptions): Promise<RuleStatus | null> {
-  const request = { method: "GET", path: "config/rules/status" } as const;
+  const request = { method: "GET", path: "config/rules/status", waitMs: allRegionsMsMax } as const;
   const { status, text } = await callPd(terminal, options, request);
   return status === 200 ? (JSON.parse(text) as RuleStatus) : null;
 }

@@ -4,14 +4,18 @@ import type { SiteStatus } from "@sampan/kv/pd";
 import { printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import type { ClusterOptions } from "./cluster.ts";
-import { callPd } from "./pd-api.ts";
+import { allRegionsMsMax, callPd } from "./pd-api.ts";
 
 /** Returns no sites if no node has a zone, or if PD does not report sites. */
 export async function readSites(
   terminal: Terminal,
   options: ClusterOptions,
 ): Promise<readonly SiteStatus[]> {
-  const { status, text } = await callPd(terminal, options, { method: "GET", path: "sites" });
+  const { status, text } = await callPd(terminal, options, {
+    method: "GET",
+    path: "sites",
+    waitMs: allRegionsMsMax,
+  });
   return status === 200 ? (JSON.parse(text) as readonly SiteStatus[]) : [];
 }
 

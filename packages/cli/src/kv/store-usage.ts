@@ -3,7 +3,7 @@
 import { printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import type { ClusterOptions } from "./cluster.ts";
-import { callPd } from "./pd-api.ts";
+import { allRegionsMsMax, callPd } from "./pd-api.ts";
 
 /** The fields of a store's status in PD's `stores`. A PD of release 0.3.0 has none of them. */
 export interface UsageStatus {
@@ -33,6 +33,7 @@ export async function readUsage(
   const { status, text } = await callPd(terminal, options, {
     method: "GET",
     path: "hotspot/stores",
+    waitMs: allRegionsMsMax,
   });
   if (status !== 200) return [];
   const rates = JSON.parse(text) as Rates;

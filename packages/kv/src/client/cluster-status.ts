@@ -9,7 +9,8 @@ import { readRestoreMarks } from "./restore-marks.ts";
 import { Backoffer } from "./routing/backoffer.ts";
 import type { Cluster } from "./routing/cluster.ts";
 import { KeyCommands } from "./routing/key-commands.ts";
-import type { Placement } from "./routing/placement.ts";
+import type { Leader, Placement } from "./routing/placement.ts";
+import { statusOf, unimplemented } from "./transport.ts";
 
 export interface ClusterStatus {
   readonly clusterId: bigint;
@@ -106,8 +107,28 @@ export async function* scanRegions(
 
 async function countRegions(placement: Placement, backoffer: () => Backoffer): Promise<number> {
   let count = 0;
-  for await (const regions of scanRegions(placement, backoffer)) count += regions.length;
+  for await (const regions of scanRegions(placement, backoffer)) {
+    const isLarge = count === 0 && regions.length === pageRegions;
+    const total = isLarge ? await placement.reach(backoffer(), askRegionCount) : null;
+    if (total !== null) return total;
+    count += regions.length;
+  }
   return count;
+}
+
+/** Returns null if PD lacks the call, as upstream PD does. */
+async function askRegionCount({ driver }: Leader, signal: AbortSignal): Promise<number | null> {
+  try {
+    const page = await driver?.Page(
+      { method: "GET", path: "/pd/api/v1/regions/count" },
+      { signal },
+    );
+    if (page?.status !== 200) return null;
+    return (JSON.parse(Buffer.from(page.body).toString()) as { count: number }).count;
+  } catch (error) {
+    if (statusOf(error) === unimplemented) return null;
+    throw error;
+  }
 }
 
 /** Probes with a V2 request, which only a V2 store accepts. No call returns the API version. */

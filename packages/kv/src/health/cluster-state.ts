@@ -15,6 +15,8 @@ export interface ClusterState {
     readonly withoutLeader: RegionSample;
     /** Only regions that have a leader are counted. */
     readonly shortOfReplicas: RegionSample;
+    /** True if PD has not yet checked all regions, so the two samples may be incomplete or outdated. */
+    readonly isCounting?: boolean;
   };
   /** Null if no client has ever asked for garbage collection. */
   readonly gc: GcState | null;

@@ -39,6 +39,8 @@ export interface ReplicationDeps {
   readonly stateOf?: HibernationDeps["stateOf"];
   /** Called when a group is opened, wakes, begins to hibernate or is closed. */
   readonly onAwake?: (group: GroupId, isAwake: boolean) => void;
+  /** While this returns true, the node reports that it is starved, so its followers wait longer. */
+  readonly expectsPauses?: () => boolean;
   /** If absent, every snapshot is one message. */
   readonly tables?: TableSender | undefined;
 }
@@ -437,7 +439,7 @@ export class Groups {
 
   #checkCpu(missedTicks: number): void {
     this.#starvation.tick(missedTicks);
-    const { isStarved } = this.#starvation;
+    const isStarved = this.#starvation.isStarved || this.#deps.expectsPauses?.() === true;
     if (isStarved !== (this.#health.isStarved ?? false))
       this.#health = { ...this.#health, isStarved };
   }

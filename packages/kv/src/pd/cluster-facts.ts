@@ -43,7 +43,7 @@ interface Facts {
 interface Vote {
   readonly id: number;
   readonly endMs: number;
-  /** The regions' epochs at the start. Data that moves during a vote could be missed by all. */
+  /** The region map's revision at the start. Every store could miss data that moves during a vote. */
   readonly revision: number;
   readonly empty: Set<StoreId>;
 }

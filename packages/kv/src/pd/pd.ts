@@ -89,10 +89,10 @@ export interface PlacementDriverOptions {
    */
   readonly persistFeatures?: boolean;
   /**
-   * Writes the batch as the last write of this instance, and starts another one from the records.
+   * Writes the batches as the last writes of this instance, and starts another one from the records.
    * Without it, PD cannot be rebuilt from the stores.
    */
-  readonly replaceRecords?: (batch: WriteBatch) => Promise<void>;
+  readonly replaceRecords?: (batches: Iterable<WriteBatch>) => Promise<void>;
 }
 
 /** A PD in this process. For a local store it implements the interface of `store/placement.ts`. */
@@ -123,6 +123,8 @@ export interface LocalPlacementDriver {
   ): Promise<void>;
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
   isEnabled(feature: Feature): boolean;
+  /** True if PD has no data and stores offer theirs. A large rebuild causes long garbage collections. */
+  awaitsRebuild?(): boolean;
   /** Registers a store, so that clients can find it. */
   register(store: StoreAddress): Promise<void>;
   /** Connects a store, so that PD can send it operators and splits. */
@@ -250,6 +252,7 @@ export async function createPlacementDriver(
       await features.admit(BigInt(storeId), storeFeatures);
     },
     isEnabled: (feature) => features.isEnabled(feature),
+    awaitsRebuild: () => recovery.awaitsRebuild,
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
     run: async (signal) => {
       await Promise.all([scheduling.run(signal), etcd.run(signal), time.run(signal)]);

@@ -9,6 +9,7 @@
 //   01 70 53             the scheduling settings, as JSON; see settings/settings.ts
 //   01 70 52             how often PD has been rebuilt from the stores
 //   01 70 54 store id    metapb.Store with only the ID: its tombstone is no longer listed
+//   01 70 55             empty: a rebuild is unfinished, so the regions are incomplete
 //   01 70 62 barrier id  timestamp, then expiry in Unix milliseconds (all ones: never)
 //   01 70 63             cluster ID, created once
 //   01 70 64 store id    the highest disk generation that the store has reported
@@ -20,7 +21,7 @@
 //   01 70 6d member id   pdpb.Member, in a replicated PD
 //   01 70 70             the placement rules, as a JSON list
 //   01 70 71             the settings of the placement rule groups, as a JSON list
-//   01 70 72 region id   metapb.Region; together the regions always cover all keys
+//   01 70 72 region id   metapb.Region; together the regions cover all keys
 //   01 70 73 store id    metapb.Store
 //   01 70 74             TSO bound: no timestamp at or above it was ever allocated
 //   01 70 75             txn safe point: no transaction reads below it
@@ -42,6 +43,7 @@ export const mutesKey = localKey(0x4d);
 export const settingsKey = localKey(0x53);
 export const rebuildsKey = localKey(0x52);
 export const unlistedPrefix = localKey(0x54);
+export const unfinishedRebuildKey = localKey(0x55);
 export const barrierPrefix = localKey(0x62);
 export const clusterIdKey = localKey(0x63);
 export const generationPrefix = localKey(0x64);

@@ -5,7 +5,7 @@ import { isSameEnd, isSameEpoch, type Region, type RegionId, RegionMap } from ".
 import type { Engine } from "../engine/engine.ts";
 import * as metapb from "../proto/metapb.ts";
 import { Pacer } from "./pacer.ts";
-import { corrupt, regionPrefix, storePrefix } from "./records.ts";
+import { corrupt, regionPrefix, storePrefix, unfinishedRebuildKey } from "./records.ts";
 import { fromRegionMessage } from "./region-message.ts";
 
 /** Covers the key space until the first report. Every real region has a newer epoch. */
@@ -71,7 +71,11 @@ export function decodeRegionRecord(key: Uint8Array, value: Uint8Array): Region {
   return fromRegionMessage(decoded.value);
 }
 
-/** Fails with `corrupt` if the stored regions do not cover all keys. */
+export async function hasUnfinishedRebuild(engine: Engine): Promise<boolean> {
+  return (await engine.get("raft", unfinishedRebuildKey, null)) !== null;
+}
+
+/** Fails with `corrupt` if the stored regions do not cover all keys, except during a rebuild. */
 export async function readRegionMap(clock: Clock, engine: Engine): Promise<RegionMap> {
   const map = new RegionMap(placeholder);
   const copier = new RegionCopier();
@@ -92,6 +96,8 @@ export async function readRegionMap(clock: Clock, engine: Engine): Promise<Regio
     rows.close();
   }
   if (map.size > 1) map.overwrite(placeholder.id, null);
+  // The leader either writes the remaining regions or deletes these.
+  if (await hasUnfinishedRebuild(engine)) return map;
   const sorted = map.scan(placeholder.startKey, null, Number.POSITIVE_INFINITY);
   await pacer.each(sorted.entries(), ([at, { endKey }]) => {
     if (sorted.length === map.size && isSameEnd(endKey, sorted[at + 1]?.startKey ?? null)) return;

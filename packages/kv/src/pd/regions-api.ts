@@ -7,7 +7,7 @@ import {
   type RegionStats,
   type StoreId,
 } from "../core/index.ts";
-import { listRegions, type RegionList } from "./region-list.ts";
+import { listRegions, type RegionList, responseRegionsMax } from "./region-list.ts";
 import type { KeySpan, Regions } from "./regions.ts";
 import type { Reply, RouteTable } from "./route-table.ts";
 import type { Rules } from "./rules/rules.ts";
@@ -25,7 +25,7 @@ export interface RegionsApiDeps {
 const noKey = Buffer.alloc(0);
 /** As in PD, for `regions/key` without a limit. */
 const limitDefault = 16;
-/** As in PD, a ranking is cut off here. */
+/** If the regions do not fit one response, a ranking is cut off here, as in PD. */
 const rankedMax = 10_240;
 
 /** The states that `regions/check` lists. */
@@ -103,7 +103,8 @@ export const regionRoutes: RouteTable<RegionsApiDeps> = {
     const limit = Number(query.get("limit")?.toString() || limitDefault);
     if (!Number.isSafeInteger(limit) || limit < 0) return [400, '"limit" must be a whole number'];
     const rank = (region: Region) => rankings[name]?.(deps.regions.statsOf(region), region) ?? 0;
-    return listed(deps, await highest(deps.regions, rank, Math.min(limit, rankedMax)));
+    const most = deps.regions.count > responseRegionsMax ? Math.min(limit, rankedMax) : limit;
+    return listed(deps, await highest(deps.regions, rank, most));
   },
   "GET regions/sibling/{}": (deps, { parameters: [id] }) => {
     const { regions } = deps;

@@ -6,24 +6,17 @@ import { Mutex, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { composeTimestamp, latest, type StoreId } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
-import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Etcd } from "../pd/etcd/etcd.ts";
 import type { Headers } from "../pd/header.ts";
 import { Pacer } from "../pd/pacer.ts";
-import { memberPrefix, readNumber, rebuildsKey } from "../pd/records.ts";
+import { memberPrefix, readNumber, rebuildsKey, regionPrefix } from "../pd/records.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { RecoverySyncRequest, RecoverySyncResponse } from "../proto/pdpb/recovery.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import { LostStores, type LostStoresDeps } from "./lost-stores.ts";
 import { digestOf, encodePdCopy, readRecordsExcept } from "./pd-copy.ts";
-import {
-  type Obstacle,
-  type Offer,
-  planRebuild,
-  putRebuild,
-  putRegion,
-  type Rebuild,
-} from "./rebuild.ts";
+import { type Obstacle, type Offer, planRebuild, putRebuild, type Rebuild } from "./rebuild.ts";
+import { rebuildBatches } from "./rebuild-batches.ts";
 import { offerBytesPerMs, ReportReader } from "./reports.ts";
 
 export interface CoordinatorDeps extends LostStoresDeps {
@@ -33,7 +26,7 @@ export interface CoordinatorDeps extends LostStoresDeps {
   readonly headers: Headers;
   readonly oracle: TimestampOracle;
   /** See `PlacementDriverOptions.replaceRecords`. */
-  readonly replaceRecords: ((batch: WriteBatch) => Promise<void>) | undefined;
+  readonly replaceRecords: ((batches: Iterable<WriteBatch>) => Promise<void>) | undefined;
 }
 
 /** A store repeats a small offer every second, so after this long it has stopped. */
@@ -71,6 +64,10 @@ export class RecoveryCoordinator {
     return replaceRecords !== undefined && !regions.isBootstrapped && stores.all().length === 0;
   }
 
+  get awaitsRebuild(): boolean {
+    return this.#offers.size > 0 && this.isEmpty;
+  }
+
   async sync(request: RecoverySyncRequest): Promise<Draft<RecoverySyncResponse>> {
     const { clusterId, engine, headers, oracle, stores } = this.#deps;
     const storeId = Number(request.storeId);
@@ -85,7 +82,7 @@ export class RecoveryCoordinator {
     }
     const { report, round } = request;
     const reader = new ReportReader((id) => this.#deps.regions.byId(id));
-    const reported = report === null ? null : { round, state: reader.read(report) };
+    const reported = report === null ? null : { round, state: reader.read(storeId, report) };
     const orders = await this.lostStores.sync(storeId, reported);
     const { copy, digest } = this.#lastCopy.get("copy") ?? (await this.#encodeCopy());
     const timestamp = latest(oracle.last, composeTimestamp(oracle.wallMs(), 0));
@@ -105,13 +102,13 @@ export class RecoveryCoordinator {
    */
   async rebuild(rebuild: Rebuild): Promise<boolean> {
     const { engine, oracle, replaceRecords } = this.#deps;
-    const batch = createWriteBatch();
-    await new Pacer(this.#env.clock).each(rebuild.regions, (region) => putRegion(batch, region));
-    for (const { key } of await readRecordsExcept(engine, [memberPrefix]))
-      batch.delete("raft", key);
+    const old = await readRecordsExcept(engine, [memberPrefix, regionPrefix]);
     if (!this.isEmpty) return false;
-    putRebuild(batch, rebuild, oracle.last);
-    await replaceRecords?.(batch);
+    const batches = rebuildBatches(rebuild.regions, (last) => {
+      for (const { key } of old) last.delete("raft", key);
+      putRebuild(last, rebuild, oracle.last);
+    });
+    await replaceRecords?.(batches);
     this.#env.log.warn("rebuilt the placement driver from the stores", {
       cluster: `${rebuild.clusterId}`,
       stores: rebuild.survivors.join(","),

@@ -125,20 +125,23 @@ function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key):
   return groups;
 }
 
+/** A decoded report names the store in each replica, which saves millions of copies. */
+function isReplica(state: ReplicaState): state is Replica {
+  return "storeId" in state;
+}
+
 async function replicasByRegion(
   stores: ReadonlyMap<StoreId, StoreState>,
   pacer: Pacer,
 ): Promise<Iterable<Replica[]>> {
   const regions = new Map<RegionId, Replica[]>();
   for (const [storeId, { replicas }] of [...stores].sort(([a], [b]) => a - b)) {
-    await pacer.each(
-      replicas,
-      ({ hasUnapplied, isFrozen, isPinned, lastIndex, lastTerm, region }) => {
-        const replica = { hasUnapplied, isFrozen, isPinned, lastIndex, lastTerm, region, storeId };
-        // Unlike `push`, this reserves no spare room.
-        regions.set(region.id, regions.get(region.id)?.concat(replica) ?? [replica]);
-      },
-    );
+    await pacer.each(replicas, (state) => {
+      const { region } = state;
+      const replica = isReplica(state) ? state : { ...state, storeId };
+      // Unlike `push`, this reserves no spare room.
+      regions.set(region.id, regions.get(region.id)?.concat(replica) ?? [replica]);
+    });
   }
   return regions.values();
 }

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { readRecords, regionPrefix } from "../pd/records.ts";
+import { toRegionMessage } from "../pd/region-message.ts";
+import { region } from "../pd/testing/pd-world.ts";
+import { StoreReport } from "../proto/pdpb/recovery.ts";
 import { openAccounts, readBalances, readTotal, total, transfer } from "./testing/bank.ts";
 import { type LossyCluster, withLossyCluster } from "./testing/lossy-cluster.ts";
 
@@ -164,4 +168,34 @@ test("a store that PD does not know cannot retire it, and calls within a second 
     assert.equal(await hasKeyspace(), false);
     await cluster.env.clock.sleep(1_100);
     assert.equal(await hasKeyspace(), true);
+  }));
+
+test("a rebuild that is interrupted between its batches leaves PD empty, and can be repeated", () =>
+  withLossyCluster({ seed: 8, stores: 0 }, async (cluster) => {
+    const length = 1_100;
+    const key = (at: number) => (at === 0 ? "" : `${at}`.padStart(1_000, "0"));
+    const rebuild = async (firstId: number) => {
+      const replicas = Array.from({ length }, (_, at) => ({
+        region: toRegionMessage(
+          region(firstId + at, key(at), at + 1 < length ? key(at + 1) : null, 1),
+        ),
+      }));
+      const offer = { report: StoreReport.encode({ replicas }) };
+      await cluster.pd().reach(({ pd }) => pd.SyncRecovery({ clusterId: 7n, storeId: 1n, offer }));
+      await cluster.rebuildPd();
+    };
+    const stored = async () => (await readRecords(cluster.pdNode.data, regionPrefix)).length;
+    const served = async () => (await cluster.api<{ count: number }>("v1/regions/count")).count;
+    const restart = () => cluster.stopPd(cluster.pdNode).then(() => cluster.startPd());
+    void rebuild(10_000).catch(() => undefined);
+    await cluster.until("some batches", async () => (await stored()) > length / 4, 1);
+    assert.equal(await served(), 0);
+    await restart();
+    assert.deepEqual([await stored(), await served()], [0, 0]);
+
+    await rebuild(20_000);
+    assert.equal(await served(), length);
+    await restart();
+    assert.deepEqual([await stored(), await served()], [length, length]);
+    assert.equal((await (await cluster.connect()).status()).regionCount, length);
   }));

@@ -22,16 +22,14 @@ import {
   putNumber,
   rebuildsKey,
   recordKey,
-  regionPrefix,
   storePrefix,
   timeBoundKey,
   txnSafePointKey,
 } from "../pd/records.ts";
-import { toRegionMessage } from "../pd/region-message.ts";
 import { lostStore, release, type StoreMessage } from "../pd/stores.ts";
 import { KeyspaceMeta, KeyspaceState } from "../proto/keyspacepb.ts";
 import * as metapb from "../proto/metapb.ts";
-import { type PdCopy, type RebuildOffer, StoreReport } from "../proto/pdpb/recovery.ts";
+import type { PdCopy, RebuildOffer } from "../proto/pdpb/recovery.ts";
 import type { StoreState } from "../store/replicas/forced-recovery.ts";
 import { newestPieces, type Piece, planRecovery } from "./plan.ts";
 import { ReportReader } from "./reports.ts";
@@ -154,11 +152,10 @@ async function readStates(
   const reader = new ReportReader();
   const states = new Map<StoreId, StoreState>();
   for (const { report, storeId } of offers) {
-    const decoded = StoreReport.decode(report);
-    if (!decoded.ok)
+    const state = await reader.decode(storeId, report, pacer);
+    if (state === null)
       return err({ mayPass: false, reason: `the report of store ${storeId} is malformed` });
-    states.set(storeId, reader.read(decoded.value));
-    await pacer.pause();
+    states.set(storeId, state);
   }
   return ok(states);
 }
@@ -175,11 +172,6 @@ async function highestId(states: ReadonlyMap<StoreId, StoreState>, pacer: Pacer)
     });
   }
   return highest;
-}
-
-export function putRegion(batch: WriteBatch, region: Region): void {
-  const message = toRegionMessage(region);
-  batch.put("raft", recordKey(regionPrefix, message.id), metapb.Region.encode(message));
 }
 
 /** Adds all records but the regions. `now` is the last timestamp of the PD that they replace. */

@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, IoError, type Timer } from "@sampan/env";
+import { Driver } from "../../proto/driverpb.ts";
 import { KV, Watch } from "../../proto/etcdserverpb.ts";
 import { Keyspace } from "../../proto/keyspacepb.ts";
 import type { HeaderError } from "../../proto/pdpb/header.ts";
@@ -20,6 +21,8 @@ export interface Leader {
   /** The etcd API that PD serves on the same port. */
   readonly etcd: Client<typeof KV.methods>;
   readonly watches?: Client<typeof Watch.methods>;
+  /** Upstream PD lacks this service. */
+  readonly driver?: Client<typeof Driver.methods>;
   /** The header to send with every request. */
   readonly header: { readonly clusterId: bigint };
   /** Aborted when a call to this leader fails. Its streams may then hang and should be closed. */
@@ -257,6 +260,7 @@ export class Placement {
     return {
       pd: connection.client(PD),
       keyspaces: connection.client(Keyspace),
+      driver: connection.client(Driver),
       etcd: connection.client(KV),
       watches: connection.client(Watch),
     };

@@ -37,7 +37,7 @@ export function createObserver(
   clock: Clock,
   deps: ObserverDeps,
 ): () => Promise<Omit<ClusterState, "mutes">> {
-  const regionHealth = new RegionHealth(deps.regions);
+  const regionHealth = new RegionHealth(clock, deps.regions);
   const { nowMs, safePoints } = deps;
   let seen: { readonly safePoint: Timestamp; readonly atMs: number } | null = null;
 

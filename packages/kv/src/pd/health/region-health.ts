@@ -1,69 +1,106 @@
-// Tracks the regions that lack a leader or replicas. A region is judged when it changes, and all of them
-// only after a change of the rules or of the stores that are up.
+// Tracks the regions that lack a leader or replicas. A region is judged when it or one of its stores
+// changes, and all of them only at first and after a change of the rules.
 
-import { Mutex } from "@sampan/env/async";
+import type { Clock } from "@sampan/env";
 import {
   hasQuorum,
   isVoterRule,
   peerCount,
+  type Region,
   type RegionId,
   type RuleSet,
   type StoreId,
 } from "../../core/index.ts";
 import type { ClusterState, RegionSample, StoreState } from "../../health/cluster-state.ts";
+import { Pacer } from "../pacer.ts";
 import type { RegionState } from "../region-totals.ts";
 import type { Regions } from "../regions.ts";
 
 const sampleRegionsMax = 5;
+const regionsPerTurn = 5_000;
+/** After this long, a summary has the counts so far. Its readers wait for 4 s. */
+const waitMsMax = 2_000;
 
 interface Basis {
   readonly rules: RuleSet;
   readonly up: ReadonlySet<StoreId>;
   /** It includes the stores that are cut from PD, which cannot lead but still vote and replicate. */
   readonly live: ReadonlySet<StoreId>;
-  readonly name: string;
 }
 
 export class RegionHealth {
   readonly #regions: Regions;
-  readonly #mutex = new Mutex();
+  readonly #clock: Clock;
+  /** The stores whose regions must be judged again. */
+  readonly #due = new Set<StoreId | "all">();
   readonly #withoutLeader = new Set<RegionId>();
   readonly #short = new Set<RegionId>();
   #basis: Basis | null = null;
+  #judging: Promise<void> | null = null;
 
-  constructor(regions: Regions) {
+  constructor(clock: Clock, regions: Regions) {
+    this.#clock = clock;
     this.#regions = regions;
     regions.onChange((before, after) => {
       if (before?.region === after?.region && before?.leader === after?.leader) return;
-      if (before !== null) {
-        this.#withoutLeader.delete(before.region.id);
-        this.#short.delete(before.region.id);
-      }
+      if (before !== null) this.#forget(before.region.id);
       if (after !== null) this.#judge(after);
     });
   }
 
-  summary(
+  async summary(
     rules: RuleSet,
     stores: readonly Pick<StoreState, "downMs" | "id" | "isCutFromPd">[],
   ): Promise<ClusterState["regions"]> {
-    const regions = this.#regions;
     const up = stores.filter(({ downMs }) => downMs === null).map(({ id }) => id);
     const cut = stores.filter(({ isCutFromPd }) => isCutFromPd).map(({ id }) => id);
-    const name = `${up} ${cut}`;
-    return this.#mutex.run(async () => {
-      if (this.#basis?.name !== name || this.#basis.rules !== rules) {
-        this.#basis = { name, rules, up: new Set(up), live: new Set([...up, ...cut]) };
-        this.#withoutLeader.clear();
-        this.#short.clear();
-        await regions.walk((region) => this.#judge(regions.stateOf(region)));
-      }
-      return {
-        count: regions.count,
-        withoutLeader: sample(this.#withoutLeader),
-        shortOfReplicas: sample(this.#short),
-      };
-    });
+    this.#setBasis({ rules, up: new Set(up), live: new Set([...up, ...cut]) });
+    if (this.#due.size > 0) this.#judging ??= this.#judgeDue();
+    const judging = this.#judging;
+    if (judging !== null) {
+      await new Promise<void>((resolve, reject) => {
+        const timer = this.#clock.timer(waitMsMax, resolve);
+        void judging.then(resolve, reject).finally(() => timer.cancel());
+      });
+    }
+    return {
+      count: this.#regions.count,
+      withoutLeader: sample(this.#withoutLeader),
+      shortOfReplicas: sample(this.#short),
+      ...(this.#judging !== null && { isCounting: true }),
+    };
+  }
+
+  #setBasis(basis: Basis): void {
+    const old = this.#basis;
+    this.#basis = basis;
+    if (old?.rules !== basis.rules) this.#due.add("all");
+    if (old === null) return;
+    for (const id of [...old.live, ...basis.live]) {
+      if (old.up.has(id) !== basis.up.has(id) || old.live.has(id) !== basis.live.has(id))
+        this.#due.add(id);
+    }
+  }
+
+  async #judgeDue(): Promise<void> {
+    const regions = this.#regions;
+    const pacer = new Pacer(this.#clock, regionsPerTurn);
+    const judge = (region: Region | null): void => {
+      if (region === null) return;
+      this.#forget(region.id);
+      this.#judge(regions.stateOf(region));
+    };
+    for (const due of this.#due) {
+      this.#due.delete(due);
+      if (due === "all") await pacer.each(regions.values(), judge);
+      else await pacer.each(regions.onStore(due).regions, (id) => judge(regions.byId(id)));
+    }
+    this.#judging = null;
+  }
+
+  #forget(id: RegionId): void {
+    this.#withoutLeader.delete(id);
+    this.#short.delete(id);
   }
 
   #judge({ leader, region }: RegionState): void {

@@ -44,7 +44,7 @@ export class MemberRegions {
     );
   }
 
-  /** Forgets all regions, before the records of a snapshot are applied. */
+  /** Forgets all regions, before a snapshot is applied or when an unfinished rebuild is discarded. */
   clear(): void {
     void this.#enqueue(async () => {
       await this.#undo();

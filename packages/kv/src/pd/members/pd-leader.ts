@@ -9,6 +9,7 @@ import type { Engine, WriteBatch } from "../../engine/engine.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import type { Group } from "../../multiraft/group.ts";
 import type { Groups } from "../../multiraft/groups.ts";
+import { discardUnfinishedRebuild } from "../../recovery/rebuild-batches.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import {
   createPlacementDriver,
@@ -51,12 +52,12 @@ export class PdLeader {
     const { term } = group.node.status;
     // After this read, all writes of earlier leaders are applied locally.
     await groups.read(group);
-    let lastBatch: WriteBatch | null = null;
-    const write = async (batch: WriteBatch): Promise<void> => {
+    let replacing: Promise<void> | null = null;
+    const write = async (batch: WriteBatch, isReplacement = false): Promise<void> => {
       const changes = Buffer.from(batch.encoded());
       for (;;) {
         if (!leadsIn(group, term)) throw new IoError("not-leader", "another member is the leader");
-        if (batch !== (lastBatch ?? batch)) throw new IoError("not-leader", "PD is being rebuilt");
+        if (replacing !== null && !isReplacement) throw beingRebuilt();
         try {
           return await groups.propose(group, changes);
         } catch (error) {
@@ -67,11 +68,16 @@ export class PdLeader {
         }
       }
     };
-    const engine = withWrites(data, write);
-    const replaceRecords = (batch: WriteBatch): Promise<void> => {
-      lastBatch ??= batch;
-      return write(batch).finally(() => pdLeader.end());
+    const engine = withWrites(data, (batch) => write(batch));
+    const writeAll = async (batches: Iterable<WriteBatch>): Promise<void> => {
+      for (const batch of batches) await write(batch, true);
     };
+    const replaceRecords = async (batches: Iterable<WriteBatch>): Promise<void> => {
+      if (replacing !== null || pdLeader.signal.aborted) throw beingRebuilt();
+      replacing = writeAll(batches).finally(() => pdLeader.end());
+      await replacing;
+    };
+    await discardUnfinishedRebuild(engine);
     const regionMap = await deps.regions.lend();
     const driver = await createPlacementDriver(env, {
       ...options,
@@ -85,6 +91,8 @@ export class PdLeader {
     const pdLeader: PdLeader = new PdLeader(term, engine, driver);
     driver.run(pdLeader.signal).catch((error: unknown) => {
       if (!(error instanceof IoError)) throw error;
+      // The next instance would discard the regions that a running rebuild has written.
+      if (replacing !== null) return;
       // A write's outcome may be unknown. The next instance reloads the records.
       env.log.debug("restarting the placement driver leader after an error", {
         error: errorMessage(error),
@@ -102,6 +110,10 @@ export class PdLeader {
   end(): void {
     this.#over.abort(notLeader());
   }
+}
+
+function beingRebuilt(): IoError {
+  return new IoError("not-leader", "PD is being rebuilt");
 }
 
 export function leadsIn({ node }: Group, term: Term): boolean {

@@ -89,7 +89,12 @@ export class PdMember {
     const { logLimits = logLimitsDefault } = options;
     const healthOf = (_: number, peer: number) =>
       this.#openGroup?.membership.healthOf(peer) ?? null;
-    this.#groups = new Groups(env, { logs, data, send, healthOf }, { tickMs, ...logLimits });
+    const expectsPauses = () => this.#pdLeader?.driver.awaitsRebuild?.() === true;
+    this.#groups = new Groups(
+      env,
+      { logs, data, send, healthOf, expectsPauses },
+      { tickMs, ...logLimits },
+    );
   }
 
   /**

@@ -8,7 +8,7 @@ import type { GroupRange, StateMachine } from "../../multiraft/state-machine.ts"
 import { readClusterId } from "../cluster-id.ts";
 import { featureOfKey, readEnabledFeatures } from "../features.ts";
 import { Pacer } from "../pacer.ts";
-import { clusterIdKey, recordBounds } from "../records.ts";
+import { clusterIdKey, recordBounds, regionPrefix } from "../records.ts";
 import { isRegionRecord, readRegionMap } from "../region-records.ts";
 import { decodeMember, type MemberRecord, memberIdOf, readMembers } from "./member-records.ts";
 import { MemberRegions } from "./member-regions.ts";
@@ -52,6 +52,7 @@ export class PdStateMachine implements StateMachine {
     batch.append(changes);
     this.regions.apply(changes);
     for (const change of decodeWriteBatch(changes)) {
+      if (change.type === "delete-range" && regionPrefix.equals(change.from)) this.regions.clear();
       if (change.type === "delete-range" || isRegionRecord(change.key)) continue;
       if (change.type === "put" && change.key.equals(clusterIdKey)) {
         this.clusterId = change.value.readBigUInt64BE();

@@ -41,6 +41,11 @@ const storeReport = { replicas: many(1, ReplicaReport), tombstones: many(2, Tomb
 export interface StoreReport extends Values<typeof storeReport> {}
 export const StoreReport = message<StoreReport>("sampan.StoreReport", storeReport);
 
+/** A `StoreReport` whose replicas are still encoded. */
+const shallowReport = { ...storeReport, replicas: repeated(bytes(1)) };
+export interface ShallowReport extends Values<typeof shallowReport> {}
+export const ShallowReport = message<ShallowReport>("sampan.ShallowReport", shallowReport);
+
 /** What a store sends to a PD without data, so that it can be rebuilt. */
 const rebuildOffer = {
   /** An encoded `StoreReport`. PD decodes it only for a plan, because it is large and often repeated. */
