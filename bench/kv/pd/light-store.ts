@@ -165,11 +165,17 @@ export async function startOffering(
   const { address, id, signal } = options;
   const report = encodeReport(options);
   const client = openPdClient(env, createGrpcTransport(), options);
-  const request = { clusterId, storeId: BigInt(id), offer: { address, report } };
-  const offer = () => client.reach(({ pd }, signal) => pd.SyncRecovery(request, { signal }));
-  const intervalMs = Math.max(1_000, Math.ceil(report.length / offerBytesPerMs));
-  void repeat(env, intervalMs, offer, signal).finally(() => client.close());
-  await offer();
+  let nextOfferMs = 0;
+  let keepsOffer = false;
+  const sync = async (): Promise<void> => {
+    const isDue = performance.now() >= nextOfferMs;
+    if (isDue) nextOfferMs = performance.now() + report.length / offerBytesPerMs;
+    const offer = isDue && !keepsOffer ? { address, report } : null;
+    const request = { clusterId, storeId: BigInt(id), offer };
+    ({ keepsOffer } = await client.reach(({ pd }, signal) => pd.SyncRecovery(request, { signal })));
+  };
+  await sync();
+  void repeat(env, 1_000, sync, signal).finally(() => client.close());
 }
 
 function encodeReport({ id: store, layout }: LightOptions): Buffer {

@@ -142,8 +142,11 @@ async function service(site: Site): Promise<void> {
 async function rebuild({ env, layout, members, note, stores }: Site): Promise<void> {
   const clusterId = 1n;
   for (const options of stores) await startOffering(env, options, clusterId);
+  const request = { method: "POST", body: '{"stores":[]}' };
+  // `sampan kv recover` shows a plan first.
+  note("plan of a rebuild", "s", await seconds(() => members.fetch("recovery/plan", request)));
   const run = async (): Promise<void> => {
-    await members.fetch("recovery/rebuild", { method: "POST", body: '{"stores":[]}' });
+    await members.fetch("recovery/rebuild", request);
     await untilCount(members, layout.regions);
   };
   note("rebuild from the stores", "s", await seconds(run));

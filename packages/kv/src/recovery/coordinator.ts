@@ -31,6 +31,7 @@ export interface CoordinatorDeps extends LostStoresDeps {
 
 /** A store repeats a small offer every second, so after this long it has stopped. */
 const offerMs = 7_000;
+const planStepsPerTurn = 5_000;
 const offersMax = 1_024;
 /** All stores get the same copy for this long. A rebuild's margins cover far more than that. */
 const copyMs = 1_000;
@@ -50,6 +51,8 @@ export class RecoveryCoordinator {
   readonly #planning = new Mutex();
   readonly #copying = new SingleFlight<null, EncodedCopy>();
   readonly #lastCopy: BoundedCache<"copy", EncodedCopy>;
+  /** The number of plans and rebuilds that are under way. */
+  #running = 0;
 
   constructor(env: Env, deps: CoordinatorDeps) {
     this.#env = env;
@@ -72,7 +75,7 @@ export class RecoveryCoordinator {
     const { clusterId, engine, headers, oracle, stores } = this.#deps;
     const storeId = Number(request.storeId);
     if (request.clusterId !== clusterId) {
-      return { clusterId, awaitsRebuild: this.isEmpty && this.#takeOffer(request) };
+      return { clusterId, ...(this.isEmpty && this.#takeOffer(request)) };
     }
     if (stores.isLost(request.storeId)) return { clusterId, isLost: true };
     if (request.rebuilds > ((await readNumber(engine, rebuildsKey)) ?? 0n)) {
@@ -91,9 +94,12 @@ export class RecoveryCoordinator {
 
   /** PD must be empty. */
   planRebuild(lost: readonly StoreId[]): Promise<Result<Rebuild, Obstacle>> {
-    return this.#planning.run(() =>
-      planRebuild(this.#freshOffers(), lost, new Pacer(this.#env.clock)),
-    );
+    this.#running += 1;
+    return this.#planning
+      .run(() =>
+        planRebuild(this.#freshOffers(), lost, new Pacer(this.#env.clock, planStepsPerTurn)),
+      )
+      .finally(() => this.#running--);
   }
 
   /**
@@ -108,7 +114,8 @@ export class RecoveryCoordinator {
       for (const { key } of old) last.delete("raft", key);
       putRebuild(last, rebuild, oracle.last);
     });
-    await replaceRecords?.(batches);
+    this.#running += 1;
+    await replaceRecords?.(batches).finally(() => this.#running--);
     this.#env.log.warn("rebuilt the placement driver from the stores", {
       cluster: `${rebuild.clusterId}`,
       stores: rebuild.survivors.join(","),
@@ -125,15 +132,21 @@ export class RecoveryCoordinator {
     });
   }
 
-  /** Returns whether PD must wait to be rebuilt. */
-  #takeOffer({ clusterId, offer, storeId }: RecoverySyncRequest): boolean {
+  #takeOffer({
+    clusterId,
+    offer: sent,
+    storeId,
+  }: RecoverySyncRequest): Draft<RecoverySyncResponse> {
     const count = this.#freshOffers().length;
     const name = `${clusterId} ${storeId}`;
+    // Receiving large offers again and again would take most of the time of a rebuild.
+    const kept = this.#running > 0 ? this.#offers.get(name) : undefined;
+    const offer = sent ?? kept ?? null;
     if (offer !== null && (count < offersMax || this.#offers.has(name))) {
       const atMs = this.#env.clock.monotonic();
       this.#offers.set(name, { ...offer, clusterId, storeId: Number(storeId), atMs });
     }
-    return storeId !== 0n || count > 0;
+    return { awaitsRebuild: storeId !== 0n || count > 0, keepsOffer: kept !== undefined };
   }
 
   #freshOffers(): readonly Offer[] {

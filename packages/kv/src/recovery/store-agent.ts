@@ -118,6 +118,8 @@ class Agent {
   /** Set while PD awaits a rebuild. No transaction can start meanwhile, so it is read only once. */
   #newestOnDisk: Timestamp | null = null;
   #nextOfferMs = Number.NEGATIVE_INFINITY;
+  #offerPauseMs = 0;
+  #isOfferKept = false;
   #remindedMs = Number.NEGATIVE_INFINITY;
 
   private constructor(env: Env, deps: AgentDeps, options: AgentOptions) {
@@ -155,6 +157,7 @@ class Agent {
       const response = await this.#pd.reach(({ pd }, signal) =>
         pd.SyncRecovery(request, { signal }),
       );
+      this.#isOfferKept = response.keepsOffer;
       await this.#handle(response);
       return response;
     } catch (error) {
@@ -220,8 +223,14 @@ class Agent {
     const { engine } = this.#deps;
     const nowMs = this.#env.clock.monotonic();
     if (nowMs < this.#nextOfferMs) return null;
+    if (this.#isOfferKept) {
+      // Skipping a whole turn keeps the stores' offers spread out.
+      this.#nextOfferMs = nowMs + this.#offerPauseMs;
+      return null;
+    }
     const report = StoreReport.encode(reportToWire(await readStoreState(engine)));
-    this.#nextOfferMs = nowMs + report.length / offerBytesPerMs;
+    this.#offerPauseMs = report.length / offerBytesPerMs;
+    this.#nextOfferMs = nowMs + this.#offerPauseMs;
     const stored = await readStoredCopy(engine);
     const heard = this.#heard;
     const copiedAt = latest(stored.copiedAt, heard?.timestamp ?? 0n);

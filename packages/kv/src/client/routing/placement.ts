@@ -255,7 +255,7 @@ export class Placement {
     return leader;
   }
 
-  #clientsOf(address: string): Pick<Leader, "pd" | "keyspaces" | "etcd" | "watches"> {
+  #clientsOf(address: string): Pick<Leader, "driver" | "pd" | "keyspaces" | "etcd" | "watches"> {
     const connection = this.#connections.to(address);
     return {
       pd: connection.client(PD),

@@ -110,6 +110,8 @@ const recoverySyncResponse = {
   /** If not 0, the store runs the steps and then reports for this round. */
   round: uint64(7),
   steps: many(8, RecoveryStep),
+  /** True while PD is busy with a rebuild and has the store's offer, which it need not repeat. */
+  keepsOffer: bool(9),
 };
 export interface RecoverySyncResponse extends Values<typeof recoverySyncResponse> {}
 export const RecoverySyncResponse = message<RecoverySyncResponse>(
