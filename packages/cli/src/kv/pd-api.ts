@@ -107,6 +107,7 @@ function callMember(
       (response) => {
         const parts: Buffer[] = [];
         response.on("data", (part: Buffer) => parts.push(part));
+        response.on("error", reject);
         response.on("end", () => {
           resolve({ status: response.statusCode ?? 0, text: Buffer.concat(parts).toString() });
         });

@@ -10,10 +10,10 @@ import type { Terminal } from "../terminal.ts";
 import type { ClusterOptions } from "./cluster.ts";
 import { printPendingFeatures, readFeatures } from "./features.ts";
 import type { ListedStore } from "./hosts.ts";
-import { addPdOptions, callPd, type PdRequest, required } from "./pd-api.ts";
+import { addPdOptions, allRegionsMsMax, callPd, type PdRequest, required } from "./pd-api.ts";
 import { printSites, readSites } from "./sites.ts";
 import { printUsage, readUsage, type UsageStatus } from "./store-usage.ts";
-import { listVoters, type Voters } from "./voters.ts";
+import { listVoters, listVotersOn, type Voters } from "./voters.ts";
 
 const storeHelp = "the store ID, as shown by `kv cluster status`";
 const memberHelp = "a store ID or PD member name, as shown by `kv cluster status`";
@@ -201,7 +201,11 @@ async function regionsWithoutMajority(
   silent.push(...removed.stores.filter(({ store }) => store.state_name === "Tombstone"));
   if (silent.length === 0) return [];
   const isSilent = (id: number) => silent.some(({ store }) => store.id === id);
-  return (await readVoters(terminal, options))
+  const affected = await listVotersOn(
+    (path) => callPd(terminal, options, { method: "GET", path, waitMs: allRegionsMsMax }),
+    silent.map(({ status, store }) => ({ id: store.id, regions: status.region_count ?? 0 })),
+  );
+  return affected
     .filter((voters) => 2 * voters.stores.filter(isSilent).length >= voters.stores.length)
     .map(({ region }) => region);
 }

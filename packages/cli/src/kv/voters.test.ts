@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { listVoters } from "./voters.ts";
+import { listVoters, listVotersOn } from "./voters.ts";
 
 const peers = [
   { store_id: 1, role_name: "Voter" },
@@ -28,4 +28,15 @@ test("a PD without pages is asked for the whole list", async () => {
     path === "regions" ? { status: 200, text } : { status: 404, text: "" },
   );
   deepEqual(voters, [{ region: 7, stores: [1] }]);
+});
+
+test("only the stores in question are listed, and a region that they share counts once", async () => {
+  const paths: string[] = [];
+  const get = async (path: string) => {
+    paths.push(path);
+    return { status: 200, text: JSON.stringify({ regions: [{ id: 7, peers, end_key: "" }] }) };
+  };
+  const stores = [1, 1, 0].map((regions, at) => ({ id: at + 1, regions }));
+  deepEqual(await listVotersOn(get, stores), [{ region: 7, stores: [1] }]);
+  deepEqual(paths, ["regions/store/1", "regions/store/2"]);
 });

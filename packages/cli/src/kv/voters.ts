@@ -3,6 +3,9 @@
 import { type PdResponse, required } from "./pd-api.ts";
 
 const pageRegions = 4_096;
+/** Beyond these limits, the pages of all regions are cheaper than a list for each store. */
+const listedStoresMax = 8;
+const storeRegionsMax = 100_000;
 
 interface RegionsResponse {
   readonly regions: readonly {
@@ -28,14 +31,35 @@ export async function listVoters(
     const page = await get(`regions/key?limit=${pageRegions}&key=${start.replace(/../g, "%$&")}`);
     // The PD of an early release has only the whole list.
     const isPaged = page.status === 200;
-    const { regions } = JSON.parse(
-      required(isPaged ? page : await get("regions")).text,
-    ) as RegionsResponse;
-    for (const { id, peers } of regions) {
-      const voters = peers.filter(({ role_name }) => role_name !== "Learner");
-      found.set(id, { region: id, stores: voters.map(({ store_id }) => store_id) });
-    }
+    const regions = addVoters(found, isPaged ? page : await get("regions"));
     start = regions.at(-1)?.end_key ?? "";
     if (!isPaged || start === "") return [...found.values()];
   }
+}
+
+/** Like `listVoters`, but may omit the regions that have no peer on these stores. */
+export async function listVotersOn(
+  get: (path: string) => Promise<PdResponse>,
+  stores: readonly { readonly id: number; readonly regions: number }[],
+): Promise<readonly Voters[]> {
+  const used = stores.filter(({ regions }) => regions > 0);
+  if (used.length > listedStoresMax || used.some(({ regions }) => regions > storeRegionsMax))
+    return await listVoters(get);
+  const found = new Map<number, Voters>();
+  for (const { id } of used) {
+    const page = await get(`regions/store/${id}`);
+    if (page.status !== 200) return await listVoters(get);
+    addVoters(found, page);
+  }
+  return [...found.values()];
+}
+
+/** Returns the regions of the page. */
+function addVoters(found: Map<number, Voters>, page: PdResponse): RegionsResponse["regions"] {
+  const { regions } = JSON.parse(required(page).text) as RegionsResponse;
+  for (const { id, peers } of regions) {
+    const voters = peers.filter(({ role_name }) => role_name !== "Learner");
+    found.set(id, { region: id, stores: voters.map(({ store_id }) => store_id) });
+  }
+  return regions;
 }
