@@ -203,7 +203,7 @@ async function regionsWithoutMajority(
   const isSilent = (id: number) => silent.some(({ store }) => store.id === id);
   const affected = await listVotersOn(
     (path) => callPd(terminal, options, { method: "GET", path, waitMs: allRegionsMsMax }),
-    silent.map(({ status, store }) => ({ id: store.id, regions: status.region_count ?? 0 })),
+    silent.map(({ status, store }) => ({ id: store.id, regions: status.region_count })),
   );
   return affected
     .filter((voters) => 2 * voters.stores.filter(isSilent).length >= voters.stores.length)

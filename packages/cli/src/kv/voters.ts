@@ -40,10 +40,10 @@ export async function listVoters(
 /** Like `listVoters`, but may omit the regions that have no peer on these stores. */
 export async function listVotersOn(
   get: (path: string) => Promise<PdResponse>,
-  stores: readonly { readonly id: number; readonly regions: number }[],
+  stores: readonly { readonly id: number; readonly regions: number | undefined }[],
 ): Promise<readonly Voters[]> {
-  const used = stores.filter(({ regions }) => regions > 0);
-  if (used.length > listedStoresMax || used.some(({ regions }) => regions > storeRegionsMax))
+  const used = stores.filter(({ regions }) => regions !== 0);
+  if (used.length > listedStoresMax || used.some(({ regions = 0 }) => regions > storeRegionsMax))
     return await listVoters(get);
   const found = new Map<number, Voters>();
   for (const { id } of used) {

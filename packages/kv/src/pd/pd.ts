@@ -123,8 +123,8 @@ export interface LocalPlacementDriver {
   ): Promise<void>;
   raiseGeneration(storeId: StoreId, generation: bigint): Promise<bigint>;
   isEnabled(feature: Feature): boolean;
-  /** True if PD has no data and stores offer theirs. A large rebuild causes long garbage collections. */
-  awaitsRebuild?(): boolean;
+  /** True if a large region map or a rebuild may cause long garbage collections. */
+  expectsPauses?(): boolean;
   /** Registers a store, so that clients can find it. */
   register(store: StoreAddress): Promise<void>;
   /** Connects a store, so that PD can send it operators and splits. */
@@ -147,6 +147,8 @@ export interface LocalPlacementDriver {
 /** A store attaches once it leads a region. An election takes up to 2 s, and may be repeated. */
 const attachMsMax = 10_000;
 const attachPollMs = 20;
+/** With more, a garbage collection on a busy machine can outlast an election timeout. */
+const manyRegions = 250_000;
 
 /** Passes a split to the store that leads the region. */
 function splitAtLeader(
@@ -252,7 +254,7 @@ export async function createPlacementDriver(
       await features.admit(BigInt(storeId), storeFeatures);
     },
     isEnabled: (feature) => features.isEnabled(feature),
-    awaitsRebuild: () => recovery.awaitsRebuild,
+    expectsPauses: () => regions.count > manyRegions || recovery.awaitsRebuild,
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
     run: async (signal) => {
       await Promise.all([scheduling.run(signal), etcd.run(signal), time.run(signal)]);

@@ -276,5 +276,5 @@ function regionPage(deps: RegionsApiDeps, region: Region): object {
 }
 
 function hex(key: Uint8Array): string {
-  return Buffer.from(key).toString("hex").toUpperCase();
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString("hex").toUpperCase();
 }

@@ -9,6 +9,7 @@ import type { Engine, WriteBatch } from "../engine/engine.ts";
 import type { Etcd } from "../pd/etcd/etcd.ts";
 import type { Headers } from "../pd/header.ts";
 import { Pacer } from "../pd/pacer.ts";
+import { rebuildBatches } from "../pd/rebuild-batches.ts";
 import { memberPrefix, readNumber, rebuildsKey, regionPrefix } from "../pd/records.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { RecoverySyncRequest, RecoverySyncResponse } from "../proto/pdpb/recovery.ts";
@@ -16,7 +17,6 @@ import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
 import { LostStores, type LostStoresDeps } from "./lost-stores.ts";
 import { digestOf, encodePdCopy, readRecordsExcept } from "./pd-copy.ts";
 import { type Obstacle, type Offer, planRebuild, putRebuild, type Rebuild } from "./rebuild.ts";
-import { rebuildBatches } from "./rebuild-batches.ts";
 import { offerBytesPerMs, ReportReader } from "./reports.ts";
 
 export interface CoordinatorDeps extends LostStoresDeps {

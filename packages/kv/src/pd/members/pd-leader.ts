@@ -9,13 +9,13 @@ import type { Engine, WriteBatch } from "../../engine/engine.ts";
 import { withWrites } from "../../engine/with-writes.ts";
 import type { Group } from "../../multiraft/group.ts";
 import type { Groups } from "../../multiraft/groups.ts";
-import { discardUnfinishedRebuild } from "../../recovery/rebuild-batches.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import {
   createPlacementDriver,
   type LocalPlacementDriver,
   type PlacementDriverOptions,
 } from "../pd.ts";
+import { discardUnfinishedRebuild } from "../rebuild-batches.ts";
 import type { MemberRegions } from "./member-regions.ts";
 
 export interface PdLeaderDeps {

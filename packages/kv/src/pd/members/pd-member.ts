@@ -89,7 +89,7 @@ export class PdMember {
     const { logLimits = logLimitsDefault } = options;
     const healthOf = (_: number, peer: number) =>
       this.#openGroup?.membership.healthOf(peer) ?? null;
-    const expectsPauses = () => this.#pdLeader?.driver.awaitsRebuild?.() === true;
+    const expectsPauses = () => this.#pdLeader?.driver.expectsPauses?.() === true;
     this.#groups = new Groups(
       env,
       { logs, data, send, healthOf, expectsPauses },

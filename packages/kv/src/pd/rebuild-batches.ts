@@ -4,10 +4,10 @@
 import type { Region } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
-import { recordKey, regionPrefix, storePrefix, unfinishedRebuildKey } from "../pd/records.ts";
-import { toRegionMessage } from "../pd/region-message.ts";
-import { hasUnfinishedRebuild } from "../pd/region-records.ts";
 import * as metapb from "../proto/metapb.ts";
+import { recordKey, regionPrefix, storePrefix, unfinishedRebuildKey } from "./records.ts";
+import { toRegionMessage } from "./region-message.ts";
+import { hasUnfinishedRebuild } from "./region-records.ts";
 
 const batchBytes = 256 * 1024;
 
