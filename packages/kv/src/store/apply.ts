@@ -3,7 +3,7 @@
 
 import { type Clock, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
-import { type ApiVersion, latest, type Timestamp } from "../core/index.ts";
+import { type ApiVersion, type DataRange, latest, type Timestamp } from "../core/index.ts";
 import type { Engine, Table, WriteBatch } from "../engine/engine.ts";
 import { boundsOf, isTableKey, tablesIn } from "../engine/tables/tables.ts";
 import { withWrites } from "../engine/with-writes.ts";
@@ -40,6 +40,11 @@ function addDeletion(unsized: UnsizedChange[], change: KeyChange): void {
 export interface WriteObserver {
   /** Called in the tick in which an encoded batch is submitted. It is valid only during the call. */
   observe(batch: Buffer, written: Promise<void>): void;
+  /**
+   * Called in the same tick for each of the batch's tables of versions, such as those of a Raft snapshot.
+   * Their rows are not among the batch's puts.
+   */
+  observeTable(range: DataRange, newestTs: Timestamp): void;
 }
 
 /** A deletion or a table, whose effect on a region's size is unknown. One deleted key has no `upper`. */
@@ -178,5 +183,6 @@ export class Applier {
     this.newest.noteUnknown(table.newestTs);
     this.versions.noteRange(range);
     this.hot.noteUnknown(table.newestTs);
+    for (const observer of this.observers) observer.observeTable(range, table.newestTs);
   }
 }

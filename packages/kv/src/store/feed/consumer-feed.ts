@@ -5,14 +5,15 @@
 //   scans of missed keys ──────┘
 //
 // A replica's safe timestamp says that the engine shows every commit up to it. Every row that the engine
-// shows has passed `observe`, or was there before and is found by a scan. So a safe timestamp that was
-// read while no key was missed is resolved once the queue of that moment has been sent. Nothing here
-// depends on Raft: leadership only decides which store does the work.
+// shows has passed `observe`, or is found by a scan because it was there before or came in a table. So a
+// safe timestamp that was read while no key was missed is resolved once the queue of that moment has been
+// sent. Nothing here depends on Raft: leadership only decides which store does the work.
 
 import { type Env, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import {
   type ActivityCursor,
+  type DataRange,
   earliest,
   latest,
   type Region,
@@ -103,6 +104,10 @@ export class ConsumerFeed implements WriteObserver {
   observe(batch: Buffer, written: Promise<void>): void {
     this.#written = written.catch(this.#fail);
     eachPut(batch, "write", this.#observeRow);
+  }
+
+  observeTable(range: DataRange, newestTs: Timestamp): void {
+    this.#feeds.missRange(range, newestTs);
   }
 
   readonly #fail = (error: unknown): void => {

@@ -149,14 +149,14 @@ export class RangeDeletions {
     const bytesMax = await this.#roomForCommits();
 
     // Every commit above `startTs` passes the observer, and the scan finds the others.
-    const recent = new UnloggedCommits(clock, applier, rows, bytesMax);
+    const recent = new UnloggedCommits(clock, applier, rows, { aboveTs, bytesMax });
     deletion.recent = recent;
     applier.observers.add(recent);
     await awaitEarlierWrites(applier.engine);
     const startTs = await this.#now();
     const isFollowed = [...applier.observers].some((each) => !(each instanceof UnloggedCommits));
-    const stored = new UnloggedCommits(clock, applier, rows, bytesMax);
-    await stored.scan(aboveTs, startTs, isFollowed ? shortScanMs : stepMsMax);
+    const stored = new UnloggedCommits(clock, applier, rows, { aboveTs, bytesMax });
+    await stored.scan(startTs, isFollowed ? shortScanMs : stepMsMax);
     await stored.save();
 
     fence.stops = "values";

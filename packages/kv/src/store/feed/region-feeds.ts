@@ -140,6 +140,17 @@ export class RegionFeeds {
     feed.missed = span(feed.missed, { lower: upper.subarray(0, key.length), upper });
   }
 
+  /** Leaves unknown rows, of which none is above `newestTs`, to the next scans. */
+  missRange(range: DataRange, newestTs: Timestamp): void {
+    for (const feed of this.#sorted.from(range.lower)) {
+      if (compareKeys(feed.lower, range.upper) >= 0) break;
+      const part = clip(range, feed);
+      if (part === null || newestTs <= this.resolvedTsOf(feed)) continue;
+      this.#activate(feed);
+      feed.missed = span(feed.missed, part);
+    }
+  }
+
   /** Takes back a row that was queued and cannot be sent. */
   retract(key: Buffer): void {
     const feed = this.byKey(key);
@@ -217,7 +228,8 @@ function span(a: DataRange | null, b: DataRange | null): DataRange | null {
   return { lower: least(a.lower, b.lower), upper: greatest(a.upper, b.upper) };
 }
 
-function clip(range: DataRange | null, to: DataRange): DataRange | null {
+/** Returns null if the ranges have no key in common. */
+export function clip(range: DataRange | null, to: DataRange): DataRange | null {
   if (range === null) return null;
   const lower = greatest(range.lower, to.lower);
   const upper = least(range.upper, to.upper);

@@ -1,10 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { IoError } from "@sampan/env";
-import { encodeRegionKey, isBeforeEnd, type Timestamp, versionKey } from "../../core/index.ts";
+import {
+  dataRange,
+  encodeRegionKey,
+  encodeWrite,
+  isBeforeEnd,
+  newWrite,
+  type Timestamp,
+  versionKey,
+} from "../../core/index.ts";
+import { putTable } from "../../engine/tables/tables.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { Draft } from "../../proto/codec.ts";
 import { Op } from "../../proto/kvrpcpb.ts";
+import { Applier } from "../apply.ts";
 import {
   call,
   contextOf,
@@ -14,6 +24,7 @@ import {
 } from "../testing/store-world.ts";
 import { consumersMax } from "./store-feed.ts";
 import { Consumer } from "./testing/consumer.ts";
+import { UnloggedCommits } from "./unlogged-commits.ts";
 
 const bytes = (text: string) => Buffer.from(text);
 const long = "x".repeat(300);
@@ -307,3 +318,43 @@ for (const readsIdle of [true, false]) {
       assert.deepEqual([...consumer.values], [[`k@${commitTs}`, "v"]]);
     }));
 }
+
+/** Writes commits as a Raft snapshot does. */
+async function writeTable(applier: Applier, keys: string[], commitTs: Timestamp): Promise<void> {
+  const value = Buffer.from(encodeWrite(newWrite("put", commitTs - 1n, bytes("v"))));
+  const rows = keys.map((key) => ({ key: versionKey(bytes(key), commitTs), value }));
+  const batch = createWriteBatch();
+  putTable(batch, (await applier.engine.tables?.build("write", rows)) ?? assert.fail());
+  await applier.write(batch, { sync: true });
+}
+
+for (const readsIdle of [true, false]) {
+  test(`commits that reach ${readsIdle ? "idle" : "active"} regions in a table are changes`, (t) => {
+    const opened = t.mock.method(Applier.prototype, "open");
+    return withFeed(async ({ clock, now, regionOf, store }, consumer) => {
+      const applier = opened.mock.calls[0]?.this;
+      assert.ok(applier instanceof Applier);
+      await store.split(regionOf("a"), [encodeRegionKey("memcomparable", bytes("m"))]);
+      consumer.readsIdle = readsIdle;
+      void consumer.follow(store);
+      await clock.sleep(5_000);
+      // No lock holds the resolved timestamp back, so the commits must lie ahead of it.
+      const commitTs = now() + 100n;
+      await writeTable(applier, ["a", "z"], commitTs);
+      await consumer.untilResolved(commitTs);
+      assert.deepEqual([...consumer.values.keys()].sort(), [`a@${commitTs}`, `z@${commitTs}`]);
+    });
+  });
+}
+
+test("commits that reach a range in a table during its deletion count as lost", () =>
+  withFeed(async ({ clock, engine }) => {
+    const applier = new Applier(clock, engine, "v1");
+    await applier.open();
+    const range = dataRange(bytes("a"), bytes("c"));
+    const commits = new UnloggedCommits(clock, applier, range, { aboveTs: 10n, bytesMax: 1_000 });
+    applier.observers.add(commits);
+    await writeTable(applier, ["b"], 20n);
+    await writeTable(applier, ["c"], 30n);
+    assert.deepEqual([commits.lostFromTs, commits.lostToTs], [11n, 20n]);
+  }));

@@ -14,7 +14,7 @@ import type * as feedpb from "../../proto/feedpb.ts";
 import type { Applier, WriteObserver } from "../apply.ts";
 import { walkRows } from "../transactional/row-walk.ts";
 import { changeToWire, commitTsOf, readChanges } from "./read-changes.ts";
-import { contains } from "./region-feeds.ts";
+import { clip, contains } from "./region-feeds.ts";
 import { RowQueue } from "./row-queue.ts";
 
 /** The most that the timestamps, tags and lengths of a change take. */
@@ -28,13 +28,21 @@ export class UnloggedCommits implements WriteObserver {
   readonly #clock: Clock;
   readonly #applier: Applier;
   readonly #range: DataRange;
+  /** Every backup has the commits up to here. */
+  readonly #aboveTs: Timestamp;
   readonly #queue = new RowQueue();
   #freeBytes: number;
 
-  constructor(clock: Clock, applier: Applier, range: DataRange, bytesMax: number) {
+  constructor(
+    clock: Clock,
+    applier: Applier,
+    range: DataRange,
+    { aboveTs, bytesMax }: { readonly aboveTs: Timestamp; readonly bytesMax: number },
+  ) {
     this.#clock = clock;
     this.#applier = applier;
     this.#range = range;
+    this.#aboveTs = aboveTs;
     this.#freeBytes = bytesMax;
   }
 
@@ -44,9 +52,15 @@ export class UnloggedCommits implements WriteObserver {
     });
   }
 
-  /** Finds the stored commits above `aboveTs`, up to `toTs`. If the time runs out, all count as lost. */
-  async scan(aboveTs: Timestamp, toTs: Timestamp, forMs: number): Promise<void> {
+  observeTable(range: DataRange, newestTs: Timestamp): void {
+    if (newestTs <= this.#aboveTs || clip(range, this.#range) === null) return;
+    this.lose(this.#aboveTs + 1n, newestTs);
+  }
+
+  /** Finds the stored commits up to `toTs`. If the time runs out, all count as lost. */
+  async scan(toTs: Timestamp, forMs: number): Promise<void> {
     const { engine, versions } = this.#applier;
+    const aboveTs = this.#aboveTs;
     const clock = this.#clock;
     const endMs = clock.monotonic() + forMs;
     // The other keys have no version above the GC safe point.
