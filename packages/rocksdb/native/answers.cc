@@ -8,6 +8,7 @@ namespace sampan {
 namespace {
 
 constexpr size_t kPostedBytesMax = 8 << 20;
+constexpr size_t kTurnBytesMax = 4 << 20;
 // The JavaScript thread may itself be waiting, for a borrower that needs a read thread.
 constexpr std::chrono::seconds kDeliveryWaitMax(1);
 
@@ -33,6 +34,19 @@ void ClearException(napi_env env) {
   if (napi_is_exception_pending(env, &pending) == napi_ok && pending) {
     napi_get_and_clear_last_exception(env, &ignored);
   }
+}
+
+bool SetImmediate(napi_env env, napi_callback callback, void* data) {
+  napi_value global = nullptr;
+  napi_value set_immediate = nullptr;
+  napi_value function = nullptr;
+  const bool is_set =
+      napi_get_global(env, &global) == napi_ok &&
+      napi_get_named_property(env, global, "setImmediate", &set_immediate) == napi_ok &&
+      napi_create_function(env, nullptr, 0, callback, data, &function) == napi_ok &&
+      napi_call_function(env, global, set_immediate, 1, &function, nullptr) == napi_ok;
+  if (!is_set) ClearException(env);
+  return is_set;
 }
 
 Answers::Answers(napi_env env, napi_value make_error) : env_(env) {
@@ -122,11 +136,34 @@ void Answers::Deliver(napi_env env, napi_value, void* context, void*) {
   if (env != nullptr) static_cast<Answers*>(context)->DeliverAll(env);
 }
 
+// Node.js calls a thread-safe function up to 1,000 times in a row while threads keep posting. With
+// long values, timers and sockets would wait for seconds.
+bool Answers::Postpone(napi_env env) {
+  if (delivered_bytes_ < kTurnBytesMax) return false;
+  {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    if (posted_bytes_ == 0) return false;
+  }
+  delivered_bytes_ = 0;
+  // The undelivered read keeps this object alive, and keeps Post from asking for another delivery.
+  return SetImmediate(env, Resume, this);
+}
+
+napi_value Answers::Resume(napi_env env, napi_callback_info info) {
+  void* data = nullptr;
+  napi_get_cb_info(env, info, nullptr, nullptr, nullptr, &data);
+  const Answers& answers = *static_cast<Answers*>(data);
+  napi_call_threadsafe_function(answers.function_, nullptr, napi_tsfn_nonblocking);
+  return nullptr;
+}
+
 void Answers::DeliverAll(napi_env env) {
+  if (Postpone(env)) return;
   std::vector<std::unique_ptr<Answer>> answers;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     answers.swap(posted_);
+    delivered_bytes_ += posted_bytes_;
     if (std::exchange(posted_bytes_, 0) > kPostedBytesMax) taken_.notify_all();
   }
   // Update the count first: settling the last result may release everything.

@@ -20,6 +20,9 @@ class Answers;
 // Clears any exception that a failed N-API call left pending, so that further calls work.
 void ClearException(napi_env env);
 
+// Passes `callback` to JavaScript's setImmediate. Returns false if that has failed.
+bool SetImmediate(napi_env env, napi_callback callback, void* data);
+
 // A worker thread's result. Settle runs on the JavaScript thread, in its own handle scope.
 class Answer {
  public:
@@ -75,6 +78,8 @@ class Answers {
   static void Deliver(napi_env env, napi_value callback, void* context, void* data);
   static void Finalize(napi_env env, void* data, void* hint);
   void DeliverAll(napi_env env);
+  bool Postpone(napi_env env);
+  static napi_value Resume(napi_env env, napi_callback_info info);
 
   napi_env env_;
   napi_ref make_error_ = nullptr;
@@ -83,6 +88,8 @@ class Answers {
   bool releases_when_idle_ = false;
   bool detaches_ = false;
   std::shared_ptr<void> owner_;
+  // The size of the values that were delivered since a delivery was last postponed.
+  size_t delivered_bytes_ = 0;
 
   std::mutex mutex_;
   std::vector<std::unique_ptr<Answer>> posted_;

@@ -17,6 +17,8 @@ namespace {
 
 // The target of a read. It keeps the snapshot, if any, alive until the read is done.
 struct ReadTarget {
+  // Only for the cached tier, which is read on the JavaScript thread.
+  napi_env env = nullptr;
   std::shared_ptr<Database> database;
   std::shared_ptr<Snapshot> snapshot;
   size_t family = 0;
@@ -34,8 +36,9 @@ struct ReadTarget {
 };
 
 // Reads arguments 0 to 2 of every read: database, family, and snapshot or null.
-ReadTarget ReadTargetOf(Arguments* arguments) {
+ReadTarget ReadTargetOf(napi_env env, Arguments* arguments) {
   ReadTarget place;
+  place.env = env;
   place.database = arguments->Object<Database>(0);
   if (!arguments->Ok()) return place;
   place.family = arguments->Family(1, *place.database);
@@ -57,7 +60,25 @@ Failure GetPastTombstones(const ReadTarget& place, Key key, rocksdb_pinnableslic
 // A longer value is left to a read thread, whose results are limited in size (Answers::Post).
 constexpr size_t kCachedValueBytesMax = 1 << 20;
 
+// RocksDB copies a value out of a memtable before its length is known. So once one turn of the
+// event loop has met this much in long values, its remaining gets are left to the read threads.
+constexpr size_t kTurnLongBytesMax = 16 << 20;
+constexpr size_t kLongValueBytesMin = 64 << 10;
+thread_local size_t turn_long_bytes = 0;
+
+napi_value EndTurn(napi_env, napi_callback_info) {
+  turn_long_bytes = 0;
+  return nullptr;
+}
+
+void CountLongValue(napi_env env, size_t length) {
+  if (turn_long_bytes > 0 || SetImmediate(env, EndTurn, nullptr)) turn_long_bytes += length;
+}
+
 Failure Get(const ReadTarget& place, ReadTier tier, Key key, rocksdb_pinnableslice_t** value) {
+  if (tier == ReadTier::kCached && turn_long_bytes > kTurnLongBytesMax) {
+    return Failure(Code::kIncomplete, "the event loop needs a turn");
+  }
   const std::shared_ptr<const DeletedRanges> deleted = place.Deleted();
   const bool is_past =
       tier == ReadTier::kCached && !deleted->All().empty() && !deleted->Contains(ViewOf(key));
@@ -69,6 +90,7 @@ Failure Get(const ReadTarget& place, ReadTier tier, Key key, rocksdb_pinnablesli
   // (db/table_cache.cc, TableCache::Get). So even a value that really is empty must be reread.
   size_t length = 0;
   rocksdb_pinnableslice_value(*value, &length);
+  if (length >= kLongValueBytesMin) CountLongValue(place.env, length);
   if (length > 0 && length <= kCachedValueBytesMax) return Failure();
   return Failure(Code::kIncomplete, "the value needs a read thread");
 }
@@ -251,7 +273,7 @@ class GotMany : public Answer {
 // null if the key does not exist; or undefined on a cache miss.
 napi_value GetCached(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
-  const ReadTarget place = ReadTargetOf(&arguments);
+  const ReadTarget place = ReadTargetOf(env, &arguments);
   uint8_t* scratch = nullptr;
   size_t scratch_bytes = 0;
   arguments.Bytes(3, &scratch, &scratch_bytes);
@@ -280,7 +302,7 @@ napi_value GetCached(napi_env env, napi_callback_info info) {
 // get(database, family, snapshot, key): Promise<Buffer | null>
 napi_value GetFull(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
-  ReadTarget place = ReadTargetOf(&arguments);
+  ReadTarget place = ReadTargetOf(env, &arguments);
   std::string key = arguments.Copy(3);
   if (!arguments.Ok()) return nullptr;
   const std::shared_ptr<Database> database = place.database;
@@ -314,7 +336,7 @@ void PutFirstRow(Key key, Key value, void* to) {
 // in `scratch`; null if there is no row; or undefined on a cache miss or if the row does not fit.
 napi_value FirstCached(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
-  const ReadTarget place = ReadTargetOf(&arguments);
+  const ReadTarget place = ReadTargetOf(env, &arguments);
   uint8_t* scratch = nullptr;
   size_t scratch_bytes = 0;
   arguments.Bytes(3, &scratch, &scratch_bytes);
@@ -342,7 +364,7 @@ napi_value FirstCached(napi_env env, napi_callback_info info) {
 // first(database, family, snapshot, lower, upper): Promise<Buffer | null>, the row.
 napi_value FirstFull(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
-  ReadTarget place = ReadTargetOf(&arguments);
+  ReadTarget place = ReadTargetOf(env, &arguments);
   const std::string lower = arguments.Copy(3);
   const std::string upper = arguments.Copy(4);
   if (!arguments.Ok()) return nullptr;
@@ -368,7 +390,7 @@ napi_value FirstFull(napi_env env, napi_callback_info info) {
 // `scratch`; a Buffer if they do not fit; or undefined on any cache miss.
 napi_value GetManyCached(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
-  ReadTarget place = ReadTargetOf(&arguments);
+  ReadTarget place = ReadTargetOf(env, &arguments);
   uint8_t* scratch = nullptr;
   size_t scratch_bytes = 0;
   arguments.Bytes(3, &scratch, &scratch_bytes);
@@ -407,7 +429,7 @@ napi_value GetManyCached(napi_env env, napi_callback_info info) {
 // getMany(database, family, snapshot, packedKeys, count, bytesMax): Promise<Buffer>, packed values.
 napi_value GetManyFull(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
-  ReadTarget place = ReadTargetOf(&arguments);
+  ReadTarget place = ReadTargetOf(env, &arguments);
   std::string packed = arguments.Copy(3);
   const size_t count = arguments.Number(4);
   const size_t bytes_max = arguments.Number(5);
