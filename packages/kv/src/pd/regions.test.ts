@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { noStats } from "../core/index.ts";
 import { OperatorStatus } from "../proto/pdpb/region.ts";
 import { PD } from "../proto/pdpb.ts";
+import { page } from "./testing/page.ts";
 import { type PdWorld, region, withPd } from "./testing/pd-world.ts";
 
 const {
@@ -196,3 +198,16 @@ test("a split waits for a new region's election, even if that is repeated", asyn
     assert.equal((await splitting).finishedPercentage, 100n);
   });
 });
+
+test("a region keeps its size until a new leader has measured it, but not through a split", () =>
+  withPd(async ({ pd }) => {
+    const sizeAfter = async (regions: typeof parts, term: number, mebibytes: number) => {
+      await pd.report(regions, 1, { term, pending: [], stats: { ...noStats, mebibytes } });
+      return ((await page(pd, "GET region/id/1"))[1] as { approximate_size: number })
+        .approximate_size;
+    };
+    assert.equal(await sizeAfter([whole], 1, 60), 60);
+    assert.equal(await sizeAfter([whole], 2, 0), 60);
+    assert.equal(await sizeAfter([whole], 2, 50), 50);
+    assert.equal(await sizeAfter(parts, 2, 0), 0);
+  }));

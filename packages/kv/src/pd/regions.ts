@@ -251,7 +251,7 @@ export class Regions {
   }
 
   #noteLeader(
-    { id, peers }: Region,
+    { epoch, id, peers }: Region,
     store: StoreId,
     { pending, size, stats, term }: Leading,
   ): void {
@@ -260,12 +260,18 @@ export class Regions {
     const own = pending.filter((peer) => peers.some((each) => each.id === peer));
     const known = this.byId(id);
     const before = known && this.stateOf(known);
+    // A new leader needs a while to measure its regions.
+    const isUnmeasured = size === undefined && (stats?.mebibytes ?? 0) === 0;
+    const last =
+      isUnmeasured && known?.epoch.version === epoch.version
+        ? this.#leaders.get(id)?.stats
+        : undefined;
     this.#leaders.set(id, {
       store,
       term,
       pending: own.length > 0 ? own : unreported.pending,
       size,
-      stats,
+      stats: last === undefined ? stats : withSizeOf(last, stats),
     });
     if (known !== null) this.#announce(before, this.stateOf(known));
   }
@@ -297,4 +303,8 @@ export async function openRegions(clock: Clock, engine: Engine, loan?: MapLoan):
   if (loan !== undefined) return new Regions(clock, engine, loan);
   const map = await readRegionMap(clock, engine);
   return new Regions(clock, engine, { map, isOver: () => false, changed: () => undefined });
+}
+
+function withSizeOf({ keys, kibibytes, mebibytes }: RegionStats, stats = noStats): RegionStats {
+  return { ...stats, keys, kibibytes, mebibytes };
 }
