@@ -266,12 +266,8 @@ export class Groups {
     // Only a leader's messages count: peers that were removed together send each other votes
     // forever.
     if (message.type === "append" || message.type === "heartbeat") group.hearLeader(message);
-    // The response to the last heartbeat before hibernation must not wake the group.
-    if (message.type !== "heartbeat-response") group.wake();
-    else {
-      group.responded.add(message.from);
-      if (group.isHibernating && !group.hibernation.expects(message)) group.wake();
-    }
+    if (message.type === "heartbeat-response") group.responded.add(message.from);
+    if (group.hibernation.isActivity(message)) group.wake();
     if (isVoteRequest) group.hibernation.forgetLostLeader(electionTicks * this.#options.tickMs);
     group.node.step(message);
     if (rests) group.hibernation.announce(message);

@@ -2,8 +2,8 @@
 //
 // A leader hibernates once all peers have its log, other than those whose nodes are down or stuck. It
 // announces that in a last heartbeat, and the followers hibernate with it. A peer without a leader
-// hibernates while too many nodes are down to elect one, or while it is stuck itself. Any request or
-// message wakes a peer, so its term, role and log never change while it hibernates.
+// hibernates while too many nodes are down to elect one, or while it is stuck itself. A peer wakes for
+// any request or message that could change its term, role or log.
 
 import type { Clock } from "@sampan/env";
 import {
@@ -92,9 +92,15 @@ export class Hibernation {
     return !this.#hasQuorum();
   }
 
-  /** Returns true for a heartbeat response that changes nothing. */
-  expects({ from, term }: Message): boolean {
-    return term === this.#node.status.term && this.#hasWholeLog(from);
+  /** Returns false for the few messages that must neither wake this peer nor keep it awake. */
+  isActivity({ from, term, type }: Message): boolean {
+    // The last heartbeat before hibernation gets responses too.
+    if (type === "heartbeat-response")
+      return this.isHibernating && !(term === this.#node.status.term && this.#hasWholeLog(from));
+    // Peers without a quorum would keep each other awake. A pre-vote changes no term, but its response can.
+    if (type === "pre-vote" || (type === "pre-vote-response" && !this.isHibernating))
+      return this.#node.status.leader !== noPeer || this.#hasQuorum();
+    return true;
   }
 
   /** Always false on a follower, which does not track the other peers. */

@@ -12,12 +12,14 @@ import { untilCaughtUp } from "./catch-up.ts";
 import { Leadership } from "./leadership.ts";
 import { putFirstRegion, Replicas } from "./replicas.ts";
 
+const votersOn = (stores: number[]) =>
+  stores.map((id) => ({ id, storeId: id, role: "voter" as const }));
 const regions: Region[] = Array.from({ length: 120 }, (_, at) => ({
   id: at + 1,
   startKey: Buffer.of(at),
   endKey: Buffer.of(at + 1),
   epoch: { confVersion: 1, version: 1 },
-  peers: [1, 2, 3].map((storeId) => ({ id: storeId, storeId, role: "voter" })),
+  peers: votersOn([1, 2, 3]),
 }));
 const settings = { ...logLimitsDefault, tickMs: 100, hibernateAfterMs: 3_000, wakesPerTick: 1 };
 const settleMs = 25_000;
@@ -85,13 +87,17 @@ class Cluster {
   }
 }
 
-/** Store 1 leads all regions, which hibernate. */
-function withCluster(run: (cluster: Cluster) => Promise<void>): Promise<void> {
+/** Store 1 leads all regions, which hibernate. The `absent` stores have voters too, and never start. */
+function withCluster(
+  run: (cluster: Cluster) => Promise<void>,
+  absent: number[] = [],
+): Promise<void> {
   const cluster = new Cluster();
+  const peers = votersOn([1, 2, 3, ...absent]);
   const play = async () => {
     for (const [id, { data }] of cluster.nodes) {
       const batch = createWriteBatch();
-      for (const region of regions) putFirstRegion(batch, region);
+      for (const region of regions) putFirstRegion(batch, { ...region, peers });
       await data.write(batch, { sync: true });
       await cluster.start(id);
     }
@@ -171,3 +177,16 @@ for (const ending of ["it has space again", "the leader fails"]) {
       cluster.assertEqualLogs();
     }));
 }
+
+test("two peers without a quorum do not keep each other awake", () =>
+  withCluster(
+    async (cluster) => {
+      await cluster.kill(1);
+      await cluster.clock.sleep(settleMs);
+      await cluster.assertSettles(12);
+      await cluster.start(1);
+      await cluster.clock.sleep(settleMs);
+      await cluster.writeAll();
+    },
+    [4, 5],
+  ));
