@@ -39,6 +39,8 @@ const missesPerLeader = 16;
 const searchesPerTick = 1_024;
 /** In each tick, the widest difference that a transfer has met is forgotten by this factor. */
 const gapDecay = 0.9;
+/** The unit of `leader-schedule-limit`. */
+const transfersPerBatch = 16;
 /** Replicas are chosen among this many regions at a time. */
 const batchLength = 1_024;
 /** Planning a move compares all stores. This is the limit of regions times stores for one tick. */
@@ -73,7 +75,8 @@ export class Balancer {
   /** Starts a tick. */
   begin(): void {
     const { settings, shares, steps } = this.#deps;
-    this.#transfersMax = shares.awaitsReports ? 0 : settings.limitOf("balance-leader-scheduler");
+    const batches = shares.awaitsReports ? 0 : settings.limitOf("balance-leader-scheduler");
+    this.#transfersMax = batches * transfersPerBatch;
     if (this.#transfersMax === 0) this.#uneven.clear();
     this.#widestGap = this.#uneven.size === 0 ? 0 : gapDecay * this.#widestGap;
     const serving = steps.stores.filter(({ isLeaving, isUp }) => isUp && !isLeaving);

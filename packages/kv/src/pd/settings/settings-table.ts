@@ -28,7 +28,7 @@ export const settingNames = Object.keys(kinds) as readonly SettingName[];
 /** The defaults of the settings that have no flag. */
 export const fixedDefaults = {
   "hot-region-schedule-limit": 4,
-  "leader-schedule-limit": 64,
+  "leader-schedule-limit": 4,
   "merge-schedule-limit": 16,
   "region-schedule-limit": 2048,
   "replica-schedule-limit": 64,
