@@ -75,11 +75,12 @@ export class GroupEngines {
     return this.#dataWrites.run(async () => undefined);
   }
 
-  /** A synced data write that may delete key ranges. */
-  replaceData(batch: WriteBatch): Promise<void> {
+  /** A synced data write that may delete key ranges. `read` runs after it, and before the next write. */
+  replaceData(batch: WriteBatch, read?: () => Promise<void>): Promise<void> {
     const { data } = this.#deps;
     return this.#dataWrites.run(async () => {
       await this.#write("data", await withPlainDeletes(data, batch), true);
+      if (read !== undefined) await read();
     });
   }
 

@@ -40,10 +40,17 @@ export interface StateMachine {
   applied(): void;
   /** Called before a leader transfer. The next leader gets the entries that this proposes. */
   handingOver?(): void;
+  /** The column families of a snapshot's rows. The default is `dataFamilies`. */
+  readonly families?: readonly Family[];
   /** Adds a snapshot's metadata to the batch and returns the range whose rows must follow. */
   beginSnapshot(batch: WriteBatch, view: EngineSnapshot): Promise<GroupRange>;
   /** Adds changes to the batch that replace the local data with a snapshot. */
   restore(batch: WriteBatch, data: Uint8Array): void;
+  /**
+   * Set if the state machine must read the rows of the last restored snapshot. It is called once they are
+   * written. Later writes and the snapshot's acknowledgement wait for it, and its failure stops the node.
+   */
+  readonly readRestored?: (() => Promise<void>) | undefined;
 }
 
 /** A state machine over a fixed range whose entries are encoded write batches. */

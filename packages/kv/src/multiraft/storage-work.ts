@@ -159,7 +159,7 @@ export class StorageWork {
     batch.put("raft", appliedKey(group.id), encodeApplied(state));
     group.restore(state);
     this.#ingests.begun += 1;
-    return this.#engines.replaceData(batch).finally(() => {
+    return this.#engines.replaceData(batch, group.machine.readRestored).finally(() => {
       this.#ingests.ended += 1;
     });
   }

@@ -13,14 +13,7 @@ import { responseRegionsMax } from "./region-list.ts";
 import { toRegionMessage } from "./region-message.ts";
 import { openRegions } from "./regions.ts";
 import { page } from "./testing/page.ts";
-import { region, withPd } from "./testing/pd-world.ts";
-
-function chain(length: number, version: number) {
-  const key = (at: number) => (at === 0 ? "" : `${100_000 + at}`);
-  return Array.from({ length }, (_, at) =>
-    region(at + 1, key(at), at + 1 < length ? key(at + 1) : null, version),
-  );
-}
+import { chain, withPd } from "./testing/pd-world.ts";
 
 test("the reports of one stream share their writes, and repeated ones need none", async () => {
   const world = createSimulatedWorld(1);

@@ -29,7 +29,7 @@
 //   01 70 78             the external timestamp
 
 import { IoError } from "@sampan/env";
-import type { Engine, WriteBatch } from "../engine/engine.ts";
+import type { Engine, EngineSnapshot, WriteBatch } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import type { Draft, Message } from "../proto/codec.ts";
 
@@ -97,10 +97,11 @@ export interface StoredRecord {
 export async function readRecords(
   engine: Engine,
   prefix: Buffer,
+  snapshot: EngineSnapshot | null = null,
 ): Promise<readonly StoredRecord[]> {
   const upper = Buffer.from(prefix);
   upper.writeUInt8(upper.readUInt8(upper.length - 1) + 1, upper.length - 1);
-  const options = { lower: prefix, upper, reverse: false, snapshot: null };
+  const options = { lower: prefix, upper, reverse: false, snapshot };
   const iterator = engine.iterate("raft", options);
   const records: StoredRecord[] = [];
   try {

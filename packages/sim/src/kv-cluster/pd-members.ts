@@ -6,7 +6,7 @@ import { openPdClient, type PdClient } from "@sampan/kv/client";
 import type { HttpApiRequest, MergeOptions } from "@sampan/kv/pd";
 import { hasMemberIdentity, memberRoutes, PdMember } from "@sampan/kv/pd/members";
 import { driverpb } from "@sampan/kv/proto";
-import type { LogLimits } from "@sampan/kv/store";
+import type { LogLimits, TableLimits } from "@sampan/kv/store";
 import { RaftSafety } from "../checkers/raft-safety.ts";
 import { planDrift } from "../faults/drift.ts";
 import type { Faults } from "../faults/faults.ts";
@@ -29,6 +29,7 @@ export interface PdMembersOptions {
   readonly replicas: number;
   readonly merge: MergeOptions;
   readonly logLimits: LogLimits;
+  readonly tableLimits: TableLimits;
   readonly diskDelayMsMax: number;
 }
 
@@ -130,7 +131,7 @@ export class PdMembers {
   }
 
   async #open(env: Env, name: string, { data, logs }: DualEngineDisk): Promise<PdMember> {
-    const { logLimits, merge, replicas, storeDownMs } = this.#options;
+    const { logLimits, merge, replicas, storeDownMs, tableLimits } = this.#options;
     const { wire } = this.#parts;
     let member: PdMember | null = null;
     const isNew = !(await hasMemberIdentity(logs));
@@ -145,19 +146,24 @@ export class PdMembers {
     member = await PdMember.open(
       env,
       { data, logs, connect },
-      { ...identity, logLimits, placement: { merge, replicas, storeDownMs } },
+      { ...identity, logLimits, tableLimits, placement: { merge, replicas, storeDownMs } },
       new AbortController().signal,
     );
     return this.#watched(member);
   }
 
-  /** Applies the same Raft safety checks as for regions. */
+  /** Applies the same Raft safety checks as for regions, and counts the snapshots with table files. */
   #watched(member: PdMember): PdMember {
     const receive = member.receive.bind(member);
     member.receive = (envelope) => {
       const wrong = this.#safety.check(envelope);
       if (wrong !== null) this.#parts.problem(`PD, ${wrong}`);
       receive(envelope);
+    };
+    const receiveTables = member.receiveTables.bind(member);
+    member.receiveTables = async (head, chunks) => {
+      await receiveTables(head, chunks);
+      this.#parts.faults.add("pd-snapshot-tables");
     };
     return member;
   }

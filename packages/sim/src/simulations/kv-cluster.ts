@@ -71,7 +71,7 @@ class ClusterRun {
 
   constructor(world: SimulatedWorld, faults: Faults, without: Check | null) {
     const settings = drawClusterSettings(world.env, world.process("sites").env.random);
-    const { pdMembers: count, lives, logLimits, storeDownMs } = settings;
+    const { pdMembers: count, lives, logLimits, storeDownMs, tableLimits } = settings;
     this.#world = world;
     this.#faults = faults;
     this.#settings = settings;
@@ -87,6 +87,7 @@ class ClusterRun {
       replicas,
       storeDownMs,
       logLimits,
+      tableLimits,
       diskDelayMsMax: lives.delayMsMax,
     };
     this.#pd = new PdMembers(world, parts, options);

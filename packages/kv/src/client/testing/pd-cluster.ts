@@ -3,7 +3,12 @@
 import { errorMessage } from "@sampan/env";
 import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated";
 import { FailingNode } from "../../multiraft/testing/failing-node.ts";
-import { hasMemberIdentity, memberRoutes, PdMember } from "../../pd/members/index.ts";
+import {
+  hasMemberIdentity,
+  memberRoutes,
+  PdMember,
+  type PdMemberOptions,
+} from "../../pd/members/index.ts";
 import type { Route } from "../../rpc/routes.ts";
 import type { Transport } from "../transport.ts";
 import { createHandlerTransport } from "./handler-transport.ts";
@@ -28,6 +33,8 @@ export class PdCluster {
   cutOff: string | null = null;
   /** The domain in the addresses of members that start from now on. */
   domain = "test";
+  /** The limits of members that start from now on. */
+  limits: Pick<PdMemberOptions, "logLimits" | "tableLimits"> = {};
 
   constructor(world: SimulatedWorld) {
     this.world = world;
@@ -91,6 +98,7 @@ export class PdCluster {
     let opened: PdMember | null = null;
     const isNew = !(await hasMemberIdentity(logs));
     const options = {
+      ...this.limits,
       name,
       url: urlOf(name),
       join: join.map(urlOf),

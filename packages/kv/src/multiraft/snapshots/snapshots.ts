@@ -18,7 +18,7 @@ const unwantedMsMax = 10_000;
 /** About a millisecond of work, after which the scan yields to the event loop. */
 const rowsPerTick = 500;
 /** Without table files, the receiver needs one write batch, and its engine stops at a larger one. */
-export const batchBytesMax = 240 * 1024 * 1024;
+const batchBytesMax = 240 * 1024 * 1024;
 /** After a failed attempt, the next waits this many times as long as that one took. */
 const retryPauseShare = 10;
 
@@ -166,7 +166,7 @@ export class Snapshots {
     const range = await machine.beginSnapshot(batch, view);
     const inlineBytesMax = tables?.inlineBytesMax ?? null;
     const families: Family[] = [];
-    for (const family of dataFamilies) {
+    for (const family of machine.families ?? dataFamilies) {
       const bytesMax = inlineBytesMax ?? batchBytesMax - batch.bytes;
       const rows = await this.#readRows(family, { range, view }, bytesMax);
       if (rows !== null) batch.append(rows.encoded());

@@ -136,7 +136,11 @@ export function memberRoutes(
     }),
     ...routes(
       Replication,
-      replicationHandlers((envelope) => member()?.receive(envelope)),
+      replicationHandlers(
+        (envelope) => member()?.receive(envelope),
+        null,
+        (head, chunks) => present().receiveTables(head, chunks),
+      ),
     ),
   ];
 }

@@ -52,6 +52,18 @@ export class MemberRegions {
     });
   }
 
+  /** Call it after `clear`. Later work waits until the returned function is given the new map. */
+  expectMap(): (map: RegionMap) => void {
+    let provide: (map: RegionMap) => void = () => undefined;
+    const provided = new Promise<RegionMap>((resolve) => {
+      provide = resolve;
+    });
+    void this.#enqueue(async () => {
+      this.#map = await provided;
+    });
+    return provide;
+  }
+
   /** Ends any earlier loan. The map has all changes that were passed to `apply` before. */
   lend(): Promise<MapLoan> {
     return this.#enqueue(async () => {

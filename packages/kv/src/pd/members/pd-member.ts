@@ -5,11 +5,17 @@ import { type Env, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically, sleepUnlessAborted } from "@sampan/env/async";
 import { isVoter, type Message, newMessage, noPeer } from "@sampan/raft";
 import { supportedFeatures } from "../../core/index.ts";
-import type { Engine } from "../../engine/engine.ts";
+import type { Engine, TableFiles } from "../../engine/engine.ts";
 import type { Group } from "../../multiraft/group.ts";
 import { Groups } from "../../multiraft/groups.ts";
 import { type LogLimits, logLimitsDefault } from "../../multiraft/long-logs.ts";
 import type { Envelope } from "../../multiraft/message-form.ts";
+import { TableReceiver } from "../../multiraft/snapshots/table-receiver.ts";
+import {
+  type TableChunk,
+  type TableLimits,
+  TableSender,
+} from "../../multiraft/snapshots/table-sender.ts";
 import { isMarkedStale } from "../../multiraft/stale-log.ts";
 import { StoreLinks } from "../../multiraft/store-links.ts";
 import type { Draft } from "../../proto/codec.ts";
@@ -40,6 +46,8 @@ export interface PdMemberOptions extends IdentityOptions {
   readonly zone?: string;
   /** When the Raft log is compacted. The default is at 8 MiB. */
   readonly logLimits?: LogLimits;
+  /** When a snapshot is sent as table files, and how fast. */
+  readonly tableLimits?: TableLimits;
 }
 
 interface OpenGroup {
@@ -64,6 +72,8 @@ export class PdMember {
   readonly #machine: PdStateMachine;
   readonly #groups: Groups;
   readonly #links: StoreLinks;
+  /** Undefined if the engine has no table files. */
+  readonly #tableReceiver: TableReceiver | undefined;
   /** Null while the member is being opened. */
   #openGroup: OpenGroup | null = null;
   #pdLeader: PdLeader | null = null;
@@ -90,9 +100,11 @@ export class PdMember {
     const healthOf = (_: number, peer: number) =>
       this.#openGroup?.membership.healthOf(peer) ?? null;
     const expectsPauses = () => this.#pdLeader?.driver.expectsPauses?.() === true;
+    const tables = data.tables && this.#createTableSender(data.tables);
+    this.#tableReceiver = data.tables && this.#createTableReceiver(data.tables);
     this.#groups = new Groups(
       env,
-      { logs, data, send, healthOf, expectsPauses },
+      { logs, data, send, healthOf, expectsPauses, tables },
       { tickMs, ...logLimits },
     );
   }
@@ -254,6 +266,13 @@ export class PdMember {
     if (membership.heard(envelope) && isAdmitted) this.#groups.receive(id, message);
   }
 
+  /** Handles a snapshot with table files. See `TableReceiver.receive`. */
+  async receiveTables(head: Envelope, chunks: AsyncIterable<TableChunk>): Promise<void> {
+    if (this.#tableReceiver === undefined)
+      throw new IoError("invalid", "the member's engine has no table files");
+    await this.#tableReceiver.receive(head, chunks);
+  }
+
   /** See `Membership.join`. Only the leader accepts this. */
   async join(request: JoinRequest): Promise<Draft<JoinAnswer>> {
     await this.driver();
@@ -374,6 +393,32 @@ export class PdMember {
       members: this.members.length,
     });
     return pdLeader;
+  }
+
+  #createTableSender(files: TableFiles): TableSender {
+    return new TableSender(
+      this.#env,
+      {
+        files,
+        isEnabled: () => this.#machine.enabledFeatures.has("table-files"),
+        // The message does not describe this member, because that would be outdated on delivery.
+        send: (group, message, ...stream) =>
+          this.#links.sendTables(message.to, { group, message, about: Buffer.alloc(0) }, ...stream),
+      },
+      this.#options.tableLimits ?? {},
+    );
+  }
+
+  #createTableReceiver(files: TableFiles): TableReceiver {
+    const refusal = ({ group, message: { term, to } }: Envelope): string | null => {
+      if (group !== this.groupId || to !== this.id) return `this is not member ${to}`;
+      return this.#opened.group.node.status.term > term ? "PD has a newer leader" : this.failure;
+    };
+    const deliver = (envelope: Envelope): Promise<void> => {
+      this.receive(envelope);
+      return this.#groups.untilIngested();
+    };
+    return new TableReceiver({ clock: this.#env.clock, files, refusal, deliver });
   }
 
   #send(group: number, message: Message, to = message.to): void {

@@ -1,24 +1,29 @@
 // The state machine of PD's Raft group. Each entry is a write batch of the leader's record changes.
 
-import { type Clock, IoError } from "@sampan/env";
+import type { Clock, IoError } from "@sampan/env";
 import type { Engine, EngineSnapshot, WriteBatch } from "../../engine/engine.ts";
+import { tablesIn } from "../../engine/tables/tables.ts";
 import { decodeWriteBatch } from "../../engine/write-batch.ts";
-import { batchBytesMax } from "../../multiraft/snapshots/snapshots.ts";
 import type { GroupRange, StateMachine } from "../../multiraft/state-machine.ts";
 import { readClusterId } from "../cluster-id.ts";
 import { featureOfKey, readEnabledFeatures } from "../features.ts";
-import { Pacer } from "../pacer.ts";
-import { clusterIdKey, recordBounds, regionPrefix } from "../records.ts";
+import {
+  clusterIdKey,
+  featurePrefix,
+  memberPrefix,
+  readRecords,
+  recordBounds,
+  regionPrefix,
+} from "../records.ts";
 import { isRegionRecord, readRegionMap } from "../region-records.ts";
 import { decodeMember, type MemberRecord, memberIdOf, readMembers } from "./member-records.ts";
 import { MemberRegions } from "./member-regions.ts";
 
-/** PD has no data rows. `beginSnapshot` adds its records to the snapshot directly. */
-const noRows: GroupRange = { lower: Buffer.alloc(0), upper: Buffer.alloc(0) };
-
 export class PdStateMachine implements StateMachine {
   /** Null until the first leader has created it. It changes if PD is rebuilt from the stores. */
   clusterId: bigint | null = null;
+  readRestored: StateMachine["readRestored"];
+  readonly families = ["raft"] as const;
   readonly regions: MemberRegions;
   readonly #clock: Clock;
   readonly #data: Engine;
@@ -74,24 +79,14 @@ export class PdStateMachine implements StateMachine {
 
   applied(): void {}
 
+  /** The rows may follow as table files, so the message repeats the records that `apply` must see. */
   async beginSnapshot(batch: WriteBatch, view: EngineSnapshot): Promise<GroupRange> {
-    const rows = this.#data.iterate("raft", { ...recordBounds, reverse: false, snapshot: view });
-    try {
-      const pacer = new Pacer(this.#clock);
-      while (await rows.next()) {
-        batch.put("raft", rows.key, rows.value);
-        if (batch.bytes > batchBytesMax) {
-          throw new IoError(
-            "invalid",
-            `PD's records exceed ${batchBytesMax} bytes: use larger regions`,
-          );
-        }
-        if (pacer.step()) await pacer.pause();
+    for (const prefix of [clusterIdKey, featurePrefix, memberPrefix]) {
+      for (const { key, value } of await readRecords(this.#data, prefix, view)) {
+        batch.put("raft", key, value);
       }
-    } finally {
-      rows.close();
     }
-    return noRows;
+    return recordBounds;
   }
 
   restore(batch: WriteBatch, snapshot: Uint8Array): void {
@@ -99,5 +94,10 @@ export class PdStateMachine implements StateMachine {
     this.#members.clear();
     this.regions.clear();
     this.apply(batch, snapshot);
+    this.readRestored = undefined;
+    if (tablesIn(snapshot).length === 0) return;
+    // The regions in table files can be read only once the engine has ingested them.
+    const provide = this.regions.expectMap();
+    this.readRestored = async () => provide(await readRegionMap(this.#clock, this.#data));
   }
 }

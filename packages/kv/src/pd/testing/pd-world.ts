@@ -100,3 +100,11 @@ export function region(id: number, start: string, end: string | null, version: n
     peers: [{ id: 1000 + id, storeId: 1, role: "voter" }],
   };
 }
+
+/** Builds regions that cover all keys. Their IDs start at 1. */
+export function chain(length: number, version: number): Region[] {
+  const key = (at: number) => (at === 0 ? "" : `${100_000 + at}`);
+  return Array.from({ length }, (_, at) =>
+    region(at + 1, key(at), at + 1 < length ? key(at + 1) : null, version),
+  );
+}
