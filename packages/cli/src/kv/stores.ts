@@ -134,13 +134,16 @@ async function status(terminal: Terminal, options: ClusterOptions): Promise<void
     const parts = { usage, drivers, sites, hosts, features, withoutMajority };
     return printJson(terminal, { stores: found, ...parts });
   }
+  const silentIds = stores.filter(isSilentStore).map(({ store }) => store.id);
   const rows = found.map(({ address, evicted, id, leads, regions, ...store }) => {
+    // PD shows a region's old leader until another one reports it.
+    const count = leads > 0 && silentIds.includes(id) ? `${leads} (last known)` : `${leads}`;
     return [
       `${id}`,
       address,
       showState(store),
       `${regions}`,
-      evicted ? `${leads} (evicted)` : `${leads}`,
+      evicted ? `${count} (evicted)` : count,
     ];
   });
   printTable(terminal, ["STORE", "ADDRESS", "STATE", "REGIONS", "LEADS"], rows);
@@ -174,6 +177,10 @@ function isSlow(score = 0): boolean {
   return score >= slowScoreMin;
 }
 
+function isSilentStore({ status, store }: StoresResponse["stores"][number]): boolean {
+  return ["Disconnected", "Down"].includes(status.liveness ?? store.state_name);
+}
+
 function showState({ slow, state }: { readonly slow: boolean; readonly state: string }): string {
   return slow ? `${state} (slow disk)` : state;
 }
@@ -193,9 +200,7 @@ async function regionsWithoutMajority(
   options: ClusterOptions,
   { stores }: StoresResponse,
 ): Promise<readonly number[]> {
-  const silent = stores.filter(({ status, store }) =>
-    ["Disconnected", "Down"].includes(status.liveness ?? store.state_name),
-  );
+  const silent = stores.filter(isSilentStore);
   // An interrupted recovery leaves voters on stores that it has declared lost.
   const removed = await read<StoresResponse>(terminal, options, `stores?state=${tombstoneState}`);
   silent.push(...removed.stores.filter(({ store }) => store.state_name === "Tombstone"));

@@ -1,5 +1,6 @@
 // The hot spot endpoints of PD's HTTP API (PD's server/api/hot_status.go). Rates are per second. A
-// write counts on every store of its region, and a read on the leader's.
+// write counts on every store of its region, and a read on the leader's. A silent store has no
+// load, and what it last reported as a leader is outdated.
 
 import {
   type Flow,
@@ -9,12 +10,8 @@ import {
   type Region,
   type StoreId,
 } from "../core/index.ts";
-import type { Regions } from "./regions.ts";
 import type { Reply, RouteRequest, RouteTable } from "./route-table.ts";
-
-export interface HotspotApiDeps {
-  readonly regions: Regions;
-}
+import { livenessOf, type StoresApiDeps } from "./stores-api.ts";
 
 interface PeerFlow {
   readonly region: Region;
@@ -23,14 +20,14 @@ interface PeerFlow {
   readonly flow: Flow;
 }
 
-export const hotspotRoutes: RouteTable<HotspotApiDeps> = {
-  "GET hotspot/regions/read": ({ regions }, request) => hotRegions(regions, "read", request),
-  "GET hotspot/regions/write": ({ regions }, request) => hotRegions(regions, "write", request),
-  "GET hotspot/stores": async ({ regions }) => {
+export const hotspotRoutes: RouteTable<StoresApiDeps> = {
+  "GET hotspot/regions/read": (deps, request) => hotRegions(deps, "read", request),
+  "GET hotspot/regions/write": (deps, request) => hotRegions(deps, "write", request),
+  "GET hotspot/stores": async (deps) => {
     const figures = { bytes: "bytes", keys: "keys", query: "queries" } as const;
     const all = {
-      write: await peerFlows(regions, "write"),
-      read: await peerFlows(regions, "read"),
+      write: await peerFlows(deps, "write"),
+      read: await peerFlows(deps, "read"),
     };
     const rates = (["write", "read"] as const).flatMap((kind) => {
       return Object.entries(figures).map(([name, figure]) => {
@@ -42,12 +39,12 @@ export const hotspotRoutes: RouteTable<HotspotApiDeps> = {
 };
 
 async function hotRegions(
-  regions: Regions,
+  deps: StoresApiDeps,
   kind: FlowKind,
   { repeated }: RouteRequest,
 ): Promise<Reply> {
   const wanted = repeated("store_id");
-  const flows = (await peerFlows(regions, kind)).filter(({ peer }) => {
+  const flows = (await peerFlows(deps, kind)).filter(({ peer }) => {
     return wanted.length === 0 || wanted.includes(`${peer.storeId}`);
   });
   const leaders = flows.filter(({ isLeader }) => isLeader);
@@ -55,14 +52,20 @@ async function hotRegions(
 }
 
 /** The flows that are not hot are summed up: one for a store's leaders, and one for its other peers. */
-async function peerFlows(regions: Regions, kind: FlowKind): Promise<readonly PeerFlow[]> {
+async function peerFlows(deps: StoresApiDeps, kind: FlowKind): Promise<readonly PeerFlow[]> {
+  const { regions, stores } = deps;
+  const silent = new Set(
+    stores.all().flatMap((store) => (livenessOf(deps, store) === "Up" ? [] : Number(store.id))),
+  );
   const flows: PeerFlow[] = [];
   const leaderSums = new Map<StoreId, Record<keyof Flow, number>>();
   const otherSums: typeof leaderSums = new Map();
   await regions.walk((region) => {
     const flow = regions.statsOf(region)[kind];
     const leader = regions.leaderOf(region);
+    if (leader !== null && silent.has(leader.storeId)) return;
     for (const peer of region.peers.filter((each) => kind === "write" || each === leader)) {
+      if (silent.has(peer.storeId)) continue;
       const isLeader = peer === leader;
       const sums = isLeader ? leaderSums : otherSums;
       const sum = sums.get(peer.storeId);

@@ -116,7 +116,8 @@ async function startPd(env: Env, engine: Engine, delayMs: number) {
   const each = async (figure: string): Promise<readonly unknown[]> => {
     return await Promise.all(stores.map(async (id) => (await read(`store/${id}`)).status[figure]));
   };
-  return { ask, disks, each, pd, post, read, reports, settle, slowScores };
+  const wait = (ms: number) => env.clock.sleep(ms);
+  return { ask, disks, each, pd, post, read, reports, settle, slowScores, wait };
 }
 
 function withScheduler(body: (started: Awaited<ReturnType<typeof startPd>>) => Promise<void>) {
@@ -425,4 +426,20 @@ test("hot regions that one store leads are spread over all stores, and stay ther
       [await rates(), reports.moves],
       [{ 1: 1000, 2: 1000, 3: 1000, 4: 1000 }, moves],
     );
+  }));
+
+test("a silent store has no load, and what it reported as a leader no longer counts", () =>
+  withScheduler(async ({ pd, read, reports, wait }) => {
+    const flow = { bytes: 0, keys: 1_000, queries: 1_000, hotDegree: 0 };
+    // Store 1 leads region 3, and store 2 leads region 1.
+    for (const id of [1, 3]) {
+      reports.stats.set(id, { ...noStats, read: flow, write: flow });
+      await reports.tell(id);
+    }
+    const rates = async (kind: string) => (await read("hotspot/stores"))[`query-${kind}-rate`];
+    assert.deepEqual(await rates("write"), { 1: 200, 2: 200, 3: 200 });
+    await wait(30_000);
+    for (const id of [2, 3, 4]) await pd.beat(id);
+    assert.deepEqual(await rates("write"), { 2: 100, 3: 100 });
+    assert.deepEqual(await rates("read"), { 2: 100, 3: 0 });
   }));

@@ -161,7 +161,7 @@ function stateOf(deps: StoresApiDeps, store: StoreMessage): string {
 }
 
 /** A single store with one replica needs no heartbeats, and is always "Up". */
-function livenessOf(deps: StoresApiDeps, store: StoreMessage): string {
+export function livenessOf(deps: StoresApiDeps, store: StoreMessage): string {
   const { replicas, scheduler, settings, stores } = deps;
   const isAlone = replicas === 1 && stores.all().length === 1;
   const silence = isAlone ? 0 : scheduler.silenceMs(Number(store.id));
