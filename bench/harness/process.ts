@@ -17,6 +17,8 @@ export interface Running {
   memory(): Memory;
   /** Resets `memory().recent`. */
   startRecentPeak(): void;
+  /** Returns what the server has written to standard error. */
+  log?(): string;
   stop(signal?: NodeJS.Signals): Promise<void>;
 }
 
@@ -86,7 +88,7 @@ export async function startServer(command: Command): Promise<Running> {
     if (!isStopped)
       command.onCrash?.(new Error(`${ending}\n${stderr.slice(-shownCharsMax)}`.trim()));
   });
-  return { name: command.name, url: command.url, pid, ...usageOf(pid), stop };
+  return { name: command.name, url: command.url, pid, ...usageOf(pid), log: child.output, stop };
 }
 
 export function usageOf(pid: number): Pick<Running, "cpuSeconds" | "memory" | "startRecentPeak"> {

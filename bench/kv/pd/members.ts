@@ -6,6 +6,7 @@ import { startGroup } from "../../harness/process-group.ts";
 
 export const memberCount = 3;
 const readyMsMax = 300_000;
+const shownLinesMax = 30;
 
 export class Members {
   readonly endpoints: readonly string[];
@@ -31,6 +32,16 @@ export class Members {
 
   get peakMegabytes(): number {
     return Math.max(...this.#running.map((member) => member.memory().peak));
+  }
+
+  /** The last warnings and errors of each member that has not been killed. */
+  get logs(): string {
+    return this.#running
+      .map(({ log, name }) => {
+        const lines = (log?.().trim() || "(empty)").split("\n").slice(-shownLinesMax);
+        return [`The log of ${name}:`, ...lines].join("\n  ");
+      })
+      .join("\n");
   }
 
   async start(): Promise<void> {

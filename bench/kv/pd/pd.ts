@@ -77,6 +77,9 @@ export async function benchKvPd(options: BenchOptions): Promise<Row[]> {
         });
       }
       await measure({ env, layout, members, note, stores, tasks });
+    } catch (error) {
+      console.error(members.logs);
+      throw error;
     } finally {
       stopping.abort();
       await members.stop();
