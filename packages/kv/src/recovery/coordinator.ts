@@ -1,7 +1,7 @@
 // PD's side of disaster recovery. It answers the stores' periodic call: with a copy of its data
 // and the steps of a recovery, or, if it has no data itself, by keeping what they offer.
 
-import type { Env, Result } from "@sampan/env";
+import { type Env, IoError, type Result } from "@sampan/env";
 import { Mutex, SingleFlight } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { composeTimestamp, latest, type StoreId } from "../core/index.ts";
@@ -104,7 +104,7 @@ export class RecoveryCoordinator {
 
   /**
    * Replaces all records but those of the members, atomically. This PD instance then ends. Returns false
-   * if PD is no longer empty.
+   * if PD is no longer empty. Fails with an `IoError` if the leader changes.
    */
   async rebuild(rebuild: Rebuild): Promise<boolean> {
     const { engine, oracle, replaceRecords } = this.#deps;
@@ -115,7 +115,17 @@ export class RecoveryCoordinator {
       putRebuild(last, rebuild, oracle.last);
     });
     this.#running += 1;
-    await replaceRecords?.(batches).finally(() => this.#running--);
+    try {
+      await replaceRecords?.(batches);
+    } catch (error) {
+      if (!(error instanceof IoError)) throw error;
+      const cause = `the rebuild of the placement driver was interrupted: ${error.message}`;
+      const failure = new IoError(error.code, `${cause}; run sampan kv recover again`, error);
+      this.#env.log.warn(failure.message);
+      throw failure;
+    } finally {
+      this.#running -= 1;
+    }
     this.#env.log.warn("rebuilt the placement driver from the stores", {
       cluster: `${rebuild.clusterId}`,
       stores: rebuild.survivors.join(","),

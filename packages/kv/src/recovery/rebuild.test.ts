@@ -2,11 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import { readRecords, regionPrefix } from "../pd/records.ts";
-import { toRegionMessage } from "../pd/region-message.ts";
-import { region } from "../pd/testing/pd-world.ts";
-import { StoreReport } from "../proto/pdpb/recovery.ts";
 import { openAccounts, readBalances, readTotal, total, transfer } from "./testing/bank.ts";
 import { type LossyCluster, withLossyCluster } from "./testing/lossy-cluster.ts";
+import { offerOfLongKeys } from "./testing/offers.ts";
 
 const dayMs = 86_400_000;
 
@@ -173,15 +171,8 @@ test("a store that PD does not know cannot retire it, and calls within a second 
 test("a rebuild that is interrupted between its batches leaves PD empty, and can be repeated", () =>
   withLossyCluster({ seed: 8, stores: 0 }, async (cluster) => {
     const length = 1_100;
-    const key = (at: number) => (at === 0 ? "" : `${at}`.padStart(1_000, "0"));
     const rebuild = async (firstId: number) => {
-      const replicas = Array.from({ length }, (_, at) => ({
-        region: toRegionMessage(
-          region(firstId + at, key(at), at + 1 < length ? key(at + 1) : null, 1),
-        ),
-      }));
-      const offer = { report: StoreReport.encode({ replicas }) };
-      await cluster.pd().reach(({ pd }) => pd.SyncRecovery({ clusterId: 7n, storeId: 1n, offer }));
+      await cluster.pd().reach(({ pd }) => pd.SyncRecovery(offerOfLongKeys(length, firstId)));
       await cluster.rebuildPd();
     };
     const stored = async () => (await readRecords(cluster.pdNode.data, regionPrefix)).length;

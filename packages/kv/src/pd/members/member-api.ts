@@ -1,6 +1,6 @@
 // PD's HTTP API on any member. The leader handles requests; the other members forward to it.
 
-import { type Clock, errorCode, errorMessage } from "@sampan/env";
+import { type Clock, errorCode, errorMessage, IoError } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
 import { Driver } from "../../proto/driverpb.ts";
 import type { RpcConnection } from "../../rpc/client.ts";
@@ -27,8 +27,7 @@ export async function callMemberApi(
 ): Promise<HttpApiResponse> {
   if (member?.isLeading) {
     return await handleMemberApi(member, question).catch((error: unknown) => {
-      if (error instanceof CallRefused || errorCode(error) === "not-leader")
-        return errorResponse(503, errorMessage(error));
+      if (error instanceof CallRefused) return errorResponse(503, errorMessage(error));
       throw error;
     });
   }
@@ -59,13 +58,21 @@ export async function callMemberApi(
   }
 }
 
-/** Handles a request at the leader. Fails with `CallRefused` on any other member. */
+/**
+ * Handles a request at the leader. Fails with `CallRefused` on any other member. A failed write becomes
+ * a response, because gRPC would hide its cause from a member that has forwarded the request.
+ */
 export async function handleMemberApi(
   member: PdMember,
   question: HttpApiRequest,
 ): Promise<HttpApiResponse> {
   const { driver } = await member.driver();
-  return (await handleMemberCommand(member, question)) ?? (await driver.page(question));
+  try {
+    return (await handleMemberCommand(member, question)) ?? (await driver.page(question));
+  } catch (error) {
+    if (!(error instanceof IoError)) throw error;
+    return errorResponse(503, error.message);
+  }
 }
 
 /** Handles pd-ctl's `member delete` and `member leader`. Returns null for other requests. */
