@@ -29,7 +29,7 @@ export function tickLeader(raft: Raft, missedTicks: number): void {
 /** Steps down without an active quorum: the other peers may have elected a new leader. */
 function checkQuorum(raft: Raft): void {
   raft.uncheckedTimeouts += 1;
-  if (raft.uncheckedTimeouts < raft.backoff.factor) return;
+  if (raft.uncheckedTimeouts < Math.max(raft.quorumTimeouts, raft.backoff.factor)) return;
   raft.uncheckedTimeouts = 0;
   if (!raft.members.isQuorumActive) {
     raft.emit({ type: "quorum-lost" });

@@ -234,6 +234,11 @@ export class RaftNode {
     this.#raft.electionTimeout = ticks;
   }
 
+  /** Sets for how many election timeouts a leader waits for a quorum. It must be 1 with `readsByLease`. */
+  set quorumTimeouts(count: number) {
+    this.#raft.quorumTimeouts = count;
+  }
+
   /** Confirms that the last Ready has been written, sent and applied. */
   advance(): void {
     assert(!this.#isAsync, "raft: `advance` must not be called with asynchronous storage writes");

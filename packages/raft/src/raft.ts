@@ -66,6 +66,8 @@ export class Raft {
   heartbeatElapsed = 0;
   /** The election timeouts since a leader last checked its quorum. */
   uncheckedTimeouts = 0;
+  /** A leader checks its quorum once in this many election timeouts, or less often while it backs off. */
+  quorumTimeouts = 1;
   /** In ticks. Randomized on each role change, so that peers rarely campaign at the same time. */
   electionTimeout = 0;
 

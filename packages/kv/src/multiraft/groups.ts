@@ -39,7 +39,10 @@ export interface ReplicationDeps {
   readonly stateOf?: HibernationDeps["stateOf"];
   /** Called when a group is opened, wakes, begins to hibernate or is closed. */
   readonly onAwake?: (group: GroupId, isAwake: boolean) => void;
-  /** While this returns true, the node reports that it is starved, so its followers wait longer. */
+  /**
+   * While this returns true, the node reports that it is starved, so its followers wait longer. It also
+   * waits longer for them, because they apply the same entries and so pause at the same moments.
+   */
   readonly expectsPauses?: () => boolean;
   /** If absent, every snapshot is one message. */
   readonly tables?: TableSender | undefined;
@@ -58,6 +61,8 @@ export interface ReplicationOptions extends LogLimits {
 
 /** A follower campaigns after one to two times this many ticks without a message from a leader. */
 const electionTicks = 10;
+/** A leader that expects pauses waits this many election timeouts for a quorum. That lengthens no lease. */
+const patientQuorumTimeouts = 5;
 /** While elections keep failing, that timeout grows by up to this factor. */
 const electionBackoffMax = 4;
 /** The heartbeat interval. Two heartbeats may be lost without causing an election. */
@@ -392,8 +397,10 @@ export class Groups {
       this.#awake.tick(missedTicks);
       const isCrowded = this.#awake.areMany && hibernateAfterMs < Infinity;
       const quietMs = isCrowded ? crowdedQuietTicks * tickMs : hibernateAfterMs;
+      const quorumTimeouts = this.#deps.expectsPauses?.() === true ? patientQuorumTimeouts : 1;
       for (const group of this.#awake.groups) {
         group.look();
+        group.node.quorumTimeouts = quorumTimeouts;
         // A campaign would add to the backlog.
         const mayTick = !this.#isBacklogFull || group.node.status.role === "leader";
         if (mayTick && !this.#starvation.skipsTick(group)) group.node.tick(missedTicks);

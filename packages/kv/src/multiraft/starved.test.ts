@@ -109,3 +109,17 @@ groupTest(
     ok(peers.leader(leader.peer) !== null);
   },
 );
+
+groupTest(
+  "a leader that expects pauses waits longer for its followers, but without a lease",
+  async (peers, leader, clock) => {
+    peers.expectsPauses = true;
+    await leader.groups.read(leader.group);
+    peers.deaf = leader.peer;
+    await clock.sleep(3_900);
+    equal(leader.group.node.status.role, "leader");
+    equal(leader.group.leaderTerm, null);
+    await clock.sleep(6_200);
+    ok(leader.group.node.status.role !== "leader");
+  },
+);

@@ -33,6 +33,7 @@ export class ThreePeers {
   snapshotMs = 1;
   messageMs = 1;
   sharesHealth = false;
+  expectsPauses = false;
   /** The number of snapshots sent. */
   snapshots = 0;
   /** The number of other messages sent. Tests may reset it. */
@@ -103,7 +104,8 @@ export class ThreePeers {
       this.sharesHealth && this.mute !== other
         ? (this.#running.get(other)?.groups.health ?? null)
         : null;
-    const groups = new Groups(life.env, { logs: dying, data, send, healthOf }, this.#options);
+    const deps = { logs: dying, data, send, healthOf, expectsPauses: () => this.expectsPauses };
+    const groups = new Groups(life.env, deps, this.#options);
     if (isNew) await groups.create(id, peers);
     const group = await groups.open({ id, peer, machine: createPlainStateMachine(range) });
     this.#running.set(peer, { peer, groups, group });
