@@ -10,6 +10,9 @@ import type { StoreMessage, Stores } from "./stores.ts";
 
 /** A store votes every few seconds. */
 const voteAgeMsMax = 20_000;
+/** A count visits every store. With more votes than this, an agreement is renewed only at an interval. */
+const fewVotesMax = 16;
+const recountMs = 1_000;
 
 export class ClockVotes {
   readonly #clock: Clock;
@@ -17,6 +20,7 @@ export class ClockVotes {
   readonly #time: ClusterTime;
   readonly #startedMs: number;
   readonly #votes = new Map<bigint, TimeVote & { readonly monotonicMs: number }>();
+  #nextCountMs = 0;
 
   constructor(clock: Clock, stores: Stores, time: ClusterTime) {
     this.#clock = clock;
@@ -47,6 +51,10 @@ export class ClockVotes {
   }
 
   #count(): void {
+    const nowMs = this.#clock.monotonic();
+    if (nowMs < this.#nextCountMs) return;
+    if (this.#votes.size > fewVotesMax && this.#time.agreedMs() !== null)
+      this.#nextCountMs = nowMs + recountMs;
     const byHost = new Map<string, number>();
     for (const store of this.#voters()) {
       const wallMs = this.#wallMsOf(store.id);
@@ -64,9 +72,10 @@ export class ClockVotes {
     // The only witness of a leap may not have reached this leader yet.
     if (this.#isEarly() && this.#voters().some(({ id }) => !this.#votes.has(id))) return 0;
     let earliestMs = this.#time.earliestMs();
+    const monotonicMs = this.#clock.monotonic();
     for (const vote of this.#votes.values()) {
       // A doubt still counts after its store has stopped or been replaced.
-      const ageMs = Math.floor(this.#clock.monotonic() - vote.monotonicMs);
+      const ageMs = Math.floor(monotonicMs - vote.monotonicMs);
       if (ageMs < leapHoldMs) earliestMs = Math.min(earliestMs, vote.earliestMs + ageMs);
     }
     return nowMs - earliestMs > skewMsMax ? earliestMs : nowMs;

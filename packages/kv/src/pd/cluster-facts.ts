@@ -127,7 +127,7 @@ export class ClusterFacts {
       const { apiVersion, storeId } = report;
       const isFounder = () => regions.byKey(noKey).peers.some((peer) => peer.storeId === storeId);
       if (this.#facts.apiVersion === null && isFounder()) await this.#record({ apiVersion });
-      for (const id of this.#held.keys()) if (stores.hasLeft(BigInt(id))) this.#held.delete(id);
+      for (const id of stores.tombstones) this.#held.delete(id);
       const hasRoom = this.#held.size < reportsMax || stores.byId(BigInt(storeId)) !== null;
       if (apiVersion === "v1" && hasRoom && !stores.hasLeft(BigInt(storeId))) {
         this.#held.set(storeId, report.held);
@@ -152,6 +152,7 @@ export class ClusterFacts {
     const { mode } = this.#facts;
     if (mode !== null) {
       if (isWrite && wanted === mode) this.#held.set(storeId, mode);
+      if (this.#held.get(storeId) === mode) return;
       // During a rollback, an older release may have emptied the cluster and written the other kind.
       const other = [...this.#held.values()].includes(mode) ? null : this.#reportedMode();
       if (other !== null && this.#haveAllReported()) await this.#record({ mode: other });

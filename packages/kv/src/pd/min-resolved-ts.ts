@@ -11,6 +11,9 @@ import type { Stores } from "./stores.ts";
 
 /** A store that has not reported for this long does not hold the cluster's minimum back. */
 const currentMs = 30_000;
+/** A store reports once a second. In a large cluster the stores pause, so that PD gets about this many. */
+const reportsPerSecond = 40;
+const pauseMsMax = 5_000;
 
 export class MinResolvedTs {
   readonly #clock: Clock;
@@ -26,6 +29,13 @@ export class MinResolvedTs {
   report(storeId: StoreId, safeTs: Timestamp): void {
     if (this.#stores.byId(BigInt(storeId)) == null) return;
     this.#reports.set(storeId, { safeTs, atMs: this.#clock.monotonic() });
+  }
+
+  /** How long a store should wait before its next report. */
+  get pauseMs(): number {
+    const { size } = this.#reports;
+    if (size <= reportsPerSecond) return 0;
+    return Math.min(Math.floor((1_000 * size) / reportsPerSecond), pauseMsMax);
   }
 
   /** Returns 0 if the store has not reported to this PD leader. */
@@ -56,7 +66,7 @@ export function safeTsHandlers(
       const { minResolvedTs, rangesStoreId, storeId } = request;
       if (rangesStoreId !== 0n) return gcLimit.exchange(Number(rangesStoreId), request);
       resolved.report(Number(storeId), minResolvedTs);
-      return {};
+      return { pauseMs: BigInt(resolved.pauseMs) };
     }),
   };
 }

@@ -60,6 +60,7 @@ export class Stores {
   readonly #byId: Map<bigint, StoreMessage>;
   readonly #evicted: Set<bigint>;
   readonly #unlisted: Set<bigint>;
+  readonly #tombstones = new Set<StoreId>();
 
   constructor(
     engine: Engine,
@@ -71,6 +72,12 @@ export class Stores {
     this.#evicted = new Set(evicted);
     this.#engine = engine;
     this.#byId = new Map(stores.map((store) => [store.id, store]));
+    for (const { id } of stores) if (this.hasLeft(id)) this.#tombstones.add(Number(id));
+  }
+
+  /** The stores that have left, whether or not `all` lists them. */
+  get tombstones(): ReadonlySet<StoreId> {
+    return this.#tombstones;
   }
 
   all(): readonly StoreMessage[] {
@@ -277,6 +284,7 @@ export class Stores {
     const changes = { put: [store], deleted: [] };
     await writeMessages(this.#engine, storePrefix, metapb.Store, changes);
     this.#byId.set(store.id, store);
+    if (this.hasLeft(store.id)) this.#tombstones.add(Number(store.id));
   }
 }
 

@@ -53,6 +53,8 @@ export class RecoveryCoordinator {
   readonly #lastCopy: BoundedCache<"copy", EncodedCopy>;
   /** The number of plans and rebuilds that are under way. */
   #running = 0;
+  /** It is read once, because a rebuild ends this PD instance. */
+  #rebuilds: bigint | null = null;
 
   constructor(env: Env, deps: CoordinatorDeps) {
     this.#env = env;
@@ -78,7 +80,8 @@ export class RecoveryCoordinator {
       return { clusterId, ...(this.isEmpty && this.#takeOffer(request)) };
     }
     if (stores.isLost(request.storeId)) return { clusterId, isLost: true };
-    if (request.rebuilds > ((await readNumber(engine, rebuildsKey)) ?? 0n)) {
+    this.#rebuilds ??= (await readNumber(engine, rebuildsKey)) ?? 0n;
+    if (request.rebuilds > this.#rebuilds) {
       const isMember = stores.byId(request.storeId) !== null && !stores.hasLeft(request.storeId);
       if (isMember && headers.retire(superseded)) this.#env.log.error(superseded);
       return { clusterId };

@@ -285,7 +285,7 @@ function pdCalls<Leader extends PdLeaderConnection>(
       return mark?.backupId ?? null;
     },
     restores: remoteRestoreCalls(reach),
-    ...safeTsCalls(reach),
+    ...safeTsCalls(env, reach),
     async allocateIds(count) {
       const ids: number[] = [];
       while (ids.length < count) {
@@ -374,13 +374,18 @@ function pdCalls<Leader extends PdLeaderConnection>(
 }
 
 function safeTsCalls<Leader extends PdLeaderConnection>(
+  { clock }: Env,
   reach: PdCalls<Leader>["reach"],
 ): Pick<RemotePlacement, "exchangeSafeRanges" | "reportSafeTs"> {
+  let pausedUntilMs = 0;
   return {
     async reportSafeTs(id, minResolvedTs) {
-      await reach(({ header, pd }, signal) => {
+      const startMs = clock.monotonic();
+      if (startMs < pausedUntilMs) return;
+      const { pauseMs } = await reach(({ header, pd }, signal) => {
         return pd.ReportMinResolvedTS({ header, storeId: BigInt(id), minResolvedTs }, { signal });
       });
+      pausedUntilMs = startMs + Number(pauseMs);
     },
     exchangeSafeRanges(id, report) {
       return reach(({ header, pd }, signal) => {

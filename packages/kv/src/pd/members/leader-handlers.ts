@@ -1,7 +1,6 @@
 // Wraps PD's handlers so that a member serves them only while it is the leader.
 
 import { IoError } from "@sampan/env";
-import { unlessAborted } from "@sampan/env/async";
 import type { Service } from "../../proto/service.ts";
 import { type Call, CallRefused, type Handlers } from "../../rpc/handlers.ts";
 import { methodsOf } from "../../rpc/routes.ts";
@@ -39,7 +38,7 @@ export function leaderHandlers<Methods extends object>(
       try {
         const handled = (handlerOf(pdLeader, name) as One)(request, call);
         // On a hung disk, the handler's write outlasts the leadership.
-        const answer = await unlessAborted(Promise.resolve(handled), pdLeader.signal);
+        const answer = await pdLeader.unlessEnded(Promise.resolve(handled));
         // The handler may have waited for a write while another member became leader. A timestamp
         // from here would then be lower than that leader's.
         await stillLeads(pdLeader);

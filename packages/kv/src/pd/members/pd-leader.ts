@@ -33,6 +33,8 @@ export class PdLeader {
   /** An engine whose writes are replicated to all members. */
   readonly engine: Engine;
   readonly #over = new AbortController();
+  /** Rejects the running calls. Adding a listener to the signal would visit those of all streams. */
+  readonly #calls = new Set<(reason: unknown) => void>();
 
   private constructor(term: Term, engine: Engine, driver: LocalPlacementDriver) {
     this.term = term;
@@ -107,8 +109,18 @@ export class PdLeader {
     return this.#over.signal;
   }
 
+  /** Rejects as soon as this instance stops serving. The work itself continues. */
+  unlessEnded<Value>(work: Promise<Value>): Promise<Value> {
+    return new Promise((resolve, reject) => {
+      if (this.signal.aborted) reject(this.signal.reason);
+      this.#calls.add(reject);
+      void work.then(resolve, reject).then(() => this.#calls.delete(reject));
+    });
+  }
+
   end(): void {
     this.#over.abort(notLeader());
+    for (const reject of this.#calls) reject(this.signal.reason);
   }
 }
 

@@ -31,6 +31,8 @@ const response = {
   // Sampan's extensions.
   clusterSafeTs: uint64(1000),
   hasIdle: bool(1001),
+  /** How long the store should wait before it reports `minResolvedTs` again. */
+  pauseMs: uint64(1002),
 };
 export interface ReportMinResolvedTsResponse extends Values<typeof response> {}
 export const ReportMinResolvedTsResponse = message<ReportMinResolvedTsResponse>(
