@@ -6,6 +6,7 @@ import { IoError } from "@sampan/env";
 import { type Region, supportedFeatures } from "../core/index.ts";
 import { logLimitsDefault } from "../multiraft/long-logs.ts";
 import type { PdMember } from "../pd/members/index.ts";
+import { unfinishedRebuildKey } from "../pd/records.ts";
 import { chain } from "../pd/testing/pd-world.ts";
 import { openPdClient } from "./pd-client.ts";
 import { type PdCluster, type TestMember, withPdCluster } from "./testing/pd-cluster.ts";
@@ -101,6 +102,27 @@ test("table files replace all records of a lagging member, in memory and on its 
 
     await cluster.losePower(lagging, 10_000);
     await assertServes(cluster, lagging, chain(400, 2));
+  }));
+
+test("a member that is slow to read its region map gets the table files only once", () =>
+  withPdCluster(4, async (cluster) => {
+    const { clock } = cluster.world.env;
+    await start(cluster, supportedFeatures);
+    await report(cluster, chain(500, 1));
+    const joined = await cluster.add("pd-4", { join: names });
+    const counts = watchTables(opened(joined));
+    const { data } = joined.node;
+    const get = data.get.bind(data);
+    // Reading the map ends with this record.
+    data.get = (family, key, at) =>
+      unfinishedRebuildKey.equals(key)
+        ? clock.sleep(45_000).then(() => get(family, key, at))
+        : get(family, key, at);
+    await clock.sleep(40_000);
+    assert.equal(await opened(joined).hasCaughtUp(), false);
+    data.get = get;
+    await assertServes(cluster, joined, chain(500, 1));
+    assert.deepEqual(counts, { begun: 1, received: 1 });
   }));
 
 test("a snapshot is one message until every node supports table files", () =>

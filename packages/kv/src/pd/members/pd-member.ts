@@ -416,7 +416,8 @@ export class PdMember {
     };
     const deliver = (envelope: Envelope): Promise<void> => {
       this.receive(envelope);
-      return this.#groups.untilIngested();
+      // The sender would give up and start again if it also had to wait for a large map to be read.
+      return Promise.race([this.#machine.tablesIngested, this.#groups.untilIngested()]);
     };
     return new TableReceiver({ clock: this.#env.clock, files, refusal, deliver });
   }

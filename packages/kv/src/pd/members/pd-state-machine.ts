@@ -23,6 +23,8 @@ export class PdStateMachine implements StateMachine {
   /** Null until the first leader has created it. It changes if PD is rebuilt from the stores. */
   clusterId: bigint | null = null;
   readRestored: StateMachine["readRestored"];
+  /** Resolves once the engine has taken the table files of the last snapshot that had any. */
+  tablesIngested: Promise<void> = Promise.resolve();
   readonly families = ["raft"] as const;
   readonly regions: MemberRegions;
   readonly #clock: Clock;
@@ -98,6 +100,11 @@ export class PdStateMachine implements StateMachine {
     if (tablesIn(snapshot).length === 0) return;
     // The regions in table files can be read only once the engine has ingested them.
     const provide = this.regions.expectMap();
-    this.readRestored = async () => provide(await readRegionMap(this.#clock, this.#data));
+    this.tablesIngested = new Promise((resolve) => {
+      this.readRestored = async () => {
+        resolve();
+        provide(await readRegionMap(this.#clock, this.#data));
+      };
+    });
   }
 }
