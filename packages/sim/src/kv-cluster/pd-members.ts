@@ -131,7 +131,7 @@ export class PdMembers {
   }
 
   async #open(env: Env, name: string, { data, logs }: DualEngineDisk): Promise<PdMember> {
-    const { logLimits, merge, replicas, storeDownMs, tableLimits } = this.#options;
+    const { merge, replicas, storeDownMs } = this.#options;
     const { wire } = this.#parts;
     let member: PdMember | null = null;
     const isNew = !(await hasMemberIdentity(logs));
@@ -146,7 +146,7 @@ export class PdMembers {
     member = await PdMember.open(
       env,
       { data, logs, connect },
-      { ...identity, logLimits, tableLimits, placement: { merge, replicas, storeDownMs } },
+      { ...identity, ...scaledDown(this.#options), placement: { merge, replicas, storeDownMs } },
       new AbortController().signal,
     );
     return this.#watched(member);
@@ -167,6 +167,16 @@ export class PdMembers {
     };
     return member;
   }
+}
+
+/** PD writes far less than a region, so with the stores' limits it would seldom need a snapshot. */
+function scaledDown({ logLimits, tableLimits }: PdMembersOptions) {
+  const { entriesKept, logBytesMax } = logLimits;
+  const { inlineBytesMax = 0 } = tableLimits;
+  return {
+    logLimits: { ...logLimits, logBytesMax: logBytesMax >> 7, entriesKept: entriesKept >> 2 },
+    tableLimits: { ...tableLimits, inlineBytesMax: inlineBytesMax >> 1 },
+  };
 }
 
 function addressOf(name: string): string {
