@@ -155,6 +155,9 @@ export class StorageWork {
     const state = { index, members, term };
     const batch = createWriteBatch();
     group.isRestoring = true;
+    // A release without table files cannot finish an ingestion that a crash has interrupted. Without this
+    // record it refuses to start, and so never serves a part of the snapshot.
+    batch.delete("raft", appliedKey(group.id));
     group.machine.restore(batch, data);
     batch.put("raft", appliedKey(group.id), encodeApplied(state));
     group.restore(state);

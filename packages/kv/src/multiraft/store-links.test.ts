@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import { newMessage } from "@sampan/raft";
 import { openRocksEngine } from "../engine/rocksdb.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import { Replication } from "../proto/replicationpb.ts";
@@ -15,7 +16,7 @@ import { connectRpc } from "../rpc/client.ts";
 import { routes, serveRpc } from "../rpc/server.ts";
 import { Groups } from "./groups.ts";
 import { createPlainStateMachine } from "./state-machine.ts";
-import { replicationHandlers, StoreLink } from "./store-links.ts";
+import { replicationHandlers, StoreLink, takeFrame } from "./store-links.ts";
 
 const id = 1;
 const peers = [1, 2, 3];
@@ -133,3 +134,16 @@ async function until<Value>(find: () => Value | undefined): Promise<Value> {
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }
+
+test("heartbeats overtake the large appends of other groups, but not those of their own", () => {
+  const entries = [{ term: 1, index: 1, change: null, data: Buffer.alloc(6 * 1024 * 1024) }];
+  const about = Buffer.alloc(0);
+  const waiting = [
+    ...[1, 2].map((group) => ({ group, about, message: newMessage("append", 2, { entries }) })),
+    ...[2, 3].map((group) => ({ group, about, message: newMessage("heartbeat", 2, {}) })),
+  ];
+  const next = () => takeFrame(waiting).map(({ group, message }) => `${message.type} ${group}`);
+  assert.deepEqual(next(), ["append 1", "heartbeat 3"]);
+  assert.deepEqual(next(), ["append 2", "heartbeat 2"]);
+  assert.deepEqual(waiting, []);
+});

@@ -5,23 +5,40 @@
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { entriesBytes, type MessageType } from "@sampan/raft";
 import type { Draft } from "../proto/codec.ts";
 import {
   type MessageFrame,
   Replication,
+  type SnapshotPiece,
   type WaitAnswer,
   type WaitQuestion,
 } from "../proto/replicationpb.ts";
 import type { RpcConnection } from "../rpc/client.ts";
 import type { Handlers } from "../rpc/handlers.ts";
+import type { GroupId } from "./group-records.ts";
 import { type Envelope, messageFromWire, messageToWire } from "./message-form.ts";
-import { isLarge, SnapshotSender, SnapshotTaker } from "./snapshots/snapshot-pieces.ts";
+import {
+  isLarge,
+  SnapshotSender,
+  SnapshotTaker,
+  sendPieces,
+  streamPieces,
+} from "./snapshots/snapshot-pieces.ts";
 import type { SendTables } from "./snapshots/table-sender.ts";
 import { type ReceiveTables, sendTables, serveTables } from "./snapshots/table-stream.ts";
 
 /** The limit of messages queued for one store. More are dropped. */
 const waitingMax = 4_096;
 const frameMessagesMax = 256;
+/** A frame takes no further entries beyond this size. The receiver sees none of it before its end. */
+const frameEntryBytesMax = 1024 * 1024;
+/** These messages, which include keepalives, show that their sender is alive. */
+const urgentTypes: ReadonlySet<MessageType> = new Set([
+  "heartbeat",
+  "heartbeat-response",
+  "append-response",
+]);
 const retryMs = 200;
 /**
  * TCP backs off exponentially, so after a long partition its next attempt could be a minute away.
@@ -108,12 +125,36 @@ export class StoreLink {
         await this.#untilWoken();
         continue;
       }
-      const frame = this.#waiting.splice(0, frameMessagesMax);
+      const frame = takeFrame(this.#waiting);
       for (const envelope of frame) if (isLarge(envelope)) this.#snapshots.add(envelope);
       const others = frame.filter((envelope) => !isLarge(envelope));
       yield { messages: others.map(messageToWire), piece: this.#snapshots.next() };
     }
   }
+}
+
+/**
+ * Removes and returns the messages of the next frame. Urgent ones overtake the entries of other groups,
+ * so that a burst of large writes causes no elections. The messages of each group keep their order.
+ */
+export function takeFrame(waiting: Envelope[]): Envelope[] {
+  let count = 0;
+  const countMax = Math.min(waiting.length, frameMessagesMax);
+  for (let bytes = 0; count < countMax && bytes < frameEntryBytesMax; count++) {
+    bytes += entriesBytes(waiting[count]?.message.entries ?? []);
+  }
+  const frame = waiting.splice(0, count);
+  if (count === countMax) return frame;
+  const behind = new Set<GroupId>();
+  for (const envelope of waiting.splice(0)) {
+    const mayPass = urgentTypes.has(envelope.message.type) && !behind.has(envelope.group);
+    if (mayPass && frame.length < frameMessagesMax) frame.push(envelope);
+    else {
+      behind.add(envelope.group);
+      waiting.push(envelope);
+    }
+  }
+  return frame;
 }
 
 type StoreId = number;
@@ -147,6 +188,9 @@ export class StoreLinks {
 
   readonly sendTables: SendTables<StoreId, Envelope> = async (store, ...stream) =>
     sendTables(await this.#deps.connect(store), ...stream);
+
+  readonly sendBatch: SendTables<StoreId, Envelope> = async (store, ...stream) =>
+    sendPieces(await this.#deps.connect(store), ...stream);
 
   /** Calls `Watch` on a store. Rejects if the store does not respond. */
   async ask(store: StoreId, question: Draft<WaitQuestion>): Promise<WaitAnswer> {
@@ -191,19 +235,28 @@ export function replicationHandlers(
   receive: (envelope: Envelope) => void,
   watch: ((question: WaitQuestion) => Draft<WaitAnswer>) | null = null,
   receiveTables: ReceiveTables | null = null,
+  receiveBatch: ReceiveTables | null = null,
 ): Handlers<(typeof Replication)["methods"]> {
+  async function* piecesOf(frames: AsyncIterable<MessageFrame>): AsyncGenerator<SnapshotPiece> {
+    for await (const { messages, piece } of frames) {
+      for (const each of messages) {
+        const envelope = messageFromWire(each);
+        if (envelope !== null) receive(envelope);
+      }
+      if (piece !== null) yield piece;
+    }
+  }
   return {
     ...(watch === null ? {} : { Watch: watch }),
     ...(receiveTables && { Snapshot: (pieces) => serveTables(receiveTables, pieces) }),
     Deliver: async function* (frames) {
-      const snapshots = new SnapshotTaker();
-      for await (const { messages, piece } of frames) {
-        for (const each of messages) {
-          const envelope = messageFromWire(each);
-          if (envelope !== null) receive(envelope);
+      if (receiveBatch !== null) await streamPieces(piecesOf(frames), receiveBatch);
+      else {
+        const snapshots = new SnapshotTaker();
+        for await (const piece of piecesOf(frames)) {
+          const whole = snapshots.take(piece);
+          if (whole !== null) receive(whole);
         }
-        const whole = piece === null ? null : snapshots.take(piece);
-        if (whole !== null) receive(whole);
       }
       yield {};
     },

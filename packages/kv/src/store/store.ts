@@ -178,6 +178,8 @@ export interface Store {
   receive(envelope: Envelope): void;
   /** Receives a snapshot with table files. It is absent in a standalone store. */
   readonly receiveTables?: RegionBackend["receiveTables"];
+  /** Like `receiveTables`, for a snapshot that arrives in the pieces of one write batch. */
+  readonly receiveBatch?: RegionBackend["receiveBatch"];
   /** Reports that a message could not be sent. */
   lost(envelope: Envelope): void;
   /**
@@ -340,13 +342,17 @@ export async function createStore(
 function createPeerCalls(
   backend: RegionBackend,
   fullDisks: FullDisks,
-): Pick<Store, "answerWait" | "countAwake" | "lost" | "receive" | "receiveTables"> {
+): Pick<
+  Store,
+  "answerWait" | "countAwake" | "lost" | "receive" | "receiveBatch" | "receiveTables"
+> {
   return {
     receive: (envelope) => {
       fullDisks.receive(envelope);
       if (!fullDisks.refuses(envelope)) backend.receive(envelope);
     },
     receiveTables: backend.receiveTables,
+    receiveBatch: backend.receiveBatch,
     countAwake: () => backend.activity.awakeCount,
     lost: (envelope) => backend.lost(envelope),
     answerWait: (request) => backend.waits?.answer(request) ?? null,

@@ -124,6 +124,7 @@ export async function openStore(
     (envelope) => store.receive(envelope),
     (question) => ({ chain: (store.answerWait(waitFromWire(question)) ?? []).map(waitToWire) }),
     store.receiveTables,
+    store.receiveBatch,
   );
   // Raft's messages must not wait behind the writes that need them.
   const large = new LargeRequests(
@@ -179,7 +180,11 @@ function enginesOf(env: NodeEnv, { config, engine, memory, others, placement }: 
     memoryBytes: memory.raftBytes,
     diskBytes: others.logBytes,
   };
-  const tables = { send: links.sendTables, bytesPerSecond: config.snapshotRate };
+  const tables = {
+    send: links.sendTables,
+    sendBatch: links.sendBatch,
+    bytesPerSecond: config.snapshotRate,
+  };
   const replication = { logs, logLimits, ask, tables, send: links.send.bind(links) };
   const engines: StoreEngines = { engine, placement: others.placement, replication };
   return { engines, links, receives };

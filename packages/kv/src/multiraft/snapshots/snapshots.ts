@@ -1,7 +1,7 @@
 // Creates Raft snapshots for peers that need compacted entries. A snapshot is created on demand, in
 // the background, and is cached until no peer is receiving it.
 //
-// Its data is a write batch. Column families with many rows are left out of it, and follow as table files
+// Its data is a write batch. Column families with many rows are left out of it, and follow in a stream
 // (table-sender.ts). Such a snapshot serves one peer.
 
 import { type Env, errorMessage, IoError } from "@sampan/env";
@@ -10,14 +10,13 @@ import type { Engine, EngineSnapshot, Family, WriteBatch } from "../../engine/en
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import { appliedKey, decodeApplied, type GroupId } from "../group-records.ts";
 import { dataFamilies, type GroupRange, type StateMachine } from "../state-machine.ts";
+import { countRows, rowsPerTick } from "./batch-stream.ts";
 import { expectedBytes, type SnapshotBudget } from "./snapshot-budget.ts";
 import type { TableSender, TableSource } from "./table-sender.ts";
 
 /** An unused snapshot is dropped after this long; its peer probably has a new leader. */
 const unwantedMsMax = 10_000;
-/** About a millisecond of work, after which the scan yields to the event loop. */
-const rowsPerTick = 500;
-/** Without table files, the receiver needs one write batch, and its engine stops at a larger one. */
+/** The limit of a snapshot that is held in memory. The receiver's engine stops at a much larger batch. */
 const batchBytesMax = 240 * 1024 * 1024;
 /** After a failed attempt, the next waits this many times as long as that one took. */
 const retryPauseShare = 10;
@@ -136,6 +135,7 @@ export class Snapshots {
     const forgotten = this.#forgotten;
     const beganMs = clock.monotonic();
     let view: EngineSnapshot | null = null;
+    let held: TableSource | null = null;
     try {
       view = data.snapshot();
       const made = await this.#read(view);
@@ -145,14 +145,21 @@ export class Snapshots {
         if (tables?.hasRoom !== true) return;
         tables.hold(made.source);
         view = null;
+        held = made.source;
+        if (tables.sendsBatches) {
+          held = { ...held, batchRows: await countRows({ clock, data }, made.snapshot.data, held) };
+          if (forgotten !== this.#forgotten) return;
+        }
       }
-      this.#cached = { ...made, madeAt: clock.monotonic(), isTaken: false };
+      this.#cached = { ...made, source: held, madeAt: clock.monotonic(), isTaken: false };
+      held = null;
       room.change(made.snapshot.data.length);
     } catch (error) {
       this.#retryAtMs = clock.monotonic() + retryPauseShare * (clock.monotonic() - beganMs);
       log.warn("cannot create a Raft snapshot", { group, error: errorMessage(error) });
     } finally {
       view?.release();
+      if (held !== null) tables?.release(held);
       this.#making = null;
       room.change(-expectedBytes);
     }

@@ -1,15 +1,16 @@
 // Sends the rows of a large snapshot as table files, on a stream of their own. Each file is written just
 // before it is sent and removed just after, so a transfer needs the space of one file, and the memory of a
-// few chunks, whatever the size of its region.
+// few chunks, whatever the size of its region. Until every node can receive files, the stream carries one
+// write batch instead (batch-stream.ts).
 
 import { crc32 } from "node:zlib";
-import { type Env, errorMessage, IoError } from "@sampan/env";
+import { assert, type Env, errorMessage, IoError } from "@sampan/env";
 import { RateLimiter, sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
 import type { Message } from "@sampan/raft";
-import type { EngineSnapshot, Family, StagedTable, TableFiles } from "../../engine/engine.ts";
+import type { Engine, EngineSnapshot, StagedTable, TableFiles } from "../../engine/engine.ts";
 import { boundsOf, encodeTable } from "../../engine/tables/tables.ts";
 import type { GroupId } from "../group-records.ts";
-import type { GroupRange } from "../state-machine.ts";
+import { encodeRows, inlineBytesDefault, type SnapshotRows } from "./batch-stream.ts";
 
 /** Each file is its `data` chunks and an `end-of-table`. */
 export type TableChunk =
@@ -38,16 +39,24 @@ export interface TableSenderDeps {
   /** Returns true if every node can receive table files. */
   readonly isEnabled: () => boolean;
   readonly send: SendTables<GroupId, Message>;
+  /** If absent, a snapshot is held in memory until every node can receive table files. */
+  readonly batches?: BatchTransport | undefined;
+}
+
+export interface BatchTransport {
+  readonly data: Pick<Engine, "iterate">;
+  /** The `data` chunks together replace the data of the message's snapshot. */
+  readonly send: SendTables<GroupId, Message>;
 }
 
 /** The rows that a snapshot's message leaves out. */
-export interface TableSource {
-  readonly view: EngineSnapshot;
-  readonly range: GroupRange;
-  readonly families: readonly Family[];
+export interface TableSource extends SnapshotRows {
+  /** The number of these rows, if they must be sent as one write batch. */
+  readonly batchRows?: number;
 }
 
 interface Transfer {
+  readonly message: Message;
   readonly source: TableSource;
   readonly stop: AbortController;
   checksum: number;
@@ -55,10 +64,10 @@ interface Transfer {
   blockedSinceMs: number;
 }
 
-/** Thousands of nearly empty regions would otherwise become thousands of tiny files. */
-const inlineBytesDefault = 256 * 1024;
 /** At this limit, no further large snapshot is created. Raft asks again with each heartbeat. */
 const sourcesMax = 4;
+/** An earlier release keeps several copies of each snapshot that it receives. */
+const batchSourcesMax = 1;
 const watchMs = 500;
 const blockedMsMax = 30_000;
 
@@ -67,7 +76,7 @@ export class TableSender {
   readonly #deps: TableSenderDeps;
   readonly #inlineBytesMax: number;
   readonly #limiter: RateLimiter;
-  readonly #sources = new Set<TableSource>();
+  readonly #sources = new Set<EngineSnapshot>();
 
   constructor(env: Env, deps: TableSenderDeps, limits: TableLimits) {
     this.#env = env;
@@ -76,22 +85,26 @@ export class TableSender {
     this.#limiter = new RateLimiter(env.clock, limits.bytesPerSecond ?? null);
   }
 
-  /** Null while snapshots must be whole messages. */
+  /** Null while all rows must be in the snapshot's message. */
   get inlineBytesMax(): number | null {
-    return this.#deps.isEnabled() ? this.#inlineBytesMax : null;
+    return this.sendsBatches || this.#deps.isEnabled() ? this.#inlineBytesMax : null;
+  }
+
+  get sendsBatches(): boolean {
+    return this.#deps.batches !== undefined && !this.#deps.isEnabled();
   }
 
   get hasRoom(): boolean {
-    return this.#sources.size < sourcesMax;
+    return this.#sources.size < (this.sendsBatches ? batchSourcesMax : sourcesMax);
   }
 
   /** Takes over the source's view, until `send` ends or `release` is called. */
   hold(source: TableSource): void {
-    this.#sources.add(source);
+    this.#sources.add(source.view);
   }
 
   release(source: TableSource): void {
-    this.#sources.delete(source);
+    this.#sources.delete(source.view);
     source.view.release();
   }
 
@@ -103,11 +116,13 @@ export class TableSender {
     isWanted: () => boolean,
   ): Promise<boolean> {
     const stop = new AbortController();
-    const transfer = { source, stop, checksum: 0, blockedSinceMs: this.#env.clock.monotonic() };
+    const blockedSinceMs = this.#env.clock.monotonic();
+    const transfer = { message, source, stop, checksum: 0, blockedSinceMs };
+    const { send } = source.batchRows === undefined ? this.#deps : this.#batches;
     const chunks = this.#timed(transfer);
     void this.#watch(transfer, isWanted);
     try {
-      await unlessAborted(this.#deps.send(group, message, chunks, stop.signal), stop.signal);
+      await unlessAborted(send(group, message, chunks, stop.signal), stop.signal);
       return true;
     } catch (error) {
       if (isWanted()) {
@@ -127,6 +142,11 @@ export class TableSender {
     }
   }
 
+  get #batches(): BatchTransport {
+    assert(this.#deps.batches !== undefined, "this node cannot send a snapshot as a batch");
+    return this.#deps.batches;
+  }
+
   async #watch(transfer: Transfer, isWanted: () => boolean): Promise<void> {
     const { clock } = this.#env;
     const { stop } = transfer;
@@ -143,7 +163,10 @@ export class TableSender {
   async *#timed(transfer: Transfer): AsyncGenerator<TableChunk, void> {
     transfer.blockedSinceMs = Infinity;
     try {
-      for await (const chunk of this.#chunks(transfer)) {
+      const { batchRows } = transfer.source;
+      const chunks =
+        batchRows === undefined ? this.#chunks(transfer) : this.#batchChunks(transfer, batchRows);
+      for await (const chunk of chunks) {
         transfer.blockedSinceMs = this.#env.clock.monotonic();
         yield chunk;
         if (chunk.type !== "end-of-snapshot") transfer.blockedSinceMs = Infinity;
@@ -152,6 +175,23 @@ export class TableSender {
       // The transport would report only that the stream was cancelled.
       transfer.stop.abort(error);
     }
+  }
+
+  async *#batchChunks(
+    { message, source, stop }: Transfer,
+    count: number,
+  ): AsyncGenerator<TableChunk> {
+    assert(message.snapshot !== null, "the message has no snapshot");
+    const deps = { clock: this.#env.clock, data: this.#batches.data };
+    const pieces = encodeRows(deps, message.snapshot.data, { count, source });
+    for await (const data of pieces) {
+      // The first piece must hold the region's record, so the pieces are not divided.
+      this.#limiter.spend(data.length);
+      const debtMs = this.#limiter.debtMs();
+      if (debtMs > 0) await deps.clock.sleep(Math.ceil(debtMs), stop.signal);
+      yield { type: "data", data };
+    }
+    yield { type: "end-of-snapshot", checksum: 0 };
   }
 
   async *#chunks(transfer: Transfer): AsyncGenerator<TableChunk> {

@@ -102,6 +102,8 @@ export interface RegionBackend extends Pick<LocalRows, "ingested"> {
   receive(envelope: Envelope): void;
   /** See `Store.receiveTables`. */
   readonly receiveTables?: ReceiveTables | undefined;
+  /** See `Store.receiveBatch`. */
+  readonly receiveBatch?: ReceiveTables | undefined;
   /** Reports that a message could not be sent. */
   lost(envelope: Envelope): void;
 }
@@ -242,7 +244,7 @@ export async function openReplicatedBackend(
     data: engine,
     logs: generation.logs,
     send,
-    tables: tables && files && { ...tables, files, isEnabled },
+    tables: tables && files && { ...tables, data: engine, files, isEnabled },
   };
   const replicas = await Replicas.open(env, parts, {
     ...settings,
@@ -320,7 +322,7 @@ export async function openReplicatedBackend(
       else if (envelope.read === undefined) replicas.receive(envelope);
       else reads?.receive(envelope, envelope.read);
     },
-    receiveTables: files && createTableReceiver(env.clock, files, { fullDisks, replicas }),
+    ...(files && createTableReceiver(env, files, { fullDisks, replicas })),
     lost: (envelope) => replicas.lost(envelope),
   };
 }
