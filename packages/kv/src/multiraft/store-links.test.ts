@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
+import { createSimulatedWorld } from "@sampan/env/simulated";
 import { newMessage } from "@sampan/raft";
 import { openRocksEngine } from "../engine/rocksdb.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
@@ -125,6 +126,33 @@ test("a link gives up a connection that gets no answer, and opens another socket
     for (const socket of sockets) socket.destroy();
     silent.close();
   }
+});
+
+test("a link connects less often to a silent store, and promptly once it hears from it", async () => {
+  const world = createSimulatedWorld(1);
+  const { clock } = world.env;
+  let [connections, lost] = [0, 0];
+  const link = new StoreLink(world.env, {
+    connect: () => Promise.reject(new Error(`connection ${++connections} refused`)),
+    lost: () => lost++,
+    reconnectMsMax: 2_000,
+  });
+  const sendKeepalives = async (count: number) => {
+    [connections, lost] = [0, 0];
+    for (let sent = 0; sent < count; sent++) {
+      link.send({ group: 0, about, message: newMessage("heartbeat", 0, {}) });
+      await clock.sleep(300);
+    }
+    return { connections, lost };
+  };
+  const ending = new AbortController();
+  const running = link.run(ending.signal);
+  await world.drive(sendKeepalives(20));
+  assert.deepEqual(await world.drive(sendKeepalives(60)), { connections: 10, lost: 60 });
+  link.heard();
+  assert.deepEqual(await world.drive(sendKeepalives(2)), { connections: 2, lost: 2 });
+  ending.abort();
+  await world.drive(running);
 });
 
 async function until<Value>(find: () => Value | undefined): Promise<Value> {

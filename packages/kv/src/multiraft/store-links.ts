@@ -5,6 +5,7 @@
 import { setMaxListeners } from "node:events";
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
+import { backoffMs } from "@sampan/env/backoff";
 import { entriesBytes, type MessageType } from "@sampan/raft";
 import type { Draft } from "../proto/codec.ts";
 import {
@@ -53,6 +54,11 @@ export interface StoreLinkDeps {
   readonly connect: () => Promise<RpcConnection>;
   /** Called for a message that was not sent. */
   readonly lost: (envelope: Envelope) => void;
+  /**
+   * The pause between connections grows up to this while the store is silent, because a failed
+   * connection costs as much CPU time as many keepalives. The owner must then call `heard`.
+   */
+  readonly reconnectMsMax?: number | undefined;
 }
 
 export class StoreLink {
@@ -61,6 +67,9 @@ export class StoreLink {
   #waiting: Envelope[] = [];
   readonly #snapshots = new SnapshotSender();
   #wake: () => void = () => undefined;
+  /** The failed connections since the store was last heard, and when the next is due. */
+  #failures = 0;
+  #connectAtMs = 0;
 
   constructor(env: Env, deps: StoreLinkDeps) {
     this.#env = env;
@@ -71,6 +80,12 @@ export class StoreLink {
     if (this.#waiting.length >= waitingMax) this.#deps.lost(envelope);
     else this.#waiting.push(envelope);
     this.#wake();
+  }
+
+  /** Records that a message has arrived from the store. */
+  heard(): void {
+    this.#failures = 0;
+    this.#connectAtMs = 0;
   }
 
   /**
@@ -86,31 +101,40 @@ export class StoreLink {
         await this.#untilWoken();
         continue;
       }
-      let isBroken = false;
-      let connection: RpcConnection | null = null;
-      let limit: Timer | null = null;
-      try {
-        connection = await this.#deps.connect();
-        limit = this.#env.clock.timer(connectMsMax, () => {
-          // Closing the connection fails the call that is waiting for it.
-          if (connection?.isConnecting?.() === true) connection.close();
-        });
-        const { Deliver } = connection.client(Replication);
-        const frames = this.#frames(() => isBroken || signal.aborted);
-        for await (const _ of Deliver(frames, { signal }));
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#env.log.debug("cannot reach a store", { error: errorMessage(error) });
-      } finally {
-        limit?.cancel();
-        isBroken = true;
-        this.#wake();
-        connection?.close();
-      }
+      if (this.#env.clock.monotonic() >= this.#connectAtMs) await this.#deliver(signal);
+      if (signal.aborted) return;
       const unsent = [...this.#waiting.splice(0), ...this.#snapshots.giveUp()];
       for (const envelope of unsent) this.#deps.lost(envelope);
       await sleepUnlessAborted(this.#env.clock, retryMs, signal);
     }
+  }
+
+  /** Sends frames until the connection fails. */
+  async #deliver(signal: AbortSignal): Promise<void> {
+    let isBroken = false;
+    let connection: RpcConnection | null = null;
+    let limit: Timer | null = null;
+    try {
+      connection = await this.#deps.connect();
+      limit = this.#env.clock.timer(connectMsMax, () => {
+        // Closing the connection fails the call that is waiting for it.
+        if (connection?.isConnecting?.() === true) connection.close();
+      });
+      const { Deliver } = connection.client(Replication);
+      const frames = this.#frames(() => isBroken || signal.aborted);
+      for await (const _ of Deliver(frames, { signal }));
+    } catch (error) {
+      if (signal.aborted) return;
+      this.#env.log.debug("cannot reach a store", { error: errorMessage(error) });
+    } finally {
+      limit?.cancel();
+      isBroken = true;
+      this.#wake();
+      connection?.close();
+    }
+    const pauses = { firstMs: retryMs, maxMs: this.#deps.reconnectMsMax ?? retryMs };
+    // The caller sleeps for the first part of the pause.
+    this.#connectAtMs = this.#env.clock.monotonic() + backoffMs(pauses, this.#failures++) - retryMs;
   }
 
   #untilWoken(): Promise<void> {
@@ -159,9 +183,8 @@ export function takeFrame(waiting: Envelope[]): Envelope[] {
 
 type StoreId = number;
 
-export interface StoreLinksDeps {
+export interface StoreLinksDeps extends Omit<StoreLinkDeps, "connect"> {
   readonly connect: (store: StoreId) => Promise<RpcConnection>;
-  readonly lost: (envelope: Envelope) => void;
 }
 
 /** The links to all stores that a message was ever sent to. */
@@ -184,6 +207,10 @@ export class StoreLinks {
   send(store: StoreId, envelope: Envelope): void {
     const link = this.#links.get(store) ?? this.#open(store);
     link.send(envelope);
+  }
+
+  heard(store: StoreId): void {
+    this.#links.get(store)?.heard();
   }
 
   readonly sendTables: SendTables<StoreId, Envelope> = async (store, ...stream) =>
@@ -222,8 +249,8 @@ export class StoreLinks {
   }
 
   #open(store: StoreId): StoreLink {
-    const { connect, lost } = this.#deps;
-    const link = new StoreLink(this.#env, { connect: () => connect(store), lost });
+    const connect = () => this.#deps.connect(store);
+    const link = new StoreLink(this.#env, { ...this.#deps, connect });
     this.#links.set(store, link);
     if (this.#signal !== null) this.#running.push(link.run(this.#signal));
     return link;

@@ -121,7 +121,11 @@ export async function openStore(
   const store = await createStore(env, engines, { ...options, backups, inMemoryPessimisticLocks });
   receives(store);
   const deliver = replicationHandlers(
-    (envelope) => store.receive(envelope),
+    (envelope) => {
+      // A keepalive belongs to no region, and its sender is a store's ID.
+      if (envelope.group === 0) links?.heard(envelope.message.from);
+      store.receive(envelope);
+    },
     (question) => ({ chain: (store.answerWait(waitFromWire(question)) ?? []).map(waitToWire) }),
     store.receiveTables,
     store.receiveBatch,
@@ -168,7 +172,11 @@ function enginesOf(env: NodeEnv, { config, engine, memory, others, placement }: 
     return { engines, links: null, receives };
   }
   const { connect, logs } = others;
-  const links = new StoreLinks(env, { connect, lost: (envelope) => opened?.lost(envelope) });
+  const links = new StoreLinks(env, {
+    connect,
+    lost: (envelope) => opened?.lost(envelope),
+    reconnectMsMax: 2_000,
+  });
   const ask = async (id: number, { forMs, wait }: WaitRequest) => {
     const { chain } = await links.ask(id, { wait: waitToWire(wait), forMs: BigInt(forMs) });
     return chain.length === 0
