@@ -9,7 +9,6 @@ import { removeImportOf } from "../features/imported-content/import-keys.store.t
 import { removeLabelsOf } from "../features/labels/artifact-labels.store.ts";
 import { removeConversionOf } from "../features/lazy-pull/conversions.store.ts";
 import { removeQuota } from "../features/quotas/quotas.store.ts";
-import { removeSbomOf } from "../features/sbom/sbom-records.store.ts";
 import { removeProjectScanner } from "../features/scanners/registrations.store.ts";
 import { removeScanOf } from "../features/scanning/records/scan-records.store.ts";
 import { removeProjectSigners } from "../features/signing/signers.store.ts";
@@ -20,6 +19,7 @@ import { removeVexDocuments } from "../features/vulnerability-policy/vex.store.t
 import { removeProjectWebhooks } from "../features/webhooks/policies.store.ts";
 import { untieCopy } from "./manifests/lazy-copies.ts";
 import type { ManifestOf } from "./manifests/manifest-records.ts";
+import { deleteRecordsOf } from "./tables.ts";
 
 export type ManifestCleanup = (transaction: Transaction, manifest: ManifestOf) => Promise<void>;
 
@@ -29,12 +29,11 @@ export type ProjectCleanup = (
 ) => Promise<void> | void;
 
 export const manifestCleanups: readonly ManifestCleanup[] = [
+  (transaction, owner) => deleteRecordsOf(transaction, "manifest", owner),
   // Labels
   removeLabelsOf,
   // Scan records
   removeScanOf,
-  // SBOM records
-  removeSbomOf,
   // Signature verdicts
   removeVerdictOf,
   // Import records
@@ -47,6 +46,7 @@ export const manifestCleanups: readonly ManifestCleanup[] = [
 ];
 
 export const projectCleanups: readonly ProjectCleanup[] = [
+  (transaction, owner) => deleteRecordsOf(transaction, "project", owner),
   // Quota
   (transaction, { name }) => removeQuota(transaction, name),
   // The choice of a scanner
@@ -59,6 +59,7 @@ export const projectCleanups: readonly ProjectCleanup[] = [
 
 /** These run once the project can no longer be restored, so their records must be keyed by its ID. */
 export const deferredProjectCleanups: readonly ProjectCleanup[] = [
+  (transaction, owner) => deleteRecordsOf(transaction, "purgedProject", owner),
   // VEX documents
   removeVexDocuments,
   // Trusted signers

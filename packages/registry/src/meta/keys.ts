@@ -197,11 +197,13 @@ export const featureBytes = {
   lazyPull: 45,
 } as const;
 
+export type FeatureName = keyof typeof featureBytes;
+
 /**
  * Returns the prefix of one kind of key of a feature. All two-letter prefixes are taken, so new keys
  * start with this. Each feature numbers its own kinds and documents them beside its key builders.
  */
-export function featurePrefix(feature: keyof typeof featureBytes, kind: number): string {
+export function featurePrefix(feature: FeatureName, kind: number): string {
   return keyPrefixes.feature + u8Segment(featureBytes[feature]) + u8Segment(kind);
 }
 

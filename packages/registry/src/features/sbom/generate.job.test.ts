@@ -9,7 +9,7 @@ import { by } from "../../meta/testing/deletion-world.ts";
 import { repository, value } from "../../meta/testing/meta-world.ts";
 import { condemnRepository } from "../projects/repository-deletion.store.ts";
 import { createSbomJob } from "./generate.job.ts";
-import { putSbomRecord } from "./sbom-records.store.ts";
+import { sbomRecords } from "./sbom-records.store.ts";
 
 worldTest("an SBOM does not recreate a repository that is being deleted", {}, async (w) => {
   const { env, store } = w;
@@ -17,7 +17,7 @@ worldTest("an SBOM does not recreate a repository that is being deleted", {}, as
   const image = await w.pushImage(app, "v1", "image");
   const request = { repository: app, digest: image.digest, reportId: "report" };
   await store.transact(async (transaction) =>
-    putSbomRecord(transaction, request, {
+    sbomRecords.put(transaction, request, {
       type: "image",
       task: 1,
       reportId: request.reportId,

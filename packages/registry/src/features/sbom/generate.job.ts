@@ -19,7 +19,7 @@ import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
 import { buildAccessory, sbomCreator } from "./accessory.ts";
 import { type AccessoryDeps, pushSbom, sbomActor } from "./accessory-push.ts";
 import { type Documents, type ImageRecord, sbomJobName, sbomTypes } from "./sbom.core.ts";
-import { findSbomRecord, putSbomRecord } from "./sbom-records.store.ts";
+import { sbomRecords } from "./sbom-records.store.ts";
 
 export interface GenerateDeps extends AccessoryDeps {
   readonly scans: Pick<Scans, "inventory">;
@@ -90,12 +90,12 @@ export function createSbomJob(
   async function finish(request: Request, outcome: Partial<ImageRecord>): Promise<boolean> {
     const endMs = env.clock.now();
     const result = await runTransaction<boolean, never>(store, async (transaction) => {
-      const record = await findSbomRecord(transaction, request);
+      const record = await sbomRecords.get(transaction, request);
       if (record?.type !== "image" || record.reportId !== request.reportId) return ok(false);
       // An earlier attempt of this transaction may have committed.
       if (record.status === outcome.status && record.endMs === endMs) return ok(true);
       if (!isInProgress(record.status)) return ok(false);
-      putSbomRecord(transaction, request, { ...record, ...outcome, endMs });
+      sbomRecords.put(transaction, request, { ...record, ...outcome, endMs });
       emitScanFinished(transaction, request, { ...record, ...outcome, endMs });
       return ok(true);
     });
@@ -139,7 +139,7 @@ export function createSbomJob(
 }
 
 async function isPending(reader: Reader, request: Request): Promise<boolean> {
-  const record = await findSbomRecord(reader, request);
+  const record = await sbomRecords.get(reader, request);
   const isCurrent = record?.type === "image" && record.reportId === request.reportId;
   return isCurrent && isInProgress(record.status);
 }

@@ -16,7 +16,7 @@ import type { RepairSource } from "../storage/repair-source.ts";
 import { buildAccessory } from "./accessory.ts";
 import { sbomActor } from "./accessory-push.ts";
 import type { GenerateDeps } from "./generate.job.ts";
-import { findSbomRecord } from "./sbom-records.store.ts";
+import { sbomRecords } from "./sbom-records.store.ts";
 import { createSbomScans, type SbomRequestDeps } from "./sbom-requests.ts";
 
 export function createRegeneration(env: Env, deps: GenerateDeps & SbomRequestDeps): RepairSource {
@@ -49,7 +49,7 @@ async function findGenerated(reader: Reader, { repository, digest }: ManifestOf)
   const image = readable(await reader.get(outlineKey(digest)), decodeOutline)?.subject;
   if (!image) return null;
   const [record, subject, row] = await Promise.all([
-    findSbomRecord(reader, { repository, digest: image }),
+    sbomRecords.get(reader, { repository, digest: image }),
     statManifest(reader, repository, { type: "digest", digest: image }),
     reader.get(referrerKey(repository, image, digest)),
   ]);

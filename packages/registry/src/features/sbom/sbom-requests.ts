@@ -19,7 +19,7 @@ import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.
 import { emitScanFinished } from "../scanning/scans/finished-event.store.ts";
 import { isOnFor } from "../system-policy/policy.store.ts";
 import { type ImageRecord, sbomJobName } from "./sbom.core.ts";
-import { findSbomRecord, putSbomRecord } from "./sbom-records.store.ts";
+import { sbomRecords } from "./sbom-records.store.ts";
 import { findImageRecords, readImageRecords } from "./sbom-status.ts";
 
 export interface SbomRequestDeps {
@@ -42,7 +42,7 @@ export function createSbomScans(env: Env, deps: SbomRequestDeps): SbomScans {
           return err({ code: "manifest-unknown", message: `artifact ${name} not found` });
         }
         // An earlier attempt of this transaction may have committed.
-        if ((await findSbomRecord(transaction, manifest))?.reportId === reportId) return ok(null);
+        if ((await sbomRecords.get(transaction, manifest))?.reportId === reportId) return ok(null);
         const images = await imagesOf(reports, transaction, manifest);
         if (images.length === 0) {
           const expected = `an image or an index of 1 to ${imagesMax} images`;
@@ -77,7 +77,7 @@ export function createSbomScans(env: Env, deps: SbomRequestDeps): SbomScans {
           if (!task) continue;
           tasks.push(task);
           const stopped = { ...record, status: "Stopped", endMs: nowMs } as const;
-          putSbomRecord(transaction, { repository, digest: image }, stopped);
+          sbomRecords.put(transaction, { repository, digest: image }, stopped);
           emitScanFinished(transaction, { repository, digest: image }, stopped);
         }
         await stopAll(transaction, { tasks, name: sbomJobName }, { actor, nowMs });
@@ -86,7 +86,7 @@ export function createSbomScans(env: Env, deps: SbomRequestDeps): SbomScans {
     },
 
     async log(reader, manifest, reportId) {
-      if ((await findSbomRecord(reader, manifest))?.reportId !== reportId) return null;
+      if ((await sbomRecords.get(reader, manifest))?.reportId !== reportId) return null;
       const records = [...(await findImageRecords(reader, manifest)).values()];
       return (await Promise.all(records.map(({ task }) => readLog(reader, task)))).join("");
     },
@@ -171,7 +171,7 @@ async function queue(
   const locked = new Set([manifest.digest, ...queued]);
   await transaction.lock([...locked].map((digest) => manifestKey(repository, digest)));
   if (!images.includes(manifest.digest)) {
-    putSbomRecord(transaction, manifest, { type: "index", reportId, children: images });
+    sbomRecords.put(transaction, manifest, { type: "index", reportId, children: images });
   }
   if (queued.length === 0) return;
   const execution = await addExecution(transaction, {
@@ -196,6 +196,6 @@ async function queue(
       endMs: null,
       documents: previous.get(digest)?.documents ?? null,
     };
-    putSbomRecord(transaction, { repository, digest }, record);
+    sbomRecords.put(transaction, { repository, digest }, record);
   }
 }

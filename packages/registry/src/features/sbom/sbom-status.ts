@@ -7,14 +7,14 @@ import { findTask } from "../../jobs/records.ts";
 import { manifestKey } from "../../meta/keys.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import { combine, type Generation, type ImageRecord, type SbomRecord } from "./sbom.core.ts";
-import { findSbomRecord, findSbomRecords } from "./sbom-records.store.ts";
+import { sbomRecords } from "./sbom-records.store.ts";
 
 /** Returns the current records of an image, or of the images of an index. */
 export async function findImageRecords(
   reader: Reader,
   manifest: ManifestOf,
 ): Promise<Map<Digest, ImageRecord>> {
-  const record = await findSbomRecord(reader, manifest);
+  const record = await sbomRecords.get(reader, manifest);
   const digests = record?.type === "index" ? record.children : [manifest.digest];
   return readImageRecords(reader, manifest.repository, digests);
 }
@@ -56,7 +56,10 @@ async function readCurrent(
   repository: RepositoryName,
   digests: readonly Digest[],
 ): Promise<(SbomRecord | null)[]> {
-  const records = await findSbomRecords(reader, repository, digests);
+  const records = await sbomRecords.getMany(
+    reader,
+    digests.map((digest) => ({ repository, digest })),
+  );
   return Promise.all(
     records.map(async (record) => {
       if (record?.type !== "image") return record;

@@ -14,7 +14,7 @@ import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
 import type { ArtifactParams } from "../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../artifacts/path-params.api.ts";
 import { sbomBytesMax, sbomTypes } from "./sbom.core.ts";
-import { findSbomRecord } from "./sbom-records.store.ts";
+import { sbomRecords } from "./sbom-records.store.ts";
 
 const sbomQuery = {
   type: "object",
@@ -67,7 +67,7 @@ async function findAccessory(
   image: ManifestOf,
   format: SbomFormat,
 ): Promise<Digest | null> {
-  const record = await findSbomRecord(reader, image);
+  const record = await sbomRecords.get(reader, image);
   if (record?.type === "image" && record.documents !== null) return record.documents[format];
   const { referrers } = await listReferrers(
     reader,

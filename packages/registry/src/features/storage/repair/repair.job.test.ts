@@ -15,7 +15,7 @@ import {
   type Site,
   until,
 } from "../../replication/testing/sites.ts";
-import { findSbomRecord, putSbomRecord } from "../../sbom/sbom-records.store.ts";
+import { sbomRecords } from "../../sbom/sbom-records.store.ts";
 import { findStored, listStored } from "../stored.store.ts";
 import { damage, listMarked } from "../testing/damaging.ts";
 import { reportSuspect } from "../verification.ts";
@@ -52,7 +52,7 @@ async function generateSbom(site: Site) {
 
 async function findGenerated({ store }: Site) {
   const of = { repository: app, digest: image.manifest.digest };
-  const record = await withSnapshot(store, (reader) => findSbomRecord(reader, of));
+  const record = await withSnapshot(store, (reader) => sbomRecords.get(reader, of));
   return record?.type === "image" && record.documents ? { of, record, ...record.documents } : null;
 }
 
@@ -111,7 +111,7 @@ const cases: Record<string, (t: TestContext) => Promise<void>> = {
     await storeImage(site, app, image, ["1"]);
     const { of, record, spdx, cyclonedx } = await generateSbom(site);
     const older = { ...record, documents: { spdx, cyclonedx, version: "0" } };
-    await site.store.transact(async (transaction) => putSbomRecord(transaction, of, older));
+    await site.store.transact(async (transaction) => sbomRecords.put(transaction, of, older));
     await mark(site, [spdx]);
     await until(async () => (await findGenerated(site))?.spdx !== spdx);
     assert.equal((await findGenerated(site))?.version, "1");

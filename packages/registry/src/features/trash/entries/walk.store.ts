@@ -31,7 +31,7 @@ import { ignoreUnreadable, isUnreadable, readable } from "../../../meta/record-b
 import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
 import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
 import { decodeNumber } from "../../pulls/pull-records.store.ts";
-import { findSbomRecord } from "../../sbom/sbom-records.store.ts";
+import { sbomRecords } from "../../sbom/sbom-records.store.ts";
 import { scanKey } from "../../scanning/records/scan-keys.store.ts";
 import { byDigest, byTag, entryTagKey, holdKeys, indexKey, memberKey } from "./keys.store.ts";
 import {
@@ -213,7 +213,7 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
   const [manifest, blobs, sbom, scan, tie] = await Promise.all([
     known ?? readTrashManifest(transaction, of),
     heldBlobs(transaction, of, outline),
-    findSbomRecord(transaction, of).catch(ignoreUnreadable),
+    sbomRecords.get(transaction, of).catch(ignoreUnreadable),
     transaction.get(scanKey("record", of)),
     transaction.get(originKey(of)),
   ]);

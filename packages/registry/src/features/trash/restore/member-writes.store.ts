@@ -27,7 +27,7 @@ import {
 import { findLabels } from "../../labels/labels.store.ts";
 import { putPullTime } from "../../pulls/pulls.store.ts";
 import { isLeftToDockerHub } from "../../routing/sources.store.ts";
-import { putSbomRecord } from "../../sbom/sbom-records.store.ts";
+import { sbomRecords } from "../../sbom/sbom-records.store.ts";
 import { isAttachedCopy, type TrashMember } from "../entries/records.store.ts";
 import {
   type Restoration,
@@ -122,7 +122,7 @@ export async function* memberWrites(
       if (!isMissing) return;
       if (digest === job.digest) result.isRevived = true;
       if (member.pulledMs) await putPullTime(transaction, of, member.pulledMs);
-      if (member.sbom) putSbomRecord(transaction, of, member.sbom);
+      if (member.sbom) sbomRecords.put(transaction, of, member.sbom);
       if (member.formerSubject) recordFormerAccessory(transaction, of, member.formerSubject);
     },
   });
