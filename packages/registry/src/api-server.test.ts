@@ -7,6 +7,7 @@ import { adminPassword, basic } from "./auth/testing/auth-world.ts";
 import { createSequencer } from "./events/sequencer.ts";
 import { admin, check, codeOf } from "./management/testing/api-world.ts";
 import { routes } from "./management/testing/routes.ts";
+import { runLoops } from "./meta/loop-runner.ts";
 import { pushImage, repository, testImage } from "./meta/testing/meta-world.ts";
 
 const projects = "/api/v2.0/projects";
@@ -393,7 +394,7 @@ check("the event log is the audit log, newest first, in pages", async (api) => {
   const { call, env, store } = api;
   for (const name of ["a", "b"]) await call(`POST ${projects}`, { body: { project_name: name } });
   const stop = new AbortController();
-  const running = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
+  const running = runLoops(env, [createSequencer(env, { store }, { owner: "test" })], stop.signal);
   const list = (query: string) => call(`GET /api/v2.0/auditlog-exts${query}`);
   while ((await list("")).headers.get("x-total-count") !== "4") await env.clock.sleep(1);
   stop.abort();

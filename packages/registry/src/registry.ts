@@ -149,8 +149,11 @@ export {
   replaceKeyPair,
 } from "./http/server.ts";
 
+import { eventLogStuck } from "./events/events.health.ts";
 import { createImportedIdsFeature } from "./features/imported-ids/index.ts";
 import { createSystemPolicyFeature } from "./features/system-policy/index.ts";
+import { LoopRunner } from "./meta/loop-runner.ts";
+import { createLoopChecks } from "./meta/loops.health.ts";
 
 export { pathOf, takeOriginForm } from "./http/target.ts";
 export { scaleCaches } from "./meta/cache-limit.ts";
@@ -233,6 +236,8 @@ export interface FeatureDeps
   readonly hashPieces?: DistributionServices["hashPieces"];
   /** Opens the connections of replication. */
   readonly connect: Connect;
+  /** Runs the loops of this process. Without it, the checks of loops find nothing. */
+  readonly runner?: LoopRunner;
   readonly replication: Feature;
   readonly backup: Feature;
   /** Finds damaged content of proxy cache projects at their upstreams. */
@@ -315,6 +320,10 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   const preheat = createPreheatFeature(env, { ...deps, features }, options);
   const checks = [deps, ...features, preheat].flatMap((each) => each.healthChecks ?? []);
   checks.push(...createJobChecks(env, deps.store, [...features, preheat]));
+  const { store, runner = new LoopRunner(env) } = deps;
+  const loops = [...features, preheat].flatMap((feature) => feature.loops ?? []);
+  const findings = [eventLogStuck, ...loops.flatMap(({ spec }) => spec.finding ?? [])];
+  checks.push(...createLoopChecks({ env, store, runner }, findings));
   const healthDeps = { ...deps, checks, hasSubscribers: hasHealthWebhook };
   const health = createHealthFeature(env, healthDeps, options);
   return [...features, preheat, health, createPolicyViolationsFeature(deps, features)];
@@ -371,12 +380,18 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
   ];
   // The counts outlive each instance, because its replacement may be what fails the requests.
   const outcomes = deps.outcomes ?? new RequestOutcomes(env.clock);
+  const runner = new LoopRunner(env);
   const registry = createRenewingRegistry(env, unfenced, (store) =>
-    createInstance(env, { ...deps, ...stores, store, healthChecks, outcomes }, unfenced, options),
+    createInstance(
+      env,
+      { ...deps, ...stores, store, healthChecks, outcomes, runner },
+      unfenced,
+      options,
+    ),
   );
   const watched = (method: "run" | "runForPulls") => async (signal: AbortSignal) => {
     const work = { isWorker: method === "runForPulls", run: registry[method] };
-    await Promise.all([watch.run(signal), clocks.runWith(work, signal)]);
+    await Promise.all([watch.run(signal, runner), clocks.runWith(work, signal, runner)]);
   };
   return {
     ...registry,
@@ -392,11 +407,11 @@ export function createRegistry(env: Env, deps: RegistryDeps, options: RegistryOp
 /** Requests and pull counts use `unfenced`, so they can finish after the instance is replaced. */
 function createInstance(
   env: Env,
-  deps: RegistryDeps,
+  deps: RegistryDeps & { readonly runner: LoopRunner },
   unfenced: Store,
   options: RegistryOptions,
 ): Instance {
-  const { store } = deps;
+  const { store, runner } = deps;
   const { version, externalUrl, uploadExpiryMs } = options;
   const auth = createRegistryAuth(env, unfenced, options);
   const pulls = createPullsFeature(env, { store: unfenced }, options);
@@ -474,6 +489,7 @@ function createInstance(
     );
     return created;
   };
+  const loopsOfPulls = [auth.failedLogins.loop, auth.uses.loop, proxyCache.unsentReports];
   const portal = createPortal(env, options.portalDirectory ?? null);
 
   const handle: Instance["handle"] = (request, response, expectsContinue = false) => {
@@ -503,24 +519,19 @@ function createInstance(
     releaseFiles: () => blobCache?.close(),
     endStreams: () => features.forEach((feature) => void feature.endStreams?.()),
     async run(signal: AbortSignal): Promise<void> {
-      await consumers.register(signal);
+      await consumers.register(signal, runner);
+      const workers = [sweep, consumers, jobs, proxyCache.eviction, older, harborMetrics];
       const loops = [
-        sweep,
         sequencer,
-        consumers,
-        jobs,
-        auth.failedLogins,
-        auth.uses,
-        proxyCache.eviction,
-        proxyCache.unsentReports,
-        ...[older, harborMetrics].filter((loop) => loop !== null),
+        ...workers.flatMap((service) => service?.loop ?? []),
+        ...loopsOfPulls,
         ...features.flatMap((feature) => feature.loops ?? []),
       ];
-      await Promise.all(loops.map((loop) => loop.run(signal)));
+      await runner.run(loops, signal);
     },
     async runForPulls(signal: AbortSignal): Promise<void> {
-      const loops = [pulls.counter, auth.failedLogins, auth.uses, proxyCache.unsentReports];
-      await Promise.all([blobCache?.load(), ...loops.map((loop) => loop.run(signal))]);
+      const loops = [pulls.counter.loop, ...loopsOfPulls];
+      await Promise.all([blobCache?.load(), runner.run(loops, signal)]);
     },
     async close(): Promise<void> {
       pool.close();

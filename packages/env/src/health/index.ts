@@ -27,5 +27,5 @@ export {
   runChecks,
 } from "./monitor.ts";
 export { redact } from "./redact.ts";
-export { createHealthReporter, runHealthRounds } from "./reporter.ts";
+export { createHealthReporter, healthRoundMs, runHealthRounds } from "./reporter.ts";
 export { countOf, roughDuration, shellWord } from "./text.ts";

@@ -5,7 +5,7 @@ import { onTicks } from "../async/ticks.ts";
 import type { Env } from "../env.ts";
 import type { Finding } from "./check.ts";
 
-const roundMs = 15_000;
+export const healthRoundMs = 15_000;
 
 /** Returns a function that takes all findings that are not muted, and logs what has changed. */
 export function createHealthReporter({ metrics, log }: Env): (all: readonly Finding[]) => void {
@@ -41,5 +41,9 @@ export function runHealthRounds(
   run: () => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<void> {
-  return runPeriodically(onTicks(clock), { intervalMs: roundMs, delayMs: roundMs, run }, signal);
+  return runPeriodically(
+    onTicks(clock),
+    { intervalMs: healthRoundMs, delayMs: healthRoundMs, run },
+    signal,
+  );
 }

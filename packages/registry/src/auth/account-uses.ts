@@ -2,11 +2,11 @@
 // so a pull never waits for a write. A process that stops loses the uses of its last seconds.
 
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { type Store, StoreError } from "@sampan/kv/txn";
 import { putRobotUse } from "../features/robots/robots.store.ts";
 import { putUserUse } from "../features/users/users.store.ts";
+import { type Loop, loop } from "../meta/loop.ts";
 import { runTransaction } from "../meta/outcome.ts";
 import { ignoreUnreadable } from "../meta/record-bytes.ts";
 import type { Identity } from "./identity.ts";
@@ -16,7 +16,7 @@ export interface AccountUses {
   record(identity: Identity): void;
   /** Writes the noted uses. Returns false if the store failed; a later call then writes the rest. */
   flush(): Promise<boolean>;
-  run(signal: AbortSignal): Promise<void>;
+  readonly loop: Loop;
 }
 
 const flushIntervalMs = 2_000;
@@ -60,12 +60,12 @@ export function createAccountUses(env: Env, { store }: { readonly store: Store }
   return {
     record,
     flush,
-    async run(signal) {
-      let waitMs = flushIntervalMs;
-      while (await sleepUnlessAborted(env.clock, waitMs, signal)) {
-        waitMs = (await flush(signal)) ? flushIntervalMs : retryMs;
-      }
-    },
+    loop: loop({
+      name: "recording of account uses",
+      everyMs: flushIntervalMs,
+      delayMs: flushIntervalMs,
+      run: async (signal) => ((await flush(signal)) ? {} : { waitMs: retryMs, isStalled: true }),
+    }),
   };
 }
 

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { listTimedTags } from "../content/tags/tags.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { createImmutableRule } from "../features/immutability/immutable-tags.store.ts";
+import { runLoops } from "../meta/loop-runner.ts";
 import { repository, value } from "../meta/testing/meta-world.ts";
 import { ociManifest, worldTest } from "./testing/registry-world.ts";
 
@@ -14,7 +15,7 @@ worldTest("an anonymous pull sets the pull time of its tag only", {}, async (wor
   const { digest, manifest } = await world.pushImage("library/app", "pulled", "one");
   await world.expect(201, "PUT", `${manifests}/unused`, { headers, body: manifest });
   const stop = new AbortController();
-  const running = world.pulls.run(stop.signal);
+  const running = runLoops(world.env, [world.pulls.loop], stop.signal);
   await world.expect(200, "GET", `${manifests}/pulled`);
   await world.expect(200, "GET", `${manifests}/${digest}`);
   stop.abort();

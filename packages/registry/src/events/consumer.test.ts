@@ -4,10 +4,11 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { type Store, type Transaction, transactionBytesMax } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { findSetting, putSetting } from "../meta/settings.ts";
+import { runLoops } from "../meta/loop-runner.ts";
+import { setting } from "../meta/table.ts";
 import { type MetaWorld, nowMs, repository, withMeta } from "../meta/testing/meta-world.ts";
 import { createEventConsumers, type EventConsumer, type EventConsumersDeps } from "./consumer.ts";
-import { createCursor, deleteCursor, readLag } from "./cursors.ts";
+import { createCursor, cursors, readLag } from "./cursors.ts";
 import { createOutbox } from "./outbox.ts";
 import { purgeEventsBefore } from "./purge.ts";
 import { createSequencer } from "./sequencer.ts";
@@ -16,9 +17,11 @@ interface Recorded {
   readonly names: string[];
 }
 
+const listOf = (name: string) => setting<Recorded>(name, { name, repair: "delete" });
+
 async function append(transaction: Transaction, list: string, names: readonly string[]) {
-  const before = await findSetting<Recorded>(transaction, list);
-  putSetting(transaction, list, { names: [...(before?.names ?? []), ...names] });
+  const before = await listOf(list).get(transaction, null);
+  listOf(list).put(transaction, null, { names: [...(before?.names ?? []), ...names] });
 }
 
 /** Stores the names of deleted repositories, except those that start with "skip". */
@@ -37,7 +40,7 @@ function recorder(name: string): EventConsumer {
 }
 
 async function recorded(meta: MetaWorld, name: string): Promise<string[]> {
-  return (await meta.read((reader) => findSetting<Recorded>(reader, name)))?.names ?? [];
+  return (await meta.read((reader) => listOf(name).get(reader, null)))?.names ?? [];
 }
 
 async function emit(meta: MetaWorld, ...names: string[]): Promise<void> {
@@ -59,8 +62,8 @@ async function start(
   const loop = createEventConsumers(meta.env, { store, consumers });
   await loop.register(stop.signal);
   const deps = { store: meta.store, onLogged: () => loop.wake() };
-  const running = [loop, createSequencer(meta.env, deps, { owner })].map((each) =>
-    each.run(stop.signal),
+  const running = [loop.loop, createSequencer(meta.env, deps, { owner })].map((each) =>
+    runLoops(meta.env, [each], stop.signal),
   );
   return async () => {
     stop.abort();
@@ -180,7 +183,7 @@ test("a member of a group consumes only while its cursor exists", () =>
     await step("before");
     await meta.calm.transact((transaction) => createCursor(transaction, "policy"));
     await step("during");
-    await meta.calm.transact(async (transaction) => deleteCursor(transaction, "policy"));
+    await meta.calm.transact(async (transaction) => cursors.delete(transaction, "policy"));
     await step("after");
     assert.deepEqual(await recorded(meta, "policy"), ["during"]);
     assert.equal(await meta.read((reader) => readLag(reader, "policy")), null);

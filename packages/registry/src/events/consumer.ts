@@ -5,10 +5,11 @@
 
 import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
-import { forEachConcurrently, onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { forEachConcurrently } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
 import { type Reader, type Store, StoreError, type Transaction } from "@sampan/kv/txn";
-import { isStoreFailure } from "../meta/outcome.ts";
+import { type Loop, loop, type Next } from "../meta/loop.ts";
+import { LoopRunner } from "../meta/loop-runner.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { createCursor, findCursor, putCursor } from "./cursors.ts";
 import type { LogEvent } from "./event.ts";
@@ -56,11 +57,11 @@ export interface EventConsumersDeps {
 export interface EventConsumers {
   /**
    * Creates missing cursors at the end of the log, retrying until the signal is aborted. Await it
-   * before `run` and before the sequencer starts, so that the first events are not missed.
+   * before `loop` and before the sequencer starts, so that the first events are not missed.
    */
-  register(signal: AbortSignal): Promise<void>;
-  run(signal: AbortSignal): Promise<void>;
-  /** Reports that the log has grown, so that `run` need not wait for its next poll. */
+  register(signal: AbortSignal, runner?: LoopRunner): Promise<void>;
+  readonly loop: Loop;
+  /** Reports that the log has grown, so that the loop need not wait for its next poll. */
   wake(): void;
 }
 
@@ -118,52 +119,37 @@ class ConsumerLoop implements EventConsumers {
   private progress = new Map<string, Progress>();
   /** Until `untilMs`, every stored cursor is assumed to have reached event `seq`. */
   private settled = { seq: 0, untilMs: 0 };
-  private woken = new AbortController();
+  readonly loop = loop({
+    name: "event handling",
+    everyMs: pollMs,
+    run: async () => ({ waitMs: await this.poll() }),
+  });
 
   constructor(env: Env, deps: EventConsumersDeps) {
     this.env = env;
     this.deps = deps;
   }
 
-  async register(signal: AbortSignal): Promise<void> {
+  async register(signal: AbortSignal, runner = new LoopRunner(this.env)): Promise<void> {
     const names = this.deps.consumers.flatMap((each) => ("name" in each ? [each.name] : []));
-    while (names.length > 0 && !signal.aborted) {
-      try {
-        const outcome = await this.deps.store.transact(async (transaction) => {
-          for (const name of names) await createCursor(transaction, name);
-        });
-        if (outcome.type === "committed") return;
-      } catch (error) {
-        this.logStoreFailure(error);
-      }
-      await sleepUnlessAborted(this.env.clock, pollMs, signal);
-    }
-  }
-
-  async run(signal: AbortSignal): Promise<void> {
-    if (this.deps.consumers.length === 0) return;
-    const wake = () => this.wake();
-    signal.addEventListener("abort", wake, { once: true });
-    while (!signal.aborted) {
-      this.woken = new AbortController();
-      let waitMs = pollMs;
-      try {
-        waitMs = await this.poll();
-      } catch (error) {
-        this.logStoreFailure(error);
-      }
-      if (waitMs > 0) await sleepUnlessAborted(onTicks(this.env.clock), waitMs, this.woken.signal);
-    }
-    signal.removeEventListener("abort", wake);
+    if (names.length === 0) return;
+    const run = async (): Promise<Next> => {
+      const { type } = await this.deps.store.transact(async (transaction) => {
+        for (const name of names) await createCursor(transaction, name);
+      });
+      return type === "committed" ? { waitMs: Number.POSITIVE_INFINITY } : { isStalled: true };
+    };
+    await runner.run([loop({ name: "event registration", everyMs: pollMs, run })], signal);
   }
 
   wake(): void {
     this.settled = { seq: 0, untilMs: 0 };
-    this.woken.abort();
+    this.loop.wake();
   }
 
   /** Advances each consumer by one batch. Returns the time to wait before the next poll. */
   private async poll(): Promise<number> {
+    if (this.deps.consumers.length === 0) return Number.POSITIVE_INFINITY;
     const found = await withSnapshot(this.deps.store, async (snapshot) => {
       const { seq, untilMs } = this.settled;
       const mayBeIdle = this.env.clock.monotonic() < untilMs;
@@ -290,14 +276,6 @@ class ConsumerLoop implements EventConsumers {
       const flushAtMs = outcome.type === "committed" ? null : nowMs + backoff.firstMs;
       for (const [, progress] of page) progress.flushAtMs = flushAtMs;
     }
-  }
-
-  /** Rethrows any error that is not worth a retry. */
-  private logStoreFailure(error: unknown): void {
-    if (!isStoreFailure(error)) throw error;
-    this.env.log.warn("cannot read the event log for its consumers", {
-      error: errorMessage(error),
-    });
   }
 }
 

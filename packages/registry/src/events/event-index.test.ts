@@ -6,7 +6,7 @@ import type { Snapshot } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
 import { deleteProject } from "../features/projects/project-removal.store.ts";
 import { changeProject, createProject } from "../features/projects/projects.store.ts";
-import { keyPrefixes } from "../meta/keys.ts";
+import { runLoops } from "../meta/loop-runner.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
 import type { MetaWorld } from "../meta/testing/meta-world.ts";
 import {
@@ -19,14 +19,15 @@ import {
 } from "../meta/testing/meta-world.ts";
 import { searchEvents } from "./search.ts";
 import { createSequencer } from "./sequencer.ts";
+import { outboxRows } from "./tables.ts";
 
 const team = "team" as ProjectName;
 const other = "team2" as ProjectName;
 
 async function sequence({ env, store, read }: MetaWorld): Promise<void> {
   const stop = new AbortController();
-  const running = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
-  while ((await read((reader) => entriesOf(reader, keyPrefixes.outbox))).length > 0) {
+  const running = runLoops(env, [createSequencer(env, { store }, { owner: "test" })], stop.signal);
+  while ((await read((reader) => entriesOf(reader, outboxRows.prefix))).length > 0) {
     await env.clock.sleep(100);
   }
   stop.abort();

@@ -2,7 +2,7 @@
 
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import { type CheckDeps, createStallWatch, type FindStalls } from "../meta/health.ts";
-import { outboxRange } from "../meta/keys.ts";
+import type { LoopFinding } from "../meta/loop.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { type EventConsumersDeps, readCursors } from "./consumer.ts";
 import { readHead } from "./log.ts";
@@ -12,30 +12,22 @@ type Deps = EventDeps & { readonly findStalls: FindStalls };
 
 const restart = "restart the registry, and report it with `sampan doctor --bundle FILE`";
 
-export const eventLogStuck: HealthCheck<Deps & { readonly last: { seq: number | null } }> = {
+export const eventLogStuck: LoopFinding = {
   name: "event-log-stuck",
+  title: "The event log is stuck",
   severity: "error",
-  description: "Events are waiting, and none has reached the event log for 5 minutes.",
+  description: "For 5 minutes, events could not be moved to the event log.",
   remedy: "Fix the cause in the registry's log, or restart the registry.",
-  isLocal: true,
-  run: ({ store, findStalls, last }) =>
-    withSnapshot(store, async (reader) => {
-      const { seq } = await readHead(reader);
-      // The outbox of a busy registry has many deleted keys, so it is read only if the log is still.
-      const isStill = seq === (last.seq ?? seq);
-      last.seq = seq;
-      const options = { limit: 1, keysOnly: true, mayBeSlow: true };
-      const hasWork = isStill && (await reader.scan(outboxRange(0n), options)).length > 0;
-      return findStalls(new Map(hasWork ? [["event log", seq]] : [])).map((stall) => ({
-        ...stall,
-        message: "New events do not reach the audit log, webhooks or event-based policies.",
-        remedy: `Fix the cause in the registry's log. If there is none, ${restart}.`,
-      }));
-    }),
+  problem: {
+    object: "event log",
+    message: "New events do not reach the audit log, webhooks or event-based policies.",
+    remedy: `Fix the cause in the registry's log. If there is none, ${restart}.`,
+  },
 };
 
 export const eventConsumerStuck: HealthCheck<Deps> = {
   name: "event-consumer-stuck",
+  title: "Event processing is stuck",
   severity: "error",
   description: "A feature that follows the event log has not advanced in it for 5 minutes.",
   remedy: "Fix the cause in the registry's log, or restart the registry.",
@@ -57,9 +49,5 @@ export const eventConsumerStuck: HealthCheck<Deps> = {
 };
 
 export function createEventChecks(deps: EventDeps): HealthCheck[] {
-  const watching = (): Deps => ({ ...deps, findStalls: createStallWatch(deps.env) });
-  return [
-    ...bindChecks({ ...watching(), last: { seq: null } }, [eventLogStuck]),
-    ...bindChecks(watching(), [eventConsumerStuck]),
-  ];
+  return bindChecks({ ...deps, findStalls: createStallWatch(deps.env) }, [eventConsumerStuck]);
 }

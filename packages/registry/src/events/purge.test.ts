@@ -6,21 +6,28 @@ import { strictStorm } from "@sampan/kv/txn/strict";
 import type { ProjectName } from "../core/project-name.ts";
 import { deleteProject } from "../features/projects/project-removal.store.ts";
 import { createProject } from "../features/projects/projects.store.ts";
-import { eventGapKey, eventKey, keyPrefixes } from "../meta/keys.ts";
+import { runLoops } from "../meta/loop-runner.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
 import { type MetaWorld, persist, value, withMeta } from "../meta/testing/meta-world.ts";
+import { damageAndRepair } from "../meta/testing/repair.ts";
 import type { LogEvent } from "./event.ts";
-import { chainStart, readEvents, verifyEvents } from "./log.ts";
+import { projectStarts } from "./event-index.ts";
+import { countLogged, readEvents, verifyEvents } from "./log.ts";
 import { type EventPurge, purgeEventsBefore } from "./purge.ts";
 import { searchEvents } from "./search.ts";
 import { createSequencer } from "./sequencer.ts";
+import { chainStart, eventGaps, eventTermRows, loggedEvents, logHead } from "./tables.ts";
 
 const { signal } = new AbortController();
 
 /** Adds one event per second, in sequence order. The log starts with the creation of `library`. */
 async function addEvents(meta: MetaWorld, count: number, prefix = "p"): Promise<void> {
   const stop = new AbortController();
-  const running = createSequencer(meta.env, { store: meta.calm }, { owner: "t" }).run(stop.signal);
+  const running = runLoops(
+    meta.env,
+    [createSequencer(meta.env, { store: meta.calm }, { owner: "t" })],
+    stop.signal,
+  );
   for (let n = 0; n < count; n += 1) {
     const name = `${prefix}${n}` as ProjectName;
     const nowMs = meta.env.clock.now();
@@ -64,7 +71,7 @@ test("events before a moment go, and the rest can be verified", () =>
     assert.equal(await checkChain(meta), "intact to 21");
     await addEvents(meta, 2, "later");
     assert.equal(await checkChain(meta), "intact to 23");
-    const terms = await meta.read((reader) => entriesOf(reader, keyPrefixes.eventTerm));
+    const terms = await meta.read((reader) => entriesOf(reader, eventTermRows.prefix));
     assert.equal(terms.length, 2 * 4, "no word leads to what is gone");
   }));
 
@@ -87,7 +94,7 @@ for (const rates of [undefined, strictStorm]) {
         assert.equal(await checkChain(meta), "intact to 41");
       }
       await purge(meta, 0);
-      const gaps = await meta.read((reader) => entriesOf(reader, keyPrefixes.eventGap));
+      const gaps = await meta.read((reader) => entriesOf(reader, eventGaps.prefix));
       assert.equal(gaps.length, 1, "neighbours are one gap");
       assert.equal(await checkChain(meta), "intact to 41");
     }));
@@ -102,9 +109,9 @@ test("a hole that no purge has made shows", () =>
         await meta.calm.transact(async (transaction) => transaction.delete(key));
         return { ok: true, value: null } as const;
       });
-    await change(eventKey(9));
+    await change(loggedEvents.key(9));
     assert.equal(await checkChain(meta), "broken at 9");
-    await change(eventGapKey(6));
+    await change(eventGaps.key(6));
     assert.equal(await checkChain(meta), "broken at 1");
   }));
 
@@ -113,9 +120,23 @@ test("the start of a reused project name's log goes with the last event before i
     await addEvents(meta, 1);
     value(await deleteProject(meta.env, meta.calm, { name: "p0" as ProjectName, actor: "ann" }));
     await addEvents(meta, 1);
-    const starts = () => meta.read((reader) => entriesOf(reader, keyPrefixes.projectStart));
+    const starts = () => meta.read((reader) => entriesOf(reader, projectStarts.prefix));
     await purge(meta, 0, { isMeant: ({ type }) => type === "project.deleted" });
     assert.equal((await starts()).length, 1);
     await purge(meta, 0, { isMeant: ({ seq }) => seq === 2 });
     assert.deepEqual(await starts(), []);
+  }));
+
+test("a repaired event counts as lost, and a repaired head continues the chain", () =>
+  withMeta({}, async (meta) => {
+    await addEvents(meta, 4);
+    await damageAndRepair(meta.calm, loggedEvents.key(3), 0);
+    assert.equal(await meta.read((reader) => countLogged(reader, 0, 5)), 4);
+    await damageAndRepair(meta.calm, logHead.key(null), 0);
+    assert.equal(await checkChain(meta), "intact to 5");
+    await purge(meta, 0);
+    await damageAndRepair(meta.calm, logHead.key(null), 0);
+    await damageAndRepair(meta.calm, eventGaps.key(5), 0);
+    await addEvents(meta, 1, "later");
+    assert.equal(await checkChain(meta), "intact to 6");
   }));

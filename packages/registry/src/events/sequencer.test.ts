@@ -11,15 +11,16 @@ import { type Store, StoreError, type Transaction } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { ProjectName } from "../core/project-name.ts";
 import { createProject } from "../features/projects/projects.store.ts";
-import { eventHeadKey, eventKey, keyPrefixes } from "../meta/keys.ts";
+import { runLoops } from "../meta/loop-runner.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
 import type { MetaWorld } from "../meta/testing/meta-world.ts";
 import { nowMs, repository, withMeta } from "../meta/testing/meta-world.ts";
 import type { LogEvent } from "./event.ts";
-import { chainStart, readEvents, readHead, verifyEvents } from "./log.ts";
+import { readEvents, readHead, verifyEvents } from "./log.ts";
 import { createOutbox } from "./outbox.ts";
 import { createSequencer } from "./sequencer.ts";
 import { takeoverMs } from "./sequencing.core.ts";
+import { chainStart, loggedEvents, logHead, outboxRows } from "./tables.ts";
 
 /** The installation logs one event before any test starts. */
 const startEvents = 1;
@@ -57,7 +58,7 @@ async function checkChain(meta: MetaWorld): Promise<void> {
 }
 
 const rowsLeft = (meta: MetaWorld) =>
-  meta.read(async (reader) => (await entriesOf(reader, keyPrefixes.outbox)).length);
+  meta.read(async (reader) => (await entriesOf(reader, outboxRows.prefix)).length);
 
 /** Runs sequencers while `body` runs, and stops them. */
 async function withSequencers(
@@ -67,7 +68,7 @@ async function withSequencers(
 ): Promise<void> {
   const stop = new AbortController();
   const running = owners.map(({ owner, env }) =>
-    createSequencer(env, { store: meta.store }, { owner }).run(stop.signal),
+    runLoops(env, [createSequencer(env, { store: meta.store }, { owner })], stop.signal),
   );
   await body();
   stop.abort();
@@ -168,7 +169,7 @@ test("rows that were taken hold nothing back on a store too slow to step over th
     const engine = createMemoryEngine(env, { readsPerWait: 10 });
     const store = await openTestStore(env, { engine });
     const stop = new AbortController();
-    const running = createSequencer(env, { store }, { owner: "one" }).run(stop.signal);
+    const running = runLoops(env, [createSequencer(env, { store }, { owner: "one" })], stop.signal);
     for (let index = 0; index < 1_000; index += 1) await addEvent(store, String(index));
     await env.clock.sleep(1_000);
     const before = await headOf(store);
@@ -223,7 +224,9 @@ test("a stopped sequencer lets go, and another goes on at once", () =>
 test("one that died is taken over when rows lie, not before", () =>
   withMeta({}, async (meta) => {
     const dying = meta.world.process("dying");
-    void createSequencer(dying.env, { store: meta.store }, { owner: "dying" }).run(
+    void runLoops(
+      dying.env,
+      [createSequencer(dying.env, { store: meta.store }, { owner: "dying" })],
       new AbortController().signal,
     );
     await meta.env.clock.sleep(1_000);
@@ -245,7 +248,9 @@ test("one that died is taken over when rows lie, not before", () =>
 test("one that starts again under its name goes on at once", () =>
   withMeta({}, async (meta) => {
     const dying = meta.world.process("dying");
-    void createSequencer(dying.env, { store: meta.store }, { owner: "same" }).run(
+    void runLoops(
+      dying.env,
+      [createSequencer(dying.env, { store: meta.store }, { owner: "same" })],
       new AbortController().signal,
     );
     await meta.env.clock.sleep(1_000);
@@ -274,7 +279,9 @@ test("an idle registry writes nothing", () =>
       };
       const stop = new AbortController();
       const other = meta.world.process("other").env;
-      const running = createSequencer(other, { store: counting }, { owner: "other" }).run(
+      const running = runLoops(
+        other,
+        [createSequencer(other, { store: counting }, { owner: "other" })],
         stop.signal,
       );
       await meta.env.clock.sleep(3_600_000);
@@ -301,7 +308,9 @@ test("a failing store is tried again, a closed one ends the run", () =>
       close: () => meta.calm.close(),
     };
     const sequencer = createSequencer(meta.env, { store: failing }, { owner: "one" });
-    await assert.rejects(sequencer.run(new AbortController().signal), { code: "closed" });
+    await assert.rejects(runLoops(meta.env, [sequencer], new AbortController().signal), {
+      code: "closed",
+    });
     assert.deepEqual((await logOf(meta)).map(nameOf), ["project.created"]);
   }));
 
@@ -341,28 +350,28 @@ test("an altered, missing or cut event breaks the chain", () =>
     await withSequencers(meta, [{ owner: "one", env: meta.env }], () =>
       meta.env.clock.sleep(1_000),
     );
-    const original = await meta.read((reader) => entriesOf(reader, keyPrefixes.event));
+    const original = await meta.read((reader) => entriesOf(reader, loggedEvents.prefix));
     const check = async (seq: number, change: (transaction: Transaction) => void) => {
       await meta.calm.transact(async (transaction) => change(transaction));
       const checked = await meta.read((reader) => verifyEvents(reader, chainStart, 100));
       assert.deepEqual(checked, { type: "broken", seq, checked: seq - 1 });
       await meta.calm.transact(async (transaction) => {
         for (const { key, value: bytes } of original) transaction.put(key, bytes);
-        transaction.delete(eventKey(original.length + 1));
+        transaction.delete(loggedEvents.key(original.length + 1));
       });
       await checkChain(meta);
     };
     const third = original[2]?.value ?? Buffer.alloc(0);
     const altered = Buffer.from(third);
     altered[altered.length - 3] = (altered.at(-3) ?? 0) ^ 1;
-    await check(3, (transaction) => transaction.put(eventKey(3), altered));
-    await check(3, (transaction) => transaction.delete(eventKey(3)));
-    await check(5, (transaction) => transaction.delete(eventKey(5)));
-    await check(4, (transaction) => transaction.put(eventKey(4), third));
-    await check(6, (transaction) => transaction.put(eventKey(6), third));
+    await check(3, (transaction) => transaction.put(loggedEvents.key(3), altered));
+    await check(3, (transaction) => transaction.delete(loggedEvents.key(3)));
+    await check(5, (transaction) => transaction.delete(loggedEvents.key(5)));
+    await check(4, (transaction) => transaction.put(loggedEvents.key(4), third));
+    await check(6, (transaction) => transaction.put(loggedEvents.key(6), third));
     const head = await meta.read(readHead);
     assert.equal(head.seq, 5);
-    await meta.calm.transact(async (transaction) => transaction.delete(eventHeadKey()));
+    await meta.calm.transact(async (transaction) => transaction.delete(logHead.key(null)));
     const checked = await meta.read((reader) => verifyEvents(reader, chainStart, 100));
     assert.deepEqual(checked, { type: "broken", seq: 6, checked: 5 });
   }));

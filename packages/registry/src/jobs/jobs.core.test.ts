@@ -7,8 +7,6 @@ import {
   giveUpMs,
   isFinal,
   type JobStatus,
-  judgeLease,
-  type LeaseWatch,
   nextFromMs,
   noTasks,
   renewMs,
@@ -30,23 +28,6 @@ checkStatus(["Success", "Error", "Running"], "Running");
 checkStatus(["Success", "Error", "Stopped"], "Error");
 checkStatus(["Success", "Stopped"], "Stopped");
 checkStatus(["Success", "Success"], "Success");
-
-test("a lease is dead when it did not change for long enough, by the watcher's clock", () => {
-  const lease = { owner: "other", run: 1, beat: 7 };
-  let watch: LeaseWatch | null = null;
-  const look = (nowMs: number, changes: Partial<typeof lease> = {}) => {
-    const verdict = judgeLease("self", { lease: { ...lease, ...changes }, nowMs }, watch);
-    watch = verdict.type === "alive" ? verdict.watch : null;
-    return verdict.type;
-  };
-  assert.equal(look(1_000), "alive");
-  assert.equal(look(1_000 + takeoverMs - 1), "alive");
-  assert.equal(look(1_000 + takeoverMs, { beat: 8 }), "alive");
-  assert.equal(look(999 + 2 * takeoverMs, { beat: 8 }), "alive");
-  assert.equal(look(1_000 + 2 * takeoverMs, { beat: 8 }), "dead");
-  assert.equal(look(1_000 + 3 * takeoverMs, { run: 2 }), "alive");
-  assert.equal(look(1_000, { owner: "self" }), "dead", "of an earlier life");
-});
 
 test("an owner gives up long before another takes over", () => {
   assert.ok(renewMs * 2 < giveUpMs && giveUpMs * 2 <= takeoverMs);

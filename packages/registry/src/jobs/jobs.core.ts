@@ -39,32 +39,6 @@ export interface LeaseSeen {
   readonly beat: number;
 }
 
-/** What a watcher remembers of a lease between polls. */
-export interface LeaseWatch extends LeaseSeen {
-  /** Since when it is unchanged, monotonic milliseconds. */
-  readonly sinceMs: number;
-}
-
-export type LeaseVerdict =
-  | { readonly type: "alive"; readonly watch: LeaseWatch }
-  /** The run has ended with an unknown outcome. */
-  | { readonly type: "dead" };
-
-/** Decides whether a lease is dead. Do not call it for a task that this process is running. */
-export function judgeLease(
-  self: string,
-  observation: { readonly lease: LeaseSeen; readonly nowMs: number },
-  watch: LeaseWatch | null,
-): LeaseVerdict {
-  const { lease, nowMs } = observation;
-  // This process left the lease before it restarted.
-  if (lease.owner === self) return { type: "dead" };
-  const { owner, run, beat } = lease;
-  const still = watch?.owner === owner && watch.run === run && watch.beat === beat;
-  if (!still) return { type: "alive", watch: { owner, run, beat, sinceMs: nowMs } };
-  return nowMs - watch.sinceMs >= takeoverMs ? { type: "dead" } : { type: "alive", watch };
-}
-
 /**
  * A task fails once it has lost its process this many times, because it may be causing the crashes.
  */

@@ -6,14 +6,13 @@ import { test } from "node:test";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
-import { keyPrefixes } from "../meta/keys.ts";
+import { runLoops } from "../meta/loop-runner.ts";
 import { entriesOf } from "../meta/testing/invariants.ts";
 import { persist, value, withMeta } from "../meta/testing/meta-world.ts";
 import { listExecutions, listTasks, startExecution, stopExecution } from "./executions.ts";
-import { queueRange } from "./job-keys.ts";
 import { type JobKind, JobPostponed } from "./job-kind.ts";
 import { giveUpMs, lossesMax, takeoverMs } from "./jobs.core.ts";
-import type { Task } from "./records.ts";
+import { queueRange, type Task } from "./records.store.ts";
 import { logPiecesMax, readLog } from "./runs.ts";
 import { type JobWorld, testVendor, togetherMost, withJobs } from "./testing/job-world.ts";
 import { createJobWorker, runsHereMax } from "./worker.ts";
@@ -29,7 +28,7 @@ const logOf = async (world: JobWorld, execution: number) => {
 };
 
 const queueRows = async ({ read }: JobWorld) =>
-  (await read((reader) => entriesOf(reader, keyPrefixes.jobQueue))).length;
+  (await read((reader) => entriesOf(reader, "SJ"))).length;
 
 test("a task is done once, by one of many workers, and its history tells of it", () =>
   withJobs({}, async (world) => {
@@ -230,7 +229,7 @@ test("the history keeps the newest executions, and nothing of the others", () =>
       kept.map(({ id }) => id),
       [8, 7, 6],
     );
-    const rows = await world.read((reader) => entriesOf(reader, keyPrefixes.job));
+    const rows = await world.read((reader) => entriesOf(reader, "Sj"));
     assert.equal(rows.length, 3 * 4, "an execution, its place in the list, a task and its log");
   }));
 
@@ -337,7 +336,11 @@ test("slow tasks that take every slot do not hold up another kind", () =>
     };
     value(await startExecution(store, { ...request, trigger: "MANUAL" }));
     const closing = new AbortController();
-    const running = createJobWorker(env, { store, kinds }, { owner: "a" }).run(closing.signal);
+    const running = runLoops(
+      env,
+      [createJobWorker(env, { store, kinds }, { owner: "a" }).loop],
+      closing.signal,
+    );
     await env.clock.sleep(5_000);
     closing.abort();
     await running;

@@ -2,30 +2,33 @@
 // process is gone. Any number of processes may run one. An idle worker reads one empty range and
 // writes nothing.
 
-import { type Counter, type Env, errorMessage, type Result } from "@sampan/env";
-import { onTicks } from "@sampan/env/async";
+import { type Counter, type Env, type Result } from "@sampan/env";
+import { waitAtMost } from "@sampan/env/async";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
-import { type CommitFailure, isStoreFailure } from "../meta/outcome.ts";
+import { LeaseWatch } from "../meta/leases.ts";
+import { type Fail, type Loop, loop, type Next } from "../meta/loop.ts";
+import { type CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Actor } from "./actor.ts";
-import { Alarm } from "./alarm.ts";
 import { sweepExecutions } from "./executions.ts";
-import { queueRange, waitingRange } from "./job-keys.ts";
 import type { JobKind } from "./job-kind.ts";
-import { isFinal, judgeLease, type LeaseWatch } from "./jobs.core.ts";
+import { isFinal, takeoverMs } from "./jobs.core.ts";
 import { countedMax, type QueueStatus, queueStatus, stopWaiting } from "./queues.ts";
-import { type Execution, findExecution, type Lease } from "./records.ts";
+import {
+  type Execution,
+  jobExecutions,
+  type Lease,
+  queueRange,
+  waitingRange,
+} from "./records.store.ts";
 import { Rewinder } from "./rewinder.ts";
 import { runTask } from "./running.ts";
 import { claimTask, endRun, listLeases, type Run } from "./runs.ts";
 import { beginScheduled, listMoments } from "./schedules.ts";
 
 export interface JobWorker {
-  /**
-   * Runs until the signal is aborted. Jobs in progress are then left to another process or the next
-   * start.
-   */
-  run(signal: AbortSignal): Promise<void>;
+  /** When it stops, jobs in progress are left to another process or the next start. */
+  readonly loop: Loop;
   /** Polls immediately. Call it after queueing a task. */
   wake(): void;
   /** Names this process among those that share the store. */
@@ -60,6 +63,11 @@ export function createJobWorker(
   return new QueueWorker(env, deps, options.owner);
 }
 
+interface Round {
+  readonly signal: AbortSignal;
+  readonly fail: Fail;
+}
+
 class QueueWorker implements JobWorker {
   readonly #env: Env;
   readonly #store: Store;
@@ -71,15 +79,28 @@ class QueueWorker implements JobWorker {
   /** The runs of this process, by task id. */
   readonly #runs = new Map<number, { readonly kind: JobKind; readonly ended: Promise<void> }>();
   /** The leases of other processes, by task id. */
-  #watches = new Map<number, LeaseWatch>();
+  readonly #watch: LeaseWatch;
   /** The kinds of the runs that have ended since the last turn. */
   readonly #freed = new Set<JobKind>();
   /** Monotonic time. `wake` resets it. */
   #nextPollMs = Number.NEGATIVE_INFINITY;
   #wasQueueUsed = false;
-  readonly #alarm: Alarm;
   readonly #rewinder: Rewinder;
-  #failure: { readonly error: unknown } | null = null;
+  readonly loop = loop({
+    name: "job scheduling",
+    everyMs: pollMs,
+    retry: failedMs,
+    run: async (signal, fail): Promise<Next> => {
+      const waitMs = this.#nextPollMs - this.#env.clock.monotonic();
+      if (waitMs > 0 && (await this.#refill({ signal, fail }))) return { waitMs };
+      await this.#turn({ signal, fail });
+      return {};
+    },
+    stop: () => {
+      const runs = Array.from(this.#runs.values(), ({ ended }) => ended);
+      return waitAtMost(this.#env, closeMsMax, Promise.all(runs));
+    },
+  });
 
   constructor(
     env: Env,
@@ -87,7 +108,7 @@ class QueueWorker implements JobWorker {
     owner: string,
   ) {
     this.#env = env;
-    this.#alarm = new Alarm(onTicks(env.clock));
+    this.#watch = new LeaseWatch(env.clock, owner, takeoverMs);
     this.#store = deps.store;
     this.#jobs = deps.kinds;
     this.owner = owner;
@@ -116,33 +137,9 @@ class QueueWorker implements JobWorker {
     return stopped.ok && job?.stopOtherWork !== undefined ? await job.stopOtherWork(by) : stopped;
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    const wake = () => this.wake();
-    signal.addEventListener("abort", wake, { once: true });
-    while (!signal.aborted) {
-      let waitMs = pollMs;
-      try {
-        const pollInMs = this.#nextPollMs - this.#env.clock.monotonic();
-        if (pollInMs > 0 && (await this.#refill(signal))) waitMs = pollInMs;
-        else await this.#turn(signal);
-      } catch (error) {
-        if (!isStoreFailure(error)) throw error;
-        this.#env.log.warn("cannot read the job queue", { error: errorMessage(error) });
-        waitMs = failedMs;
-      }
-      if (this.#failure !== null) throw this.#failure.error;
-      await this.#alarm.sleep(waitMs);
-    }
-    const timeout = new AbortController();
-    const waited = this.#env.clock.sleep(closeMsMax, timeout.signal).catch(() => undefined);
-    const runs = Array.from(this.#runs.values(), ({ ended }) => ended);
-    await Promise.race([waited, Promise.all(runs)]);
-    timeout.abort();
-  }
-
   wake(): void {
     this.#nextPollMs = Number.NEGATIVE_INFINITY;
-    this.#alarm.ring();
+    this.loop.wake();
   }
 
   /**
@@ -150,18 +147,18 @@ class QueueWorker implements JobWorker {
    * poll can wait until it is due. That matters because each read of the queue also passes the keys
    * of all recently finished tasks, until the store collects them.
    */
-  async #refill(signal: AbortSignal): Promise<boolean> {
+  async #refill(round: Round): Promise<boolean> {
     const kinds = [...this.#freed];
     this.#freed.clear();
     for (const kind of kinds) {
       for (let free = kind.runsMax - this.#runsOf(kind); free > 0; free -= 1) {
-        if (!(await this.#begin(kind, signal))) return false;
+        if (!(await this.#begin(kind, round))) return false;
       }
     }
     return kinds.length > 0;
   }
 
-  async #turn(signal: AbortSignal): Promise<void> {
+  async #turn(round: Round): Promise<void> {
     const { clock } = this.#env;
     this.#freed.clear();
     this.#nextPollMs = clock.monotonic() + pollMs;
@@ -170,9 +167,9 @@ class QueueWorker implements JobWorker {
     await this.#releaseDead(seen.leases);
     for (const kind of this.#jobs) {
       if (seen.moments.length === 0 && !seen.waiting.has(kind)) continue;
-      for (let isStarted = true; isStarted; ) isStarted = await this.#begin(kind, signal);
+      for (let isStarted = true; isStarted; ) isStarted = await this.#begin(kind, round);
     }
-    if (this.#wasQueueUsed && !signal.aborted) await this.#rewinder.runIfDue();
+    if (this.#wasQueueUsed && !round.signal.aborted) await this.#rewinder.runIfDue();
   }
 
   /** While the queue has entries, such as schedules, all its parts are read together. */
@@ -205,15 +202,10 @@ class QueueWorker implements JobWorker {
 
   /** Requeues the tasks of dead processes, including this one's from before a restart. */
   async #releaseDead(leases: readonly Lease[]): Promise<void> {
-    const watches = new Map<number, LeaseWatch>();
-    for (const lease of leases) {
-      if (this.#runs.has(lease.task)) continue;
-      const observation = { lease, nowMs: this.#env.clock.monotonic() };
-      const verdict = judgeLease(this.owner, observation, this.#watches.get(lease.task) ?? null);
-      if (verdict.type === "alive") {
-        watches.set(lease.task, verdict.watch);
-        continue;
-      }
+    const others = leases.filter(({ task }) => !this.#runs.has(task));
+    this.#watch.keepOnly(others.map(({ task }) => task));
+    for (const lease of others) {
+      if (!this.#watch.mayTake(lease, lease.task)) continue;
       const { task, kind, owner } = lease;
       const report = { pieces: [], attributes: {}, nowMs: this.#env.clock.now() };
       const released = await endRun(this.#store, lease, { type: "lost" }, report);
@@ -225,11 +217,10 @@ class QueueWorker implements JobWorker {
       });
       this.wake();
     }
-    this.#watches = watches;
   }
 
   /** Starts one task of the kind. Returns false if none is due or the limits allow no more. */
-  async #begin(kind: JobKind, signal: AbortSignal): Promise<boolean> {
+  async #begin(kind: JobKind, { signal, fail }: Round): Promise<boolean> {
     if (signal.aborted || (this.#runs.size >= runsHereMax && this.#runsOf(kind) > 0)) return false;
     const { clock } = this.#env;
     const sinceMs = clock.monotonic();
@@ -237,22 +228,17 @@ class QueueWorker implements JobWorker {
     const claimed = await claimTask(this.#store, { kind: kind.name, runsMax: kind.runsMax }, by);
     if (!claimed.ok || claimed.value === null) return false;
     const run = claimed.value;
-    this.#follow(run.task.id, kind, this.#do({ kind, run, sinceMs }, signal));
+    this.#follow(run.task.id, kind, this.#do({ kind, run, sinceMs }, signal).catch(fail));
     return true;
   }
 
   #follow(task: number, kind: JobKind, run: Promise<void>): void {
-    const ended: Promise<void> = run
-      .catch((error: unknown) => {
-        if (!isStoreFailure(error)) this.#failure = { error };
-        else this.#env.log.warn("cannot delete old job history", { error: errorMessage(error) });
-      })
-      .then(() => {
-        // A retry of the task may already be running in this process.
-        if (this.#runs.get(task)?.ended === ended) this.#runs.delete(task);
-        this.#freed.add(kind);
-        this.#alarm.ring();
-      });
+    const ended: Promise<void> = run.then(() => {
+      // A retry of the task may already be running in this process.
+      if (this.#runs.get(task)?.ended === ended) this.#runs.delete(task);
+      this.#freed.add(kind);
+      this.loop.wake();
+    });
     this.#runs.set(task, { kind, ended });
   }
 
@@ -271,7 +257,7 @@ class QueueWorker implements JobWorker {
   }
 
   async #executionOf({ task }: Run): Promise<Execution | null> {
-    return withSnapshot(this.#store, (snapshot) => findExecution(snapshot, task.execution));
+    return withSnapshot(this.#store, (snapshot) => jobExecutions.get(snapshot, task.execution));
   }
 }
 

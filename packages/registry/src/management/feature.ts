@@ -6,6 +6,7 @@ import type { PullCheck } from "../auth/permissions/pull-check.ts";
 import type { EventConsumer, EventConsumerGroup } from "../events/consumer.ts";
 import type { RepairSource } from "../features/storage/repair-source.ts";
 import type { JobKind } from "../jobs/job-kind.ts";
+import type { Loop } from "../meta/loop.ts";
 import type { Route } from "./route.ts";
 
 export interface Feature {
@@ -22,8 +23,8 @@ export interface Feature {
   readonly healthChecks?: readonly HealthCheck[];
   /** Places that may have another copy of damaged content. */
   readonly repairSources?: readonly RepairSource[];
-  /** Background loops. Every registry process runs each of them until the signal is aborted. */
-  readonly loops?: readonly { run(signal: AbortSignal): Promise<void> }[];
+  /** Background loops. Every registry process runs each of them. */
+  readonly loops?: readonly Loop[];
   /** Ends the responses that never finish by themselves, so that a shutdown need not wait for them. */
   endStreams?(): void;
   /** Releases threads and connections, after the last request and job have ended. */

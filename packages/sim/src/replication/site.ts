@@ -8,6 +8,7 @@ import type { HttpClient } from "@sampan/oci/remote";
 import { createRegistry, type Registry } from "@sampan/registry";
 import { createMemoryBlobs, type MemoryBlobs } from "@sampan/registry/blobs/memory";
 import { createSequencer } from "@sampan/registry/events";
+import { runLoops } from "@sampan/registry/jobs";
 import {
   type Connect,
   listQueuedChanges,
@@ -202,7 +203,11 @@ export class Site {
     this.#isPurgeDue = false;
     const stalled = new AbortController();
     env.clock.timer(stallMs, () => stalled.abort());
-    await createSequencer(env, { store }, { owner: registryOptions.instance }).run(stalled.signal);
+    await runLoops(
+      env,
+      [createSequencer(env, { store }, { owner: registryOptions.instance })],
+      stalled.signal,
+    );
     const everything = { beforeMs: Number.POSITIVE_INFINITY, isMeant: () => true, dryRun: false };
     try {
       await purgeEventsBefore(env, store, everything, new AbortController().signal);

@@ -3,13 +3,13 @@
 // storm cannot fill the store. A crash loses the counts that were not yet written.
 
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
 import { type Reader, type Store, StoreError } from "@sampan/kv/txn";
 import type { LoginFailureReason, OutboxEvent } from "../../events/event.ts";
 import { addEvents } from "../../events/outbox.ts";
 import { readConfiguration } from "../../features/configuration/configuration.store.ts";
 import { findLogin, userNameCharsMax } from "../../features/users/users.store.ts";
 import { clientOf } from "../../http/client-address.ts";
+import { type Loop, loop, type Next } from "../../meta/loop.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { findRobotAs } from "../robots/robot-login.ts";
 import { redactLoginName } from "./login-name.ts";
@@ -26,8 +26,8 @@ export interface FailedLogins {
   record(failure: FailedLogin): void;
   /** Writes the events that are due. If the store fails, a later call writes them. */
   flush(): Promise<void>;
-  /** Flushes periodically, and once more when the signal is aborted. */
-  run(signal: AbortSignal): Promise<void>;
+  /** Flushes periodically, and once more when it stops. */
+  readonly loop: Loop;
 }
 
 const flushIntervalMs = 2_000;
@@ -103,7 +103,7 @@ export function createFailedLogins(env: Env, { store }: { readonly store: Store 
     return selected;
   }
 
-  async function flush(isFinal: boolean): Promise<void> {
+  async function flush(isFinal: boolean): Promise<Next> {
     const nowMs = env.clock.monotonic();
     budget = Math.min(eventBurstMax, budget + (nowMs - refilledMs) / eventRefillMs);
     refilledMs = nowMs;
@@ -114,7 +114,8 @@ export function createFailedLogins(env: Env, { store }: { readonly store: Store 
     if (summarized > 0) {
       reports.push({ name: null, client: "", reason: "unlisted", attempts: summarized });
     }
-    if (reports.length === 0 || !(await writeEvents(env, store, reports))) return;
+    if (reports.length === 0) return {};
+    if (!(await writeEvents(env, store, reports))) return { isStalled: true };
     for (const { tally, report } of due) {
       tally.attempts -= report.attempts;
       tally.dueMs = nowMs + mergeIntervalMs;
@@ -122,15 +123,19 @@ export function createFailedLogins(env: Env, { store }: { readonly store: Store 
     budget -= due.length;
     unlisted -= summarized;
     if (summarized > 0) summaryDueMs = nowMs + summaryIntervalMs;
+    return {};
   }
 
   return {
     record,
-    flush: () => flush(false),
-    async run(signal) {
-      while (await sleepUnlessAborted(env.clock, flushIntervalMs, signal)) await flush(false);
-      await flush(true);
-    },
+    flush: async () => void (await flush(false)),
+    loop: loop({
+      name: "recording of failed logins",
+      everyMs: flushIntervalMs,
+      delayMs: flushIntervalMs,
+      run: () => flush(false),
+      stop: () => flush(true),
+    }),
   };
 }
 

@@ -12,6 +12,7 @@ import { createUpload, findUpload } from "../../content/uploads/uploads.ts";
 import { settleLoss } from "../../features/lost-commits/decision.ts";
 import { watchStores } from "../../features/lost-commits/index.ts";
 import { install } from "../../features/system/installation.store.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { HashPool } from "./hash-pool.ts";
 import { UploadSessions } from "./sessions.ts";
 import { createSweep, listIdleUploads, type Sweep } from "./sweep.ts";
@@ -146,7 +147,7 @@ check("it runs until it is told to stop, and a failure does not end it", async (
   scene.blobs.list = async () => {
     throw new TypeError("the disk is away");
   };
-  const running = scene.sweep.run(stop.signal);
+  const running = runLoops(scene.world.env, [scene.sweep.loop], stop.signal);
   await scene.world.env.clock.sleep(hourMs);
   scene.blobs.list = list;
   await scene.world.env.clock.sleep(uploadExpiryMs);

@@ -2,8 +2,7 @@
 // references (left by a crash between two steps). It works page by page without locks. Deleting
 // twice is harmless, so any number of processes may sweep. No pass starts in read-only mode.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
@@ -12,6 +11,7 @@ import { isReadOnly } from "../../features/configuration/configuration.store.ts"
 import { mayBeUnwitnessed, predatesLoss } from "../../features/lost-commits/kept-blobs.ts";
 import type { Reclaimable } from "../../features/storage/reclaimable.ts";
 import { readAge } from "../../meta/ages/ages.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { UploadSessions } from "./sessions.ts";
 import { discardIdle, keepsBytes, statUpload } from "./upload-files.ts";
@@ -22,8 +22,7 @@ export interface SweepOptions {
 }
 
 export interface Sweep {
-  /** Sweeps periodically until the signal is aborted. */
-  run(signal: AbortSignal): Promise<void>;
+  readonly loop: Loop;
   /** One pass over what is due. */
   pass(signal: AbortSignal): Promise<void>;
 }
@@ -71,14 +70,7 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
 
   return {
     pass,
-    run(signal: AbortSignal): Promise<void> {
-      const run = () =>
-        pass(signal).catch((error: unknown) => {
-          const fields = { error: errorMessage(error) };
-          env.log.warn("cleanup of expired uploads failed; retrying later", fields);
-        });
-      return runPeriodically(env.clock, { intervalMs, run }, signal);
-    },
+    loop: loop({ name: "cleanup of expired uploads", everyMs: intervalMs, run: pass }),
   };
 }
 

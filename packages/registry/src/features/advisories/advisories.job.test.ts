@@ -6,29 +6,44 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { IoError, ok as success } from "@sampan/env";
+import { type Env, IoError, ok as success } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { osvRecord, type TestRecord, writeFeed, zipOf } from "@sampan/scanner/testing";
 import { withAuth } from "../../auth/testing/auth-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { json } from "../../meta/table.ts";
+import { damageAndRepair } from "../storage/testing/repairing.ts";
 import { type Advisories, type AdvisoryOptions, createAdvisories } from "./advisories.job.ts";
 import {
   findAdvisories,
   readAdvisories,
   readChangedKeys,
+  readCoverage,
   readFeedRevision,
 } from "./advisories.store.ts";
-import { contentsKey, encode, outlineKey } from "./advisory-keys.store.ts";
 import { readContents } from "./advisory-writes.store.ts";
 import { requestUpdate, type UpdateState } from "./schedule.core.ts";
+import {
+  advisoryHeads,
+  advisoryOutlines,
+  affectedEntries,
+  feedContents,
+  feedRevision,
+  staleEcosystems,
+} from "./tables.store.ts";
 import { changeUpdateState, listUpdateStates, writeWithLease } from "./update-state.store.ts";
 
 /** Runs the service's loop until a scan that needs the ecosystems could go on. */
-async function load(advisories: Advisories, ecosystems: readonly string[]): Promise<void> {
+async function load(
+  env: Env,
+  advisories: Advisories,
+  ecosystems: readonly string[],
+): Promise<void> {
   const stop = new AbortController();
   const sinceMs = Date.now();
-  const running = advisories.run(stop.signal);
+  const running = runLoops(env, [advisories.loop], stop.signal);
   try {
     while ((await advisories.requestLoads(ecosystems, sinceMs)).length > 0) await setImmediate();
   } finally {
@@ -42,6 +57,7 @@ function flaw(id: string, name: string, fields: Record<string, unknown> = {}): T
 }
 
 interface World {
+  readonly env: Env;
   readonly store: Store;
   readonly directory: string;
   /** Returns the service of another registry process. */
@@ -65,14 +81,14 @@ function check(sentence: string, body: (world: World) => Promise<void>): void {
         const advisories = start(options);
         const stop = new AbortController();
         advisories.onUpdate(() => stop.abort());
-        await advisories.run(stop.signal);
+        await runLoops(env, [advisories.loop], stop.signal);
         return (await read(listUpdateStates)).get("npm");
       };
       const idsOf = async (name: string) => {
         const found = await read((reader) => readAdvisories(reader, [`npm|${name}`]));
         return [...found.values()].flat().map(({ id }) => id);
       };
-      await body({ store, directory, start, update, read, idsOf });
+      await body({ env, store, directory, start, update, read, idsOf });
     });
   });
 }
@@ -81,7 +97,7 @@ for (const part of ["archive", "records"] as const) {
   check(`a directory with only ${part} is loaded and then followed`, async (world) => {
     const kept = flaw("GHSA-1", "kept", { aliases: ["CVE-2024-0001"] });
     await writeFeed(world.directory, { npm: [kept, flaw("GHSA-2", "gone")] }, [part]);
-    await load(world.start(), ["npm"]);
+    await load(world.env, world.start(), ["npm"]);
     equal((await world.read((reader) => findAdvisories(reader, "cve-2024-0001")))[0]?.id, "GHSA-1");
     const revision = await world.read(readFeedRevision);
 
@@ -108,7 +124,7 @@ check("two processes download once, and an update gets only changed records", as
   try {
     const old = flaw("GHSA-1", "a");
     await writeFeed(world.directory, { npm: [old, flaw("GHSA-2", "a")] });
-    await Promise.all([1, 2].map(() => load(world.start(options), ["npm"])));
+    await Promise.all([1, 2].map(() => load(world.env, world.start(options), ["npm"])));
     equal(requests.splice(0).filter((url) => url.endsWith("all.zip")).length, 1);
 
     const later = "2024-02-01T00:00:00Z";
@@ -128,13 +144,13 @@ check("two processes download once, and an update gets only changed records", as
     await new Promise((resolve) => server.close(resolve));
   }
   match((await world.update(options))?.failure?.message ?? "", /npm advisories.*ECONNREFUSED/);
-  await rejects(load(world.start(options), ["Go"]), { name: "ScanError" });
+  await rejects(load(world.env, world.start(options), ["Go"]), { name: "ScanError" });
   deepEqual(await world.idsOf("a"), ["GHSA-1", "GHSA-3"]);
 });
 
 check("a damaged archive gives an error and changes nothing", async (world) => {
   await writeFeed(world.directory, { npm: [flaw("GHSA-1", "a")] }, ["archive"]);
-  await load(world.start(), ["npm"]);
+  await load(world.env, world.start(), ["npm"]);
   const good = ["GHSA-2.json", JSON.stringify(flaw("GHSA-2", "a"))] as const;
   const garbage = Array.from({ length: 101 }, (_, index) => [`${index}.json`, "{"] as const);
   const whole = await zipOf([good], { compress: false });
@@ -188,8 +204,8 @@ check("records of an older format stay in force until they are converted again",
   await world.store.transact(async (transaction) => {
     const position = { ...contents.position, recordFormat: undefined };
     const outline = { hash: "old", modifiedMs: 1, keys: ["npm|a"], names: [], releases: ["npm"] };
-    transaction.put(contentsKey("npm"), encode({ ...contents, position }));
-    transaction.put(outlineKey("npm", "GHSA-1"), encode(outline));
+    transaction.put(feedContents.key("npm"), json().encode({ ...contents, position }));
+    advisoryOutlines.put(transaction, { ecosystem: "npm", id: "GHSA-1" }, outline);
     return success(null);
   });
   for (const advisoryFeed of [null, join(world.directory, "unreachable")]) {
@@ -231,7 +247,7 @@ check("an interrupted first load is invisible, and a huge advisory is stored", a
     },
   };
   // A lease renewal may get the error instead, and the load then succeeds.
-  const loading = load(world.start({}, failing), ["npm"]);
+  const loading = load(world.env, world.start({}, failing), ["npm"]);
   const isLoaded = await loading.then(Boolean, () => false);
   deepEqual(await world.idsOf("p0"), isLoaded ? ["GHSA-1"] : []);
   await world.update();
@@ -245,7 +261,7 @@ check("an ecosystem that cannot be loaded is returned with the reason", async (w
   deepEqual(await off.requestLoads(["npm"], 0), []);
   match(off.whyNotLoaded("npm"), /feed is off/);
   const on = world.start();
-  await load(on, ["npm", "Go", "Wolfi"]);
+  await load(world.env, on, ["npm", "Go", "Wolfi"]);
   match(
     (await world.read(listUpdateStates)).get("Go")?.failure?.message ?? "",
     /has no records for Go/,
@@ -258,11 +274,35 @@ check("the lease of a dead process is taken over, and it can no longer write", a
   await writeFeed(world.directory, { npm: [flaw("GHSA-1", "a")] });
   const running = { token: "dead", renewedMs: 0, isFull: false, progress: null };
   await changeUpdateState(world.store, "npm", (state) => ({ ...state, running }));
-  await load(world.start(), ["npm"]);
+  await load(world.env, world.start(), ["npm"]);
   ok((await world.idsOf("a")).includes("GHSA-1"));
   const lease = { ecosystem: "npm", token: "dead", turns: new Mutex() };
   await rejects(
     writeWithLease(world.store, lease, async () => {}),
     { code: "lease-lost" },
   );
+});
+
+check("a repair hides no advisory, and the next update restores it", async (world) => {
+  await writeFeed(world.directory, { npm: [flaw("GHSA-1", "a")] });
+  await world.update();
+  const read = () => world.read((reader) => readAdvisories(reader, ["npm|a"]));
+  const sound = await read();
+  const of = { lookup: "npm|a", ecosystem: "npm", id: "GHSA-1" };
+  for (const key of [
+    advisoryHeads.key(of),
+    affectedEntries.key(of),
+    feedContents.key("npm"),
+    staleEcosystems.key(null),
+    feedRevision.key(null),
+    advisoryOutlines.key(of),
+  ]) {
+    const revision = await world.read(readFeedRevision);
+    await damageAndRepair(world.store, key);
+    equal(await world.read(readFeedRevision), revision);
+    deepEqual(await world.idsOf("a"), ["GHSA-1"]);
+    await world.update();
+    deepEqual(await read(), sound);
+    deepEqual((await world.read(readCoverage)).stale, {});
+  }
 });

@@ -1,11 +1,11 @@
 // Loads an ecosystem when a scan first needs it, and keeps those that were needed up to date.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
+import { Mutex } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { FeedProgress } from "@sampan/scanner/feed";
 import { optInEcosystems, ScanError } from "@sampan/scanner/model";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readAges, readCoverage } from "./advisories.store.ts";
 import { beginGrace, markStale } from "./advisory-writes.store.ts";
@@ -71,7 +71,7 @@ export interface Advisories {
   onUpdate(listener: () => void): void;
   /** Makes the loop look for requested updates now. */
   wake(): void;
-  run(signal: AbortSignal): Promise<void>;
+  readonly loop: Loop;
 }
 
 export const feedOffReason = "the advisory feed is off; see the setting advisoryFeed";
@@ -94,7 +94,7 @@ export function createAdvisories(
   /** When this process last requested the first load of each ecosystem, in monotonic time. */
   const requestedMs = new Map<string, number>();
   const listeners: (() => void)[] = [];
-  let woken = new AbortController();
+  const started = new Map<string, Promise<void>>();
 
   function whyNotUpdated(ecosystem: string): string | null {
     if (optInEcosystems.includes(ecosystem) && !optIn.includes(ecosystem)) {
@@ -159,41 +159,28 @@ export function createAdvisories(
         );
         requestedMs.set(ecosystem, env.clock.monotonic());
       }
-      if (!isBusy) woken.abort();
+      if (!isBusy) updates.wake();
       const isNew = env.clock.monotonic() - (requestedMs.get(ecosystem) ?? -Infinity) < newLoadMs;
       loading.push({ ecosystem, progress: state.running?.progress ?? null, isNew });
     }
     return loading;
   }
 
-  async function run(signal: AbortSignal): Promise<void> {
-    const started = new Map<string, Promise<void>>();
-    const wake = () => woken.abort();
-    signal.addEventListener("abort", wake);
-    while (!signal.aborted) {
-      woken = new AbortController();
-      try {
-        const states = await withSnapshot(store, listUpdateStates);
-        if (states.size > 0) await reviewAges(env, { store, metrics, advisories }, states);
-        for (const [ecosystem, state] of states) {
-          const isOurs = whyNotUpdated(ecosystem) === null && !started.has(ecosystem);
-          if (!isOurs || !isDue(state, env.clock.now(), updateIntervalMs)) continue;
-          const task = update(ecosystem, signal)
-            .finally(() => started.delete(ecosystem))
-            .then(wake, (error: unknown) => retryLater(env, error, signal));
-          started.set(ecosystem, task);
-        }
-      } catch (error) {
-        retryLater(env, error, signal);
+  const updates = loop({
+    name: "advisory update",
+    everyMs: Math.min(checkMs, updateIntervalMs),
+    async run(signal, fail): Promise<void> {
+      const states = await withSnapshot(store, listUpdateStates);
+      if (states.size > 0) await reviewAges(env, { store, metrics, advisories }, states);
+      for (const [ecosystem, state] of states) {
+        const isOurs = whyNotUpdated(ecosystem) === null && !started.has(ecosystem);
+        if (!isOurs || !isDue(state, env.clock.now(), updateIntervalMs)) continue;
+        const task = update(ecosystem, signal).finally(() => started.delete(ecosystem));
+        started.set(ecosystem, task.then(updates.wake, fail));
       }
-      await sleepUnlessAborted(
-        onTicks(env.clock),
-        Math.min(checkMs, updateIntervalMs),
-        woken.signal,
-      );
-    }
-    await Promise.all(started.values());
-  }
+    },
+    stop: () => Promise.all(started.values()),
+  });
 
   const advisories: Advisories = {
     feed: location,
@@ -204,16 +191,10 @@ export function createAdvisories(
     whyNotLoaded,
     whyNotUpdated,
     onUpdate: (listener) => void listeners.push(listener),
-    wake: () => woken.abort(),
-    run,
+    wake: updates.wake,
+    loop: updates,
   };
   return advisories;
-}
-
-function retryLater({ log }: Env, error: unknown, signal: AbortSignal): void {
-  if (signal.aborted) return;
-  if (!isStoreFailure(error)) throw error;
-  log.warn("advisory update failed; retrying later", { error: errorMessage(error) });
 }
 
 /**

@@ -18,7 +18,7 @@ export function createAdvisoriesFeature(
   return {
     advisories,
     routes: withDeps(advisories, advisoryRoutes),
-    loops: [advisories],
+    loops: [advisories.loop],
     healthChecks: bindChecks({ clock: env.clock, store: deps.store, advisories }, [
       advisoriesAge,
       advisoriesUpdate,

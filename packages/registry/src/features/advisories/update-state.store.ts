@@ -5,16 +5,20 @@
 import { IoError, ok } from "@sampan/env";
 import type { Mutex } from "@sampan/env/async";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { readFeatureKey } from "../../meta/keys.ts";
+import { text } from "../../meta/key-formats.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import {
-  decode,
-  ecosystemsMax,
-  encode,
-  updateStateKey,
-  updateStatesRange,
-} from "./advisory-keys.store.ts";
+import { json, table } from "../../meta/table.ts";
 import { newUpdateState, type UpdateState } from "./schedule.core.ts";
+import { ecosystemsMax } from "./tables.store.ts";
+
+export const updateStates = table({
+  prefix: ["advisories", 4],
+  key: text,
+  value: json<UpdateState>(),
+  name: "the update state of the advisories of",
+  // The ecosystem keeps being updated only while it has a state.
+  repair: () => newUpdateState,
+});
 
 export interface Lease {
   readonly ecosystem: string;
@@ -25,13 +29,12 @@ export interface Lease {
 
 /** Returns the state of every ecosystem that an image or an administrator has asked for. */
 export async function listUpdateStates(reader: Reader): Promise<Map<string, UpdateState>> {
-  const entries = await reader.scan(updateStatesRange(), { limit: ecosystemsMax });
-  return new Map(entries.map(({ key, value }) => [readFeatureKey(key).text(), decode(value)]));
+  const rows = await updateStates.scan(reader, updateStates.range(), { limit: ecosystemsMax });
+  return new Map(rows.map(({ id, value }) => [id, value]));
 }
 
 async function readUpdateState(reader: Reader, ecosystem: string): Promise<UpdateState> {
-  const value = await reader.get(updateStateKey(ecosystem));
-  return value === null ? newUpdateState : decode<UpdateState>(value);
+  return (await updateStates.get(reader, ecosystem)) ?? newUpdateState;
 }
 
 /** Applies `change`, which must be idempotent, and returns the state. Null changes nothing. */
@@ -43,7 +46,7 @@ export function changeUpdateState(
   return commit(store, async (transaction) => {
     const state = await readUpdateState(transaction, ecosystem);
     const changed = change(state);
-    if (changed !== null) transaction.put(updateStateKey(ecosystem), encode(changed));
+    if (changed !== null) updateStates.put(transaction, ecosystem, changed);
     return changed ?? state;
   });
 }
@@ -59,7 +62,7 @@ export function writeWithLease(
     if (running?.token !== token) {
       throw new IoError("lease-lost", "another registry process took over the update");
     }
-    await transaction.lock([updateStateKey(ecosystem)]);
+    await transaction.lock([updateStates.key(ecosystem)]);
     await write(transaction);
   };
   return turns.run(() => commit(store, body));

@@ -1,10 +1,10 @@
 // Runs one update of one ecosystem, renews its lease meanwhile, and records the result.
 
-import { type Env, errorMessage, withAnySignal } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feed, FeedProgress } from "@sampan/scanner/feed";
 import { ScanError } from "@sampan/scanner/model";
+import { whileRenewing } from "../../meta/leases.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readContents, readStoredRecords, storeUpdate } from "./advisory-writes.store.ts";
 import { defaultMaxAgeMs } from "./age.core.ts";
@@ -38,8 +38,6 @@ export async function runUpdate(
   const { feed, lease, isFull } = task;
   const { ecosystem, token } = lease;
   const startMs = env.clock.now();
-  const ended = new AbortController();
-  const lost = new AbortController();
   let progress: FeedProgress | null = null;
 
   function whileHeld(change: (state: UpdateState, running: RunningUpdate) => UpdateState) {
@@ -50,17 +48,17 @@ export async function runUpdate(
     );
   }
 
-  async function renew(): Promise<void> {
-    while (await sleepUnlessAborted(env.clock, renewMs, ended.signal)) {
-      try {
-        const { running } = await whileHeld((state, held) => ({
-          ...state,
-          running: { ...held, renewedMs: env.clock.now(), progress },
-        }));
-        if (running?.token !== token) lost.abort();
-      } catch (error) {
-        if (!isStoreFailure(error)) throw error;
-      }
+  /** The update outlasts a failure of the store, because each of its writes checks the lease. */
+  async function renew(): Promise<boolean> {
+    try {
+      const { running } = await whileHeld((state, held) => ({
+        ...state,
+        running: { ...held, renewedMs: env.clock.now(), progress },
+      }));
+      return running?.token === token;
+    } catch (error) {
+      if (!isStoreFailure(error)) throw error;
+      return true;
     }
   }
 
@@ -120,8 +118,8 @@ export async function runUpdate(
     );
   }
 
-  function interruptedOrFailed(error: unknown): Ending {
-    if (signal.aborted || lost.signal.aborted) return (state) => requestUpdate(state, isFull);
+  function interruptedOrFailed(error: unknown, held: AbortSignal): Ending {
+    if (held.aborted) return (state) => requestUpdate(state, isFull);
     // Whatever the feed contains, it must not end the process that serves pulls.
     if (!(error instanceof ScanError) && !isStoreFailure(error)) {
       env.log.error("unexpected error in an advisory update", { ecosystem, error });
@@ -130,9 +128,8 @@ export async function runUpdate(
     return failed(`${what}: ${errorMessage(error).slice(0, 1_000)}`, false);
   }
 
-  const updating = withAnySignal([signal, lost.signal], update)
-    .catch(interruptedOrFailed)
-    .finally(() => ended.abort());
-  const [ending] = await Promise.all([updating, renew()]);
+  const ending = await whileRenewing(env.clock, { everyMs: renewMs, renew }, signal, (held) =>
+    update(held).catch((error: unknown) => interruptedOrFailed(error, held)),
+  );
   await whileHeld((state) => ({ ...ending(state), running: null }));
 }

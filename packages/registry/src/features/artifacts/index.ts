@@ -64,7 +64,7 @@ export function createArtifactsFeature(
       ),
     ],
     consumers: [updateTimesConsumer],
-    loops: [createDeletionLoop(env, deps.store), listIndex],
+    loops: [createDeletionLoop(env, deps.store), ...listIndex.loops],
     listIndex,
   };
 }

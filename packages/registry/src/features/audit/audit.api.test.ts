@@ -11,6 +11,7 @@ import {
   codeOf,
   type EventStream,
 } from "../../management/testing/api-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
 
 const logs = "/api/v2.0/auditlog-exts";
@@ -18,7 +19,7 @@ const logs = "/api/v2.0/auditlog-exts";
 /** Runs the sequencer, which moves the outbox into the log, during `body`. */
 async function whileSequenced({ env, store }: Api, body: () => Promise<void>): Promise<void> {
   const stop = new AbortController();
-  const running = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
+  const running = runLoops(env, [createSequencer(env, { store }, { owner: "test" })], stop.signal);
   try {
     await body();
   } finally {

@@ -13,6 +13,7 @@ import {
 } from "../../auth/verification/failed-logins.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 
 async function failures(api: Api): Promise<string[]> {
   await api.auth.failedLogins.flush();
@@ -107,7 +108,7 @@ check("failures are written after a store outage, and at shutdown", async (api) 
 
   failedLogins.record(failure);
   const stop = new AbortController();
-  const running = failedLogins.run(stop.signal);
+  const running = runLoops(api.env, [failedLogins.loop], stop.signal);
   stop.abort();
   await running;
   equal(attemptsIn(await failures(api)), 2);

@@ -1,4 +1,4 @@
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import test from "node:test";
@@ -6,12 +6,13 @@ import { addEvents } from "../../events/outbox.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
-import { findingsOf } from "../../management/testing/findings.ts";
+import { runLoops, runRound } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { apiEvent } from "./event.api.ts";
-import { createAuditForwarder, leaseMs } from "./forwarding.job.ts";
-import { findForwarded, takeLease } from "./forwarding.store.ts";
+import { createAuditForwarder } from "./forwarding.job.ts";
+import { findForwarded, forwardingLease, takeLease } from "./forwarding.store.ts";
 import { parseSyslogEndpoint, syslogLine } from "./syslog.core.ts";
+import { sendMsMax } from "./syslog-client.ts";
 
 /** A syslog server that resets its connections while it is down. */
 async function startSyslog() {
@@ -36,7 +37,9 @@ async function logLogin({ env, store }: Api, user: string): Promise<void> {
   const event = { type: "user.logged-in", user, actor: user, occurredMs: env.clock.now() } as const;
   await store.transact(async (transaction) => addEvents(transaction, [event]));
   const stop = new AbortController();
-  await createSequencer(env, { store, onLogged: () => stop.abort() }, { owner: "t" }).run(
+  await runLoops(
+    env,
+    [createSequencer(env, { store, onLogged: () => stop.abort() }, { owner: "t" })],
     stop.signal,
   );
 }
@@ -47,30 +50,37 @@ check("entries reach the server in order, after an outage and from any process",
   const configure = (endpoint: string) =>
     api.call("PUT /api/v2.0/configurations", { body: { audit_log_forward_endpoint: endpoint } });
   const step = () =>
-    createAuditForwarder(env, { store, entryOf: apiEvent }).step(new AbortController().signal);
+    runRound(
+      env,
+      createAuditForwarder(env, { store, entryOf: apiEvent }),
+      new AbortController().signal,
+    );
   await logLogin(api, "before");
-  equal(await step(), "idle");
+  await step();
   equal((await configure(syslog.endpoint)).status, 200);
   await logLogin(api, "ann");
-  deepEqual([await step(), await step()], ["sent", "idle"]);
+  await step();
+  await step();
 
   syslog.state.isDown = true;
   await logLogin(api, "bob");
-  equal(await step(), "failed");
+  await rejects(step(), /cannot send to/);
   syslog.state.isDown = false;
   await logLogin(api, "cid");
   // A process takes the lease and dies.
   const nowMs = env.clock.now();
   const after = (await withSnapshot(store, findForwarded)) ?? 0;
-  await takeLease(store, { owner: "dead", after, nowMs, untilMs: nowMs + leaseMs });
-  equal(await step(), "idle");
-  api.pass(leaseMs);
-  deepEqual((await Promise.all([step(), step()])).sort(), ["idle", "sent"]);
+  await takeLease(store, { owner: "dead", after, nowMs });
+  await step();
+  equal(syslog.resources().at(-1), "ann");
+  api.pass(forwardingLease.leaseMs);
+  await Promise.all([step(), step()]);
   deepEqual(syslog.resources(), ["audit_log_forward_endpoint", "ann", "bob", "cid"]);
 
   equal((await configure("")).status, 200);
   await logLogin(api, "after");
-  equal(await step(), "idle");
+  await step();
+  equal(syslog.resources().at(-1), "cid");
   await syslog[Symbol.asyncDispose]();
   match((await configure(syslog.endpoint)).text, /cannot connect to the syslog server/);
   match((await configure("udp://logs:514")).text, /must be HOST:PORT/);
@@ -87,7 +97,7 @@ check("with the database skipped, entries are only forwarded, unless disabled", 
   await api.call("POST /api/v2.0/projects", { body: { project_name: "quiet" } });
   await logLogin(api, "ann");
   const forwarder = createAuditForwarder(api.env, { store: api.store, entryOf: apiEvent });
-  await forwarder.step(new AbortController().signal);
+  await runRound(api.env, forwarder, new AbortController().signal);
   deepEqual(syslog.resources().slice(-2), ["audit_log_forward_endpoint", "ann"]);
   equal((await auditEntries(api, "")).at(-1)?.resource_type, "configuration");
   equal((await configure({ audit_log_forward_endpoint: "" })).status, 400);
@@ -109,20 +119,20 @@ test("an endpoint is a host and a port", () => {
     equal(parseSyslogEndpoint(text), null);
 });
 
-check("entries that are not forwarded for five minutes are a finding", async (api) => {
-  await using syslog = await startSyslog();
-  const body = { audit_log_forward_endpoint: syslog.endpoint };
-  await api.call("PUT /api/v2.0/configurations", { body });
-  const forwarder = createAuditForwarder(api.env, { store: api.store, entryOf: apiEvent });
-  const found = async () => {
-    await forwarder.step(new AbortController().signal);
-    return findingsOf(api, "audit-forwarding-stuck");
-  };
-  syslog.state.isDown = true;
-  await logLogin(api, "ann");
-  equal(await found(), "");
-  api.pass(300_000);
-  match(await found(), /not reached the syslog server/);
-  syslog.state.isDown = false;
-  equal(await found(), "");
-});
+check(
+  "a process that waits for the lease has no success while the cursor stands still",
+  async (api) => {
+    const { env, store } = api;
+    await using syslog = await startSyslog();
+    const body = { audit_log_forward_endpoint: syslog.endpoint };
+    await api.call("PUT /api/v2.0/configurations", { body });
+    await logLogin(api, "ann");
+    const after = (await withSnapshot(store, findForwarded)) ?? 0;
+    await takeLease(store, { owner: "other", after, nowMs: env.clock.now() });
+    const forwarder = createAuditForwarder(env, { store, entryOf: apiEvent });
+    const round = () => runRound(env, forwarder, new AbortController().signal);
+    deepEqual([await round(), await round()], [{ isStalled: false }, { isStalled: true }]);
+    equal(forwarder.spec.finding?.name, "audit-forwarding-stuck");
+    equal(forwardingLease.leaseMs, 3 * sendMsMax);
+  },
+);

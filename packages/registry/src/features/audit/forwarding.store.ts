@@ -1,24 +1,32 @@
 // The position of audit log forwarding in the event log, and the lease that lets one process at a
 // time send, which keeps the entries in order. The cursor exists only while forwarding is on.
 
-import { isDueAt, ok } from "@sampan/env";
+import { ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { createCursor, deleteCursor, findCursor, putCursor } from "../../events/cursors.ts";
+import { createCursor, cursors, findCursor, putCursor } from "../../events/cursors.ts";
+import { timedLease } from "../../meta/leases.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
+import { setting } from "../../meta/table.ts";
 
 const cursorName = "audit-forwarding";
-const leaseSetting = "audit-forwarding-lease";
 
-export interface Lease {
-  readonly owner: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly untilMs: number;
-}
+export const forwardingLeases = setting<{ readonly owner: string; readonly untilMs: number }>(
+  "audit-forwarding-lease",
+  { name: "the lease of audit log forwarding", repair: "delete" },
+);
+
+export const forwardingLease = timedLease({
+  table: forwardingLeases,
+  // It is never renewed, so it lasts three times as long as sending a batch may take.
+  leaseMs: 30_000,
+  tokenOf: ({ owner }) => owner,
+  recordOf: (owner, untilMs) => ({ owner, untilMs }),
+  onRelease: "expire",
+});
 
 /** Call it in the transaction that sets the endpoint. A new endpoint continues at the old cursor. */
 export async function switchForwarding(transaction: Transaction, endpoint: string): Promise<void> {
-  if (endpoint === "") deleteCursor(transaction, cursorName);
+  if (endpoint === "") cursors.delete(transaction, cursorName);
   else await createCursor(transaction, cursorName);
 }
 
@@ -30,19 +38,15 @@ export function findForwarded(reader: Reader): Promise<number | null> {
 /** Returns false if another process has the lease, or has moved the cursor from `after`. */
 export async function takeLease(
   store: Store,
-  { after, nowMs, ...lease }: Lease & { readonly after: number; readonly nowMs: number },
+  {
+    owner,
+    after,
+    nowMs,
+  }: { readonly owner: string; readonly after: number; readonly nowMs: number },
 ): Promise<boolean> {
   const taken = await runTransaction<boolean, never>(store, async (transaction) => {
-    const held = await findSetting<Lease>(transaction, leaseSetting);
-    if (
-      held !== null &&
-      held.owner !== lease.owner &&
-      !isDueAt(held.untilMs, lease.untilMs - nowMs, nowMs)
-    )
-      return ok(false);
     if ((await findForwarded(transaction)) !== after) return ok(false);
-    putSetting(transaction, leaseSetting, lease);
-    return ok(true);
+    return ok(await forwardingLease.take(transaction, owner, nowMs));
   });
   return taken.ok && taken.value;
 }
@@ -52,9 +56,7 @@ export async function releaseLease(store: Store, owner: string, seq: number): Pr
   await runTransaction<null, never>(store, async (transaction) => {
     const stored = await findForwarded(transaction);
     if (stored !== null && stored < seq) putCursor(transaction, cursorName, seq);
-    if ((await findSetting<Lease>(transaction, leaseSetting))?.owner === owner) {
-      putSetting(transaction, leaseSetting, { owner, untilMs: 0 });
-    }
+    await forwardingLease.release(transaction, owner);
     return ok(null);
   });
 }

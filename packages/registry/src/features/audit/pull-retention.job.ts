@@ -8,22 +8,17 @@ import { lowestCursor } from "../../events/cursors.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { readPullRetention } from "./pull-retention.ts";
-
-const sweepSetting = "audit-pull-sweep";
+import { pullSweep } from "./sweeps.store.ts";
 
 export async function sweepPulls(env: Env, store: Store, signal: AbortSignal): Promise<void> {
   const readKeptMs = () => withSnapshot(store, readPullRetention);
   const keptMs = await readKeptMs();
   if (keptMs === null || !Number.isFinite(keptMs)) return;
   const [sweep, lastRead] = await withSnapshot(store, (reader) =>
-    Promise.all([
-      findSetting<{ readonly last: number }>(reader, sweepSetting),
-      lowestCursor(reader),
-    ]),
+    Promise.all([pullSweep.get(reader, null), lowestCursor(reader)]),
   );
   const isMeant = ({ type }: LogEvent) => type === "artifact.pulled";
   const age = { after: sweep?.last ?? 0, keptMs, lastRead };
@@ -32,7 +27,7 @@ export async function sweepPulls(env: Env, store: Store, signal: AbortSignal): P
     if ((await isReadOnly(store)) || (await readKeptMs()) !== keptMs) return;
     await purgeEventsBefore(env, store, { span, isMeant, dryRun: false }, signal);
     await runTransaction<null, never>(store, async (transaction) => {
-      putSetting(transaction, sweepSetting, { last: span.last });
+      pullSweep.put(transaction, null, { last: span.last });
       return ok(null);
     });
   }

@@ -7,6 +7,7 @@ import { putCursor } from "../../events/cursors.ts";
 import { readEvents } from "../../events/log.ts";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { pushImage, repository, testImage, value } from "../../meta/testing/meta-world.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { createPurgeAuditLog } from "./purge-audit-log.job.ts";
@@ -32,7 +33,11 @@ async function withLog(body: (world: JobWorld) => Promise<void>): Promise<void> 
     await pushImage(calm, repository("one/app"), testImage("app"), ["v1"]);
     await add("two", env.clock.now());
     const stop = new AbortController();
-    const sequencing = createSequencer(env, { store: calm }, { owner: "t" }).run(stop.signal);
+    const sequencing = runLoops(
+      env,
+      [createSequencer(env, { store: calm }, { owner: "t" })],
+      stop.signal,
+    );
     await world.pass(1);
     stop.abort();
     await sequencing;

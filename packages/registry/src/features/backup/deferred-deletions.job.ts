@@ -3,10 +3,10 @@
 // only the bytes wait. See holds.store.ts for why this is safe.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { type BlobLocation, type BlobStore, deletedTogetherMax } from "../../blobs/blobs.ts";
 import { overriding } from "../../blobs/overriding.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
@@ -52,24 +52,17 @@ export function deferringBlobs(env: Env, { store, blobs }: DeletionDeps): BlobSt
   });
 }
 
-/**
- * Removes expired holds and performs the deletions that are due, until the signal is aborted.
- * `blobs` is the unwrapped store. Any number of processes may run it.
- */
-export async function runDeferredDeletions(
-  env: Env,
-  deps: DeletionDeps,
-  signal: AbortSignal,
-): Promise<void> {
-  while (await sleepUnlessAborted(env.clock, catchUpEveryMs, signal)) {
-    try {
+/** Removes expired holds and performs the deletions that are due. `blobs` is the unwrapped store. */
+export function createDeferredDeletions(env: Env, deps: DeletionDeps): Loop {
+  return loop({
+    name: "cleanup after a backup",
+    everyMs: catchUpEveryMs,
+    delayMs: catchUpEveryMs,
+    async run(signal) {
       await expireHolds(env, deps.store);
       await deleteDue(env, deps, signal);
-    } catch (error) {
-      if (!isStoreFailure(error)) throw error;
-      env.log.warn("cleanup after a backup failed; retrying later", { error: errorMessage(error) });
-    }
-  }
+    },
+  });
 }
 
 async function expireHolds(env: Env, store: Store): Promise<void> {

@@ -9,7 +9,7 @@ import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { backupRoutes } from "./backup.api.ts";
 import { backupChecks } from "./backup.health.ts";
-import { deferringBlobs, runDeferredDeletions } from "./deferred-deletions.job.ts";
+import { createDeferredDeletions, deferringBlobs } from "./deferred-deletions.job.ts";
 import type { BackupDeps } from "./reading.ts";
 import { createBackupRepairSource } from "./repair-source.ts";
 import type { ReadSmallBlobs } from "./small-blobs.ts";
@@ -35,7 +35,7 @@ export function createBackupFeature(env: Env, deps: BackupDeps): BackupFeature {
       ...withDeps({ ...deps, streams, readSmallBlobs }, backupRoutes),
       ...withDeps(deps, backupStatusRoutes),
     ],
-    loops: [{ run: (signal) => runDeferredDeletions(env, deps, signal) }],
+    loops: [createDeferredDeletions(env, deps)],
     healthChecks: bindChecks({ ...deps, clock: env.clock }, backupChecks),
     repairSources: [createBackupRepairSource(deps.host)],
     endStreams() {

@@ -1,9 +1,11 @@
 // Runs the comparisons of clocks, and holds back the work that depends on them.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { onTicks, runPeriodically, SingleFlight, sleepUnlessAborted } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
+import { SingleFlight } from "@sampan/env/async";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
+import { type LoopSpec, loop } from "../../meta/loop.ts";
+import { LoopRunner } from "../../meta/loop-runner.ts";
 import { clockSkew, type OtherClock } from "./clocks.health.ts";
 import { isRunning, shownBy } from "./peers.ts";
 import { type ReferenceClock, ReferenceWatch } from "./reference.ts";
@@ -28,17 +30,18 @@ export interface ClockWatch {
   /** Loads the history. It writes nothing. */
   resume(from: Store): Promise<void>;
   /** Starts the work once the history is loaded, and runs beside it until the signal is aborted. */
-  runWith(work: Work, signal: AbortSignal): Promise<void>;
+  runWith(work: Work, signal: AbortSignal, runner?: LoopRunner): Promise<void>;
 }
 
 export function watchClocks(
-  { clock, log }: Env,
+  env: Env,
   { store, references }: { readonly store: Store; readonly references: readonly ReferenceClock[] },
   {
     instance,
     instanceName = instance,
   }: { readonly instance: string; readonly instanceName?: string | undefined },
 ): ClockWatch {
+  const { clock } = env;
   const shared = new SharedHistory(clock, { instance, name: instanceName });
   const watches = references.map((reference) => new ReferenceWatch(clock, reference));
   const flights = new SingleFlight<"resume" | "exchange", void>();
@@ -64,11 +67,6 @@ export function watchClocks(
     await clock.sleep(Math.max(0, Math.ceil(noticedMs - clock.monotonic())));
   }
 
-  /** Other checks report a store that fails. */
-  function logFailure(error: unknown): void {
-    log.debug("cannot compare clocks", { error: errorMessage(error) });
-  }
-
   function others(): OtherClock[] {
     return [
       ...shared.peers.filter(isRunning).map((peer) => ({
@@ -91,22 +89,25 @@ export function watchClocks(
       if (!mustAnnounce() && clock.monotonic() >= noticedMs) return store.transact(body);
       return awaitNotice().then(() => store.transact(body));
     },
-    async runWith(work, signal) {
+    async runWith(work, signal, runner = new LoopRunner(env)) {
       isWriting = !work.isWorker;
-      while (!shared.isResumed) {
-        await resume(store).catch(logFailure);
-        if (!shared.isResumed && !(await sleepUnlessAborted(clock, readEveryMs, signal))) return;
+      const repeat = (name: string, everyMs: number, run: LoopSpec["run"]) =>
+        runner.run([loop({ name, everyMs, isQuiet: true, run })], signal);
+      if (!shared.isResumed) {
+        await repeat("loading of the clock history", readEveryMs, async () => {
+          await resume(store);
+          return shared.isResumed ? { waitMs: Number.POSITIVE_INFINITY } : {};
+        });
+        if (!shared.isResumed) return;
       }
-      const repeat = (intervalMs: number, step: () => Promise<void>): Promise<void> =>
-        runPeriodically(
-          onTicks(clock),
-          { intervalMs, run: () => step().catch(logFailure) },
-          signal,
-        );
       await Promise.all([
         work.run(signal),
-        repeat(readEveryMs, exchange),
-        ...watches.map((watch) => repeat(referenceEveryMs, () => watch.compare())),
+        repeat("clock comparison", readEveryMs, exchange),
+        ...watches.map((watch) =>
+          repeat(`clock comparison with ${watch.reference.name}`, referenceEveryMs, () =>
+            watch.compare(),
+          ),
+        ),
       ]);
     },
   };

@@ -10,12 +10,16 @@ import { computeDigest, type Digest, pieceHashesBytes } from "@sampan/oci/model"
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { commitBlob, deleteBlob, findBlob, mountBlob } from "../../content/blobs/blob-links.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
 import { findPieceHashes, storePieceHashes } from "../../content/blobs/piece-hashes.ts";
-import { listWork } from "../../content/gc/work-queue.ts";
+import { listWork, workQueue } from "../../content/gc/work-queue.ts";
+import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";
+import { blobLinks, referenceRows } from "../../content/references.ts";
 import { setPaused } from "../../jobs/queues.ts";
-import { keyPrefixes } from "../../meta/keys.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
   failure,
@@ -103,10 +107,17 @@ async function keysOf({ read }: World, prefix: string): Promise<number> {
 
 /** Asserts that no blobs, manifests or queued items remain. */
 async function assertEmpty(world: World): Promise<void> {
-  const { blob, blobLink, content, outline, reference, location, collection } = keyPrefixes;
-  const prefixes = { blob, blobLink, content, outline, reference, location, collection };
-  for (const [name, prefix] of Object.entries(prefixes)) {
-    assert.equal(await keysOf(world, prefix), 0, `${name} records are left`);
+  const tables = {
+    blobRecords,
+    blobLinks,
+    manifestContents,
+    manifestOutlines,
+    referenceRows,
+    locationOwners,
+    workQueue,
+  };
+  for (const [name, { prefix }] of Object.entries(tables)) {
+    assert.equal(await keysOf(world, prefix), 0, `${name} is not empty`);
   }
   assert.deepEqual(await world.blobs.list(null, 10), []);
 }
@@ -130,8 +141,8 @@ test("a deleted image is freed when the grace time is over, what others name sta
     );
     await world.pass(10 * secondMs);
     assert.equal((await world.blobs.list(null, 10)).length, 3);
-    assert.equal(await keysOf(world, keyPrefixes.content), 1);
-    assert.equal(await keysOf(world, keyPrefixes.collection), 0);
+    assert.equal(await keysOf(world, manifestContents.prefix), 1);
+    assert.equal(await keysOf(world, workQueue.prefix), 0);
     for (const digest of kept.blobs) assert.ok(await isThere(world, repo, digest));
     assert.ok(
       (await world.read((reader) =>
@@ -149,7 +160,7 @@ test("nothing is collected while the job queue is paused", () =>
     await upload(world, repo, testImage("unused", { layers: [] }).blobs);
     await pause(true);
     const end = new AbortController();
-    const running = collector.run(end.signal);
+    const running = runLoops(env, [collector.loop], end.signal);
     await env.clock.sleep(4 * graceMs);
     assert.equal(collector.freed.links, 0);
     await pause(false);
@@ -390,7 +401,7 @@ test("items condemned by a collector with a wrong clock do not delay the delete 
     }
     await world.pass(graceMs + 20 * secondMs);
     assert.equal((await world.blobs.list(null, 1_000)).length, 0);
-    assert.equal(await keysOf(world, keyPrefixes.content), 0);
+    assert.equal(await keysOf(world, manifestContents.prefix), 0);
   }));
 
 const listAllWork = (reader: Reader, stage: "freed") =>

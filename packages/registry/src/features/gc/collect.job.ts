@@ -9,23 +9,28 @@
 // in read-only mode.
 
 import { type Counter, type Env, errorMessage, trustedTime } from "@sampan/env";
-import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { Mutex } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { listWork, listWorkKeys, readWork, type WorkRow } from "../../content/gc/work-queue.ts";
+import {
+  listWork,
+  listWorkKeys,
+  readWork,
+  type WorkRow,
+  workQueue,
+} from "../../content/gc/work-queue.ts";
 import { bottom, fullScanMs, raiseFloor } from "../../events/sequencing.core.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { Ages } from "../../meta/ages/ages.ts";
 import { readEpoch } from "../../meta/epoch.ts";
-import { collectionKey } from "../../meta/keys.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { type Loop, loop, type Next } from "../../meta/loop.ts";
 import { isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { resumeDeletion } from "../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../artifacts/deletion/pending-deletions.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
-import { unlistedRange } from "../trash/entries/keys.store.ts";
+import { unlistedEntries } from "../trash/entries/records.store.ts";
 import { removeUnlistedEntries } from "../trash/entries/removal.store.ts";
 import { CollectionAgenda } from "./collection-agenda.core.ts";
 import { itemsTogetherMax } from "./collection-items.store.ts";
@@ -39,8 +44,7 @@ export interface CollectorOptions {
 }
 
 export interface Collector {
-  /** Runs until the signal is aborted. */
-  run(signal: AbortSignal): Promise<void>;
+  readonly loop: Loop;
   /**
    * Processes the rows that are due. Rounds run one at a time. Returns true if there may be more.
    */
@@ -133,6 +137,13 @@ class QueueCollector implements Collector {
   freed: Freed = { links: 0, blobs: 0, manifests: 0, bytes: 0 };
   /** Item limit of the next transaction. Halved after a failed commit, which may have timed out. */
   #itemsMax = itemsTogetherMax;
+  #isBusy = false;
+  readonly loop = loop({
+    name: "garbage collection",
+    everyMs: idleMs,
+    retry: failedMs,
+    run: (signal) => this.#poll(signal),
+  });
 
   constructor(
     env: Env,
@@ -152,31 +163,21 @@ class QueueCollector implements Collector {
     });
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    for (let waitMs = idleMs; !signal.aborted; ) {
-      const wasBusy = waitMs === breathMs;
-      waitMs = idleMs;
-      if (!wasBusy) this.#watchedMs = Number.NEGATIVE_INFINITY;
-      try {
-        // An operator who pauses the queue expects that nothing is collected. After lost commits, garbage
-        // may belong to an image that a rebuild brings back.
-        const [isHeld, { loss }, hasWork] = await withSnapshot(this.#store, (reader) =>
-          Promise.all([
-            isPaused(reader, garbageCollection),
-            readEpoch(reader),
-            wasBusy || this.#hasWork(reader),
-          ]),
-        );
-        if (!isHeld && loss === null && hasWork && (await this.round(signal))) waitMs = breathMs;
-      } catch (error) {
-        if (!isStoreFailure(error)) throw error;
-        this.#env.log.warn("garbage collection failed; retrying later", {
-          error: errorMessage(error),
-        });
-        waitMs = failedMs;
-      }
-      await sleepUnlessAborted(onTicks(this.#env.clock), waitMs, signal);
-    }
+  async #poll(signal: AbortSignal): Promise<Next> {
+    const wasBusy = this.#isBusy;
+    this.#isBusy = false;
+    if (!wasBusy) this.#watchedMs = Number.NEGATIVE_INFINITY;
+    // An operator who pauses the queue expects that nothing is collected. After lost commits, garbage
+    // may belong to an image that a rebuild brings back.
+    const [isHeld, { loss }, hasWork] = await withSnapshot(this.#store, (reader) =>
+      Promise.all([
+        isPaused(reader, garbageCollection),
+        readEpoch(reader),
+        wasBusy || this.#hasWork(reader),
+      ]),
+    );
+    this.#isBusy = !isHeld && loss === null && hasWork && (await this.round(signal));
+    return this.#isBusy ? { waitMs: breathMs } : {};
   }
 
   round(signal: AbortSignal): Promise<boolean> {
@@ -187,7 +188,7 @@ class QueueCollector implements Collector {
   async #hasWork(reader: Reader): Promise<boolean> {
     const nowMs = this.#env.clock.monotonic();
     if (nowMs >= this.#roundAtMs || this.#ripeKeys().length > 0) return true;
-    const after = collectionKey("condemned", this.#floor.fromTs);
+    const after = workQueue.key({ stage: "condemned", startTs: this.#floor.fromTs });
     const found = await Promise.all([
       this.#hasDueRows(reader, "freed"),
       this.#hasDueRows(reader, "linked"),
@@ -374,10 +375,10 @@ class QueueCollector implements Collector {
     if (isFull) this.#fullScanAtMs = nowMs + fullScanMs;
     const added: string[] = [];
     await withSnapshot(this.#store, async (reader) => {
-      let after: Uint8Array | undefined = collectionKey(
-        "condemned",
-        isFull ? 0n : this.#floor.fromTs,
-      );
+      let after: Uint8Array | undefined = workQueue.key({
+        stage: "condemned",
+        startTs: isFull ? 0n : this.#floor.fromTs,
+      });
       while (after !== undefined) {
         if (signal.aborted || this.#seen.size >= watchedMax) return;
         const keys: Uint8Array[] = await listWorkKeys(reader, "condemned", {
@@ -481,7 +482,7 @@ function nameOf(key: Uint8Array): string {
 async function hasInterruptedDeletions(reader: Reader): Promise<boolean> {
   const found = await Promise.all([
     listPendingDeletions(reader, 1),
-    reader.scan(unlistedRange(null), { limit: 1, keysOnly: true }),
+    reader.scan(unlistedEntries.range(), { limit: 1, keysOnly: true }),
   ]);
   return found.some(({ length }) => length > 0);
 }

@@ -12,6 +12,7 @@ import { listManifests } from "../../content/manifests/manifests.ts";
 import { listTasks } from "../../jobs/executions.ts";
 import { readLog } from "../../jobs/runs.ts";
 import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
   isStored,
@@ -49,7 +50,7 @@ async function withCollection(
     const blobs = createMemoryBlobs(env);
     const collector = createCollector(env, { store, blobs }, { graceMs });
     const stop = new AbortController();
-    const collecting = collector.run(stop.signal);
+    const collecting = runLoops(env, [collector.loop], stop.signal);
     const kind = createGarbageCollection({ store, collector }, { graceMs });
     world.start("a", { kind });
     await body({

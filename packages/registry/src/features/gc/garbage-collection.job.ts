@@ -5,7 +5,7 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { JobContext, JobKind } from "../../jobs/job-kind.ts";
-import type { Attributes } from "../../jobs/records.ts";
+import type { Attributes } from "../../jobs/records.store.ts";
 import { cutoffMs } from "../../meta/ages/ages.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";

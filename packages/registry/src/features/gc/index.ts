@@ -19,7 +19,7 @@ export function createGcFeature(
   return {
     routes: gcRoutes,
     jobKinds: [createGarbageCollection({ store: deps.store, collector }, options)],
-    loops: [collector],
+    loops: [collector.loop],
     healthChecks: bindChecks({ store: deps.store, graceMs: options.graceMs }, gcChecks),
   };
 }

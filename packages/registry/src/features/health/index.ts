@@ -1,10 +1,11 @@
 // Runs the health checks that the other features and the server declare, and reports their findings.
 
 import type { Env } from "@sampan/env";
-import { bindChecks, runHealthRounds } from "@sampan/env/health";
+import { bindChecks, healthRoundMs } from "@sampan/env/health";
 import { RequestOutcomes } from "../../http/outcomes.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
+import { loop } from "../../meta/loop.ts";
 import { type DiagnosisDeps, type DiagnosisRouteDeps, diagnosisRoutes } from "./diagnosis.api.ts";
 import { healthRoutes } from "./health.api.ts";
 import { type HealthDeps, type HealthOptions, RegistryHealth } from "./health.job.ts";
@@ -32,6 +33,13 @@ export function createHealthFeature(
       ...withDeps(health, healthRoutes),
       ...withDeps<DiagnosisRouteDeps>({ ...deps, listFailing }, diagnosisRoutes),
     ],
-    loops: [{ run: (signal) => runHealthRounds(env, () => health.report("due"), signal) }],
+    loops: [
+      loop({
+        name: "health checks",
+        everyMs: healthRoundMs,
+        delayMs: healthRoundMs,
+        run: async () => void (await health.report("due")),
+      }),
+    ],
   };
 }

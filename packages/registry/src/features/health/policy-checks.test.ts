@@ -8,13 +8,14 @@ import test from "node:test";
 import type { Finding } from "@sampan/env/health";
 import { buildImage } from "@sampan/oci/testing";
 import { debianLayer, npmLayer, osvRecord, writeFeed } from "@sampan/scanner/testing";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { createAdvisories } from "../advisories/advisories.job.ts";
-import { contentsKey, encode } from "../advisories/advisory-keys.store.ts";
 import { readContents } from "../advisories/advisory-writes.store.ts";
+import { feedContents } from "../advisories/tables.store.ts";
 import { listOutdatedTags } from "../lazy-pull/outdated-tags.store.ts";
 import { setLocalName } from "../routing/local-names.store.ts";
-import { declaredHostsKey, heldHostKey } from "../routing/names.store.ts";
+import { declaredHosts, heldHosts } from "../routing/names.store.ts";
 import { inside, json, open } from "../routing/testing/routing-world.ts";
 import { check, type ScanWorld, waitFor } from "../scanning/testing/scan-world.ts";
 import {
@@ -78,7 +79,7 @@ async function passDays(world: GateWorld, days: number): Promise<void> {
   world.pass(days * dayMs);
   // The loop of a second process starts with a round, which saves the wait for the next one.
   const stop = new AbortController();
-  const round = createAdvisories(world.env, world, {}).run(stop.signal);
+  const round = runLoops(world.env, [createAdvisories(world.env, world, {}).loop], stop.signal);
   stop.abort();
   await round;
 }
@@ -88,8 +89,9 @@ gateTest("old data of release 0.4.0 denies pulls only 30 days after the upgrade"
   await world.scan("v1");
   await world.setPolicy({ prevent_vul_strict_coverage: "true" });
   const { lastRead: _, position, ...rest } = await readContents(world.store, "npm");
-  const old = encode({ ...rest, position: { ...position, newestMs: 0, fullLoadMs: 0 } });
-  await world.store.transact(async (transaction) => transaction.put(contentsKey("npm"), old));
+  if (!position) throw new Error("the feed was not loaded");
+  const old = { ...rest, position: { ...position, newestMs: 0, fullLoadMs: 0 } };
+  await world.store.transact(async (transaction) => feedContents.put(transaction, "npm", old));
   await passDays(world, 0);
   await passDays(world, 29);
   equal(await world.pull("v1"), "allowed");
@@ -182,8 +184,8 @@ test("a mirror as release 0.4.0 stored it has findings until its names are decla
   const findings = async () => named(json(await api(200, "GET", healthPath)), "mirror");
   deepEqual(await findings(), []);
   await store.transact(async (transaction) => {
-    transaction.delete(declaredHostsKey());
-    transaction.delete(heldHostKey("docker.io"));
+    transaction.delete(declaredHosts.key(null));
+    transaction.delete(heldHosts.key("docker.io"));
     await setLocalName(transaction, "corp", null);
   });
   deepEqual(await findings(), [

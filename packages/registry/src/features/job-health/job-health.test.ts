@@ -8,6 +8,7 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { schedulerQueue, setPaused } from "../../jobs/queues.ts";
 import { setSchedule } from "../../jobs/schedules.ts";
 import { type JobWorld, testVendor, withJobs } from "../../jobs/testing/job-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { createJobChecks } from "./index.ts";
 
 const kind: JobKind = {
@@ -87,7 +88,7 @@ test("paused queues with work and a failed schedule are findings", () =>
     equal(await after(5), "");
   }));
 
-test("events that are not logged or not handled are findings", () =>
+test("events that are not handled are findings", () =>
   withJobs({}, async (world) => {
     const { env, store } = world;
     let isBroken = true;
@@ -98,9 +99,8 @@ test("events that are not logged or not handled are findings", () =>
     const stop = new AbortController();
     const loop = createEventConsumers(env, { store, consumers });
     await loop.register(stop.signal);
-    match(await after(301), /^event-log-stuck .*$/);
-    const running = [loop, createSequencer(env, { store }, { owner: "a" })].map((each) =>
-      each.run(stop.signal),
+    const running = [loop.loop, createSequencer(env, { store }, { owner: "a" })].map((each) =>
+      runLoops(env, [each], stop.signal),
     );
     equal(await after(5), "");
     match(await after(301), /^event-consumer-stuck mail: .*$/);

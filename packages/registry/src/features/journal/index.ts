@@ -22,7 +22,7 @@ export function createJournalFeature(
   };
   return {
     routes: [],
-    loops: [writer],
+    loops: [writer.loop],
     healthChecks: bindChecks(checkDeps, [journalBehind]),
     close: () => writer.close(),
   };

@@ -10,6 +10,8 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
 import { lowerPushTime } from "../../content/manifests/push-times.ts";
 import { createTag } from "../../content/tags/tag-creation.ts";
@@ -17,8 +19,10 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { createSequencer } from "../../events/sequencer.ts";
-import { putEpoch } from "../../meta/epoch.ts";
-import { contentKey, keyPrefixes, under } from "../../meta/keys.ts";
+import { epochRecord } from "../../meta/epoch.ts";
+import { under } from "../../meta/keys.ts";
+import type { Loop } from "../../meta/loop.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import {
   blobBytes,
   digestOf,
@@ -58,9 +62,9 @@ function createScene(meta: MetaWorld) {
   const blobs: BlobStore = createMemoryBlobs(env);
   const { sideFiles } = blobs;
   const stops: (() => Promise<void>)[] = [];
-  function run(loop: { run(signal: AbortSignal): Promise<void> } | undefined) {
+  function run(loop: Loop | undefined) {
     const abort = new AbortController();
-    const running = loop?.run(abort.signal);
+    const running = runLoops(env, loop === undefined ? [] : [loop], abort.signal);
     const stop = async () => {
       abort.abort();
       await running;
@@ -253,7 +257,7 @@ scenario("a tag that moves during a fill never names a manifest that is absent",
       const snapshot = await scene.calm.snapshot();
       return overriding(snapshot, {
         async scan(range, options) {
-          if (isDeepStrictEqual(range, under(keyPrefixes.tag))) await scene.push("new", "latest");
+          if (isDeepStrictEqual(range, under(tagRecords.prefix))) await scene.push("new", "latest");
           return snapshot.scan(range, options);
         },
       });
@@ -271,7 +275,7 @@ scenario("an unreadable record does not replace its entry", async (scene) => {
   await scene.catchUp();
   const before = await scene.entries();
   await scene.calm.transact(async (transaction) => {
-    transaction.put(contentKey(testImage("a").digest), Buffer.of(1));
+    transaction.put(manifestContents.key(testImage("a").digest), Buffer.of(1));
     await requestJournalFill(transaction);
   });
   await scene.catchUp();
@@ -287,12 +291,12 @@ scenario("lost commits stay in the journal until an administrator decides", asyn
   await scene.catchUp();
   await goBack();
   const loss = { noticedMs: nowMs, evidence: "test" };
-  await scene.calm.transact(async (to) => putEpoch(to, { id: "second", loss }));
+  await scene.calm.transact(async (to) => epochRecord.put(to, null, { id: "second", loss }));
   await scene.push("new");
   await scene.catchUp();
   const expected = { latest: testImage("lost").digest, new: testImage("new").digest };
   assert.deepEqual(await scene.tags(), expected);
-  await scene.calm.transact(async (to) => putEpoch(to, { id: "second", loss: null }));
+  await scene.calm.transact(async (to) => epochRecord.put(to, null, { id: "second", loss: null }));
   await scene.catchUp();
   await scene.assertCurrent();
 });

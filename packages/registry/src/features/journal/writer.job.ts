@@ -2,8 +2,10 @@
 // does not change. It has its own loop, because a handler of events may have no outside effect.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { onTicks, sleepUnlessAborted, waitAtMost } from "@sampan/env/async";
+import { waitAtMost } from "@sampan/env/async";
 import { findCursor, putCursor } from "../../events/cursors.ts";
+import { LeaseWatch } from "../../meta/leases.ts";
+import { type Loop, loop, type Next } from "../../meta/loop.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { type Changes, describeChanges, findChanges } from "./changes.store.ts";
 import { type Run, withFillRequest } from "./state.core.ts";
@@ -33,10 +35,10 @@ const closeMs = 5_000;
 const closingUpkeepMs = 2_000;
 
 export interface JournalWriter {
-  run(signal: AbortSignal): Promise<void>;
-  /** Writes all changes, then does the upkeep that is due. Not for use beside `run`. */
+  readonly loop: Loop;
+  /** Writes all changes, then does the upkeep that is due. Not for use beside the loop. */
   catchUp(): Promise<void>;
-  /** After `run`, writes the changes of the last requests. */
+  /** After the loop, writes the changes of the last requests. */
   close(): Promise<void>;
   /** Returns the error that holds this writer up, or null. */
   failure(): string | null;
@@ -59,29 +61,29 @@ class Writer implements JournalWriter {
   private readonly dueMs = { flush: 0, upkeep: 0, verify: 0, retire: 0 };
   private readonly failures: Record<Task, string | null> = { flush: null, upkeep: null };
   private upkeep: Steps | null = null;
-  /** Since when work has been waiting for another registry. */
-  private watch: { readonly revision: number; readonly sinceMs: number } | null = null;
+  private readonly watch: LeaseWatch;
   /** An idle registry sends no requests to a bucket, so it verifies one only after a write. */
   private mayVerify = true;
   /** A failure may have come between a change of the state and the write of the index. */
   private mayLackIndex = false;
   private hasRun = false;
 
+  // The first turn comes at once, so that a new timeline is set up before clients arrive.
+  readonly loop = loop({
+    name: "journal",
+    everyMs: pollMs,
+    run: async (): Promise<Next> => {
+      this.hasRun = true;
+      if (this.isDue("flush")) await this.attempt("flush", () => this.takeTurn());
+      if (this.upkeep !== null) await this.attempt("upkeep", () => this.step());
+      return this.upkeep === null ? {} : { waitMs: breathMs };
+    },
+  });
+
   constructor(deps: JournalDeps, instance: string) {
     this.deps = deps;
     this.instance = instance;
-  }
-
-  async run(signal: AbortSignal): Promise<void> {
-    const { clock } = this.deps.env;
-    this.hasRun = true;
-    // The first turn comes at once, so that a new timeline is set up before clients arrive.
-    while (!signal.aborted) {
-      if (this.isDue("flush")) await this.attempt("flush", () => this.takeTurn());
-      if (this.upkeep !== null) await this.attempt("upkeep", () => this.step());
-      if (this.upkeep === null) await sleepUnlessAborted(onTicks(clock), pollMs, signal);
-      else await sleepUnlessAborted(clock, breathMs, signal);
-    }
+    this.watch = new LeaseWatch(deps.env.clock, instance, takeoverMs);
   }
 
   async catchUp(): Promise<void> {
@@ -101,18 +103,15 @@ class Writer implements JournalWriter {
   }
 
   private async takeTurn(): Promise<void> {
-    const { env, store } = this.deps;
-    const { state, hasChanges, needsUpkeep } = await withSnapshot(store, readProgress);
+    const { state, hasChanges, needsUpkeep } = await withSnapshot(this.deps.store, readProgress);
     const wantsUpkeep = needsUpkeep || this.shouldVerify() || this.isDue("retire");
     if (!hasChanges && !this.mayLackIndex && !wantsUpkeep && this.upkeep === null) {
-      this.watch = null;
+      this.watch.keepOnly([]);
       return;
     }
     if (state !== null && state.owner !== null && state.owner !== this.instance) {
       await this.endUpkeep();
-      const [nowMs, { revision }] = [env.clock.monotonic(), state];
-      if (this.watch?.revision !== revision) this.watch = { revision, sinceMs: nowMs };
-      if (nowMs - this.watch.sinceMs < takeoverMs) return;
+      if (!this.watch.mayTake({ owner: state.owner, beat: state.revision })) return;
     }
     this.postpone("flush", flushMs);
     if (await this.flush(false)) this.postpone("flush", 0);
@@ -206,7 +205,10 @@ class Writer implements JournalWriter {
     while (hasChanges && (await this.flush(true)));
   }
 
-  /** No failure of the journal stops the registry. The health check reports one that lasts. */
+  /**
+   * The runner's rule for errors does not fit: the two tasks fail independently, and not even a failed
+   * assertion may stop the registry. `journal-behind` reports a failure that lasts.
+   */
   private async attempt(task: Task, work: () => Promise<void>): Promise<void> {
     try {
       await work();

@@ -9,14 +9,16 @@ import { createScannerCredentials } from "../../auth/tokens/scanner-credential.t
 import { createTokens } from "../../auth/tokens/tokens.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { firstEpoch } from "../../meta/epoch.ts";
-import { bytes, featurePrefix, formatKey, under } from "../../meta/keys.ts";
+import { formatRecord } from "../../meta/format.ts";
+import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { runRound } from "../../meta/loop-runner.ts";
 import { createMasterKeys, masterKeysOf } from "../../meta/master-keys.ts";
 import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { value } from "../../meta/testing/meta-world.ts";
 import type { ApiKey } from "../../schema/keys.ts";
 import { finishRestore } from "../backup/restore.store.ts";
-import { counterKey } from "../pulls/pull-keys.store.ts";
+import { pullCounters } from "../pulls/tables.store.ts";
 import { restoringFormat } from "../system/installation.store.ts";
 import { replaceRevivedKey } from "./lost-revocations.ts";
 import { ensureKey, readKeys } from "./open-keys.store.ts";
@@ -81,15 +83,15 @@ async function findings({ call }: Api): Promise<string[]> {
 
 async function finish(api: AuthWorld): Promise<void> {
   const job = newJob(api);
-  await job.step(signal);
+  await runRound(api.env, job, signal);
   api.pass(32 * minuteMs);
-  await job.step(signal);
+  await runRound(api.env, job, signal);
 }
 
 /** Adds a registry that answers every roll call. */
 function addRegistry(store: Store, abilities: object): Promise<void> {
   const record = { instance: "other", process: "1", writes: 0, request: 1_000, ...abilities };
-  return put(store, counterKey("other"), record);
+  return put(store, pullCounters.key("other"), record);
 }
 
 check("secrets survive rotations, crashes and a request that stores one late", async (api) => {
@@ -98,13 +100,13 @@ check("secrets survive rotations, crashes and a request that stores one late", a
   await put(store, recordKey, { sealed: original, comment: original });
   await rotate(api, "sealing");
   equal(await openRecord(store), "späte Öffnung");
-  await newJob(api).step(signal);
+  await runRound(api.env, newJob(api), signal);
   equal((await readRecord(store)).comment, original, "a user's text is never resealed");
   const late = await seal(api);
   await rotate(api, "sealing");
   pass(80 * minuteMs);
   const job = newJob(api);
-  await job.step(signal);
+  await runRound(api.env, job, signal);
   equal(await openRecord(store), "späte Öffnung");
   equal(
     await openSecret(store, { ...(await readRecord(store)), address: "https://other.example" }),
@@ -112,7 +114,7 @@ check("secrets survive rotations, crashes and a request that stores one late", a
   );
   await put(store, recordKey, { sealed: late });
   pass(minuteMs);
-  await job.step(signal);
+  await runRound(api.env, job, signal);
   deepEqual(await states(api, "sealing"), ["active", "retiring", "retiring"]);
   deepEqual(await findings(api), ["key-rotation-stuck"]);
   await finish(api);
@@ -187,12 +189,15 @@ check("a rotation waits for older releases, and then keeps them out", async (api
   match(await seal(api), /^\$aes-256-gcm\$/);
   deepEqual(await states(api, "sealing"), ["pending", "active"]);
   deepEqual(await findings(api), ["key-rotation-stuck"]);
-  equal((await get(store, formatKey()))?.[0], 3);
+  equal((await get(store, formatRecord.key(null)))?.[0], 3);
   await addRegistry(store, { format: 4 });
-  await Promise.all([newJob(api).step(signal), newJob(api).step(signal)]);
+  await Promise.all([
+    runRound(api.env, newJob(api), signal),
+    runRound(api.env, newJob(api), signal),
+  ]);
   deepEqual(await states(api, "sealing"), ["active", "retiring"]);
   deepEqual(await findings(api), []);
-  equal((await get(store, formatKey()))?.[0], 4);
+  equal((await get(store, formatRecord.key(null)))?.[0], 4);
 });
 
 check("a master key protects an existing store, and can be rotated or given up", async (api) => {
@@ -214,10 +219,10 @@ check("a master key protects an existing store, and can be rotated or given up",
   const masterKeys = createMasterKeys(async () => file);
   Object.assign(store, { masterKeys });
   await addRegistry(store, { format: 4 });
-  await newJob(api).step(signal);
+  await runRound(api.env, newJob(api), signal);
   deepEqual(await findings(api), ["master-key-unused"]);
-  await store.transact(async (transaction) => transaction.delete(counterKey("other")));
-  await newJob(api).step(signal);
+  await store.transact(async (transaction) => transaction.delete(pullCounters.key("other")));
+  await runRound(api.env, newJob(api), signal);
   const keys = [...(await readKeys(store, "sealing")), ...(await readKeys(store, "token"))];
   equal(keys.length, 4, "the keys that were stored unencrypted are replaced");
   await finish(api);
@@ -255,7 +260,7 @@ check("a master key hides a webhook's URL that is the only secret", async (api) 
   const hooks = "/api/v2.0/projects/library/webhook/policies";
   equal((await call(`POST ${hooks}`, { body })).status, 201);
   Object.assign(store, { masterKeys: createMasterKeys(async () => ["first"]) });
-  await newJob(api).step(signal);
+  await runRound(api.env, newJob(api), signal);
   await finish(api);
   deepEqual(await states(api, "sealing"), ["active"]);
   ok(!(await dump(store)).includes("T0PSECRET"));
@@ -268,7 +273,7 @@ test("a restore replaces the token key of an older release's backup", () =>
     await addRegistry(store, {});
     const marker = { backup: "b", installation: "i", instance: "n", directory: "d", blobsDone: 0 };
     const record = Uint8Array.of(restoringFormat, ...encodeJson(1, marker));
-    await store.transact(async (transaction) => transaction.put(formatKey(), record));
+    await store.transact(async (transaction) => transaction.put(formatRecord.key(null), record));
     await finishRestore(env, store, marker, Uint8Array.of(3));
     const [after] = await readKeys(store, "token");
     ok(after?.isOriginal, "the older release can still read it");

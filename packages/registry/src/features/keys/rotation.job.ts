@@ -1,10 +1,10 @@
 // Begins the rotations that had to wait, reseals the secrets and deletes the replaced keys. Every
 // registry runs this. Each step is idempotent, so none needs a lease and any can resume after a crash.
 
-import { type Env, errorMessage, ok } from "@sampan/env";
-import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { type Env, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
-import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { type Fail, type Loop, loop } from "../../meta/loop.ts";
+import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { rollCall } from "../pulls/roll-call.ts";
 import { hasEnded } from "./open-keys.store.ts";
@@ -12,9 +12,9 @@ import {
   putRing,
   type Ring,
   type RingKind,
-  readRequest,
   readRing,
   ringKinds,
+  rotationRequests,
 } from "./rings.store.ts";
 import {
   auditKey,
@@ -25,16 +25,11 @@ import {
   rotate,
 } from "./rotation.ts";
 
-export interface RotationJob {
-  step(signal: AbortSignal): Promise<void>;
-  run(signal: AbortSignal): Promise<void>;
-}
-
 const intervalMs = 10_000;
 /** A request that sealed a secret with the old key has stored it, or failed, after this time. */
 const settleMs = 60_000;
 
-export function createRotationJob(env: Env, deps: KeyDeps): RotationJob {
+export function createRotationJob(env: Env, deps: KeyDeps): Loop {
   const { store, masters } = deps;
   /** The active key, and the monotonic time at which this process last moved secrets to it. */
   let resealed: { readonly id: string | undefined; readonly atMs: number } | null = null;
@@ -72,10 +67,11 @@ export function createRotationJob(env: Env, deps: KeyDeps): RotationJob {
 
   async function advance(kind: RingKind, signal: AbortSignal): Promise<void> {
     const [ring, request] = await withSnapshot(store, (reader) =>
-      Promise.all([readRing(reader, kind), readRequest(reader, kind)]),
+      Promise.all([readRing(reader, kind), rotationRequests.get(reader, kind)]),
     );
     if (request !== null) {
-      const isWanted = async (reader: Reader) => (await readRequest(reader, kind)) !== null;
+      const isWanted = async (reader: Reader) =>
+        (await rotationRequests.get(reader, kind)) !== null;
       await begin({ target: kind, oldKeys: "retire", actor: request.actor, isWanted }, signal);
     }
     const [master] = kind === "sealing" && ring.masterId === null ? await masters.list() : [];
@@ -86,23 +82,11 @@ export function createRotationJob(env: Env, deps: KeyDeps): RotationJob {
     if (isUnused && ended.length > 0) await deleteKeys(kind, ended);
   }
 
-  async function step(signal: AbortSignal): Promise<void> {
-    const attempt = (kind: RingKind) =>
-      advance(kind, signal).catch((error: unknown) => {
-        if (signal.aborted) return;
-        if (!isStoreFailure(error)) throw error;
-        env.log.warn("cannot check or continue a key rotation", {
-          kind,
-          error: errorMessage(error),
-        });
-      });
-    await Promise.all(ringKinds.map(attempt));
+  async function run(signal: AbortSignal, fail: Fail): Promise<void> {
+    await Promise.all(
+      ringKinds.map((kind) => advance(kind, signal).catch((error) => fail(error, { kind }))),
+    );
   }
 
-  return {
-    step,
-    async run(signal) {
-      while (await sleepUnlessAborted(onTicks(env.clock), intervalMs, signal)) await step(signal);
-    },
-  };
+  return loop({ name: "key rotation", everyMs: intervalMs, delayMs: intervalMs, run });
 }

@@ -9,8 +9,9 @@ import { buildImage, buildIndex, content } from "@sampan/oci/testing";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";
+import { uploadRecords } from "../../content/uploads/uploads.ts";
 import { createJobWorker } from "../../jobs/worker.ts";
-import { keyPrefixes } from "../../meta/keys.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import {
@@ -60,7 +61,7 @@ function openWorld(meta: MetaWorld) {
       const deps = { store: own ?? store, blobs, convertLayer, hashPieces };
       const kinds = createConversionJobs(env, deps);
       const worker = createJobWorker(env, { ...deps, kinds }, { owner: env.random.uuid() });
-      const run = worker.run(stop.signal);
+      const run = runLoops(env, [worker.loop], stop.signal);
       if (own === undefined) running.push(run);
     },
     async request(name: RepositoryName, original: Digest, isBulk = false) {
@@ -80,7 +81,7 @@ function openWorld(meta: MetaWorld) {
     /** Returns how many uploads are open, and whether the repository has the converted `base`. */
     async leftovers() {
       const doubled = computeDigest(Buffer.concat([base.bytes, base.bytes]));
-      const uploads = await read((reader) => entriesOf(reader, keyPrefixes.upload));
+      const uploads = await read((reader) => entriesOf(reader, uploadRecords.prefix));
       const link = await read((reader) => findBlob(reader, app, doubled));
       return { uploads: uploads.length, hasBase: link !== null };
     },

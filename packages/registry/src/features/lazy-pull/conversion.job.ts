@@ -8,15 +8,10 @@ import { type Digest, type RepositoryName, requiredBlobs } from "@sampan/oci/mod
 import { deleteBlob } from "../../content/blobs/blob-links.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
 import { FinalJobError, type JobKind, JobPostponed } from "../../jobs/job-kind.ts";
-import { findExecution, findLease, findTask } from "../../jobs/records.ts";
+import { jobExecutions, jobLeases, jobTasks } from "../../jobs/records.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
-import {
-  type ConversionRecord,
-  findConversionRecord,
-  putConversionRecord,
-  removeConversionOf,
-} from "./conversions.store.ts";
+import { type ConversionRecord, conversionRecords } from "./conversions.store.ts";
 import { type Build, buildCopy, type NewCopy } from "./copies.ts";
 import { createLayerProvider, type ProvideLayer } from "./layers.ts";
 import { bulkJobName, conversionJobName } from "./lazy-pull.core.ts";
@@ -62,11 +57,11 @@ function createJob(
         readonly digest: Digest;
       };
       const { task, lease, record } = await withSnapshot(deps.store, async (reader) => {
-        const id = (await findExecution(reader, execution))?.firstTask ?? 0;
+        const id = (await jobExecutions.get(reader, execution))?.firstTask ?? 0;
         const [task, lease, record] = await Promise.all([
-          findTask(reader, id),
-          findLease(reader, id),
-          findConversionRecord(reader, original),
+          jobTasks.get(reader, id),
+          jobLeases.get(reader, id),
+          conversionRecords.get(reader, original),
         ]);
         return { task, lease, record };
       });
@@ -151,7 +146,7 @@ async function attach(run: Run, { original, digest, bytes, manifest, isSparse }:
 }
 
 async function isStopping({ store, task }: Run): Promise<boolean> {
-  return (await withSnapshot(store, (reader) => findLease(reader, task)))?.isStopping === true;
+  return (await withSnapshot(store, (reader) => jobLeases.get(reader, task)))?.isStopping === true;
 }
 
 /** Ends the quota's reservations. A blob that another copy references by now stays. */
@@ -169,9 +164,9 @@ function finish(
   outcome: Pick<ConversionRecord, "failure" | "warning"> | null,
 ): Promise<void> {
   return change(run, async (transaction) => {
-    const record = await findConversionRecord(transaction, run);
+    const record = await conversionRecords.get(transaction, run);
     if (record?.task !== run.task) return;
-    if (outcome === null) await removeConversionOf(transaction, run);
-    else putConversionRecord(transaction, run, { ...record, ...outcome });
+    if (outcome === null) conversionRecords.delete(transaction, run);
+    else conversionRecords.put(transaction, run, { ...record, ...outcome });
   });
 }

@@ -4,7 +4,7 @@ import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import { expireLeases } from "../../content/blobs/layer-leases.ts";
 import type { Feature } from "../../management/feature.ts";
-import { createSweepLoop } from "../../meta/sweep-loop.ts";
+import { dailySweep, loop } from "../../meta/loop.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { createConversionJobs } from "./conversion.job.ts";
 import { lazyPullRoutes } from "./lazy-pull.api.ts";
@@ -18,13 +18,13 @@ export { listUnusedCopies } from "./unused-copies.ts";
 export type { ConversionDeps };
 
 export function createLazyPullFeature(env: Env, deps: ReconversionDeps): Feature {
-  const sweep = async (signal: AbortSignal): Promise<void> => {
+  const run = async (signal: AbortSignal): Promise<void> => {
     if (!(await isReadOnly(deps.store))) await expireLeases(env.clock, deps.store, signal);
   };
   return {
     routes: lazyPullRoutes,
     jobKinds: [...createConversionJobs(env, deps), createTagCleanupJob(env, deps.store)],
-    loops: [createSweepLoop(env, { of: "the leases of unused layers", sweep })],
+    loops: [loop({ name: "cleanup of layer leases", ...dailySweep, run })],
     repairSources: [createReconversion(deps)],
     consumers: [withOutdatedTagNotes(convertOnPush(env))],
     healthChecks: bindChecks({ clock: env.clock, store: deps.store }, [lazyTagOutdated]),

@@ -10,7 +10,8 @@ import {
   codeOf,
   type Given,
 } from "../../management/testing/api-world.ts";
-import { sessionsRange } from "./login-keys.store.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
+import { sessionRecords } from "./sessions.store.ts";
 
 const current = "GET /api/v2.0/users/current";
 const token = "x-harbor-csrf-token";
@@ -64,7 +65,7 @@ check("who logs in and out with a browser stands in the log", async (api) => {
   await ask("GET /c/log_out");
   await ask("GET /c/log_out");
   const stop = new AbortController();
-  const running = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
+  const running = runLoops(env, [createSequencer(env, { store }, { owner: "test" })], stop.signal);
   const find = "GET /api/v2.0/auditlog-exts?q=resource_type%3Duser";
   while ((await call(find)).json.length < 2) await env.clock.sleep(1);
   stop.abort();
@@ -132,7 +133,7 @@ check("sessions that ended are taken away by new ones", async (api) => {
   api.pass(67 * 60_000);
   for (let n = 0; n < 40; n += 1) await logIn(api, "admin", adminPassword);
   const snapshot = await store.snapshot();
-  const left = await snapshot.scan(sessionsRange(""), { limit: 100 });
+  const left = await snapshot.scan(sessionRecords.range(), { limit: 100 });
   snapshot.release();
   equal(left.length < 50, true, String(left.length));
 });

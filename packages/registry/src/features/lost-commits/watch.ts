@@ -2,9 +2,11 @@
 // start and after any failure of the store. The next use of the store runs the check that opens it.
 
 import { type Env, errorMessage, IoError, ok } from "@sampan/env";
-import { onTicks, runPeriodically, waitAtMost } from "@sampan/env/async";
+import { waitAtMost } from "@sampan/env/async";
 import { type Reader, ServerChangedError } from "@sampan/kv/txn";
-import { type Epoch, type Epochs, putEpoch, readEpoch } from "../../meta/epoch.ts";
+import { type Epoch, type Epochs, epochRecord, readEpoch } from "../../meta/epoch.ts";
+import { loop } from "../../meta/loop.ts";
+import { LoopRunner } from "../../meta/loop-runner.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isInstalled } from "../system/installation.store.ts";
@@ -97,18 +99,18 @@ export class EpochWatch implements Gate, Epochs {
     this.#evidence.add(receipt);
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    const repeat = (task: () => Promise<void>) =>
-      runPeriodically(
-        onTicks(this.#env.clock),
-        { intervalMs: tickMs, run: () => this.#try(task) },
-        signal,
-      );
+  async run(signal: AbortSignal, runner = new LoopRunner(this.#env)): Promise<void> {
+    const timing = { everyMs: tickMs, isQuiet: true };
     // A blob store that hangs must not delay the ticks.
-    await Promise.all([
-      repeat(() => this.#tick()),
-      repeat(() => this.#evidence.updateWitnessIfDue()),
-    ]);
+    const loops = [
+      loop({ name: "check for lost commits", ...timing, run: () => this.#tick() }),
+      loop({
+        name: "witness of commits",
+        ...timing,
+        run: () => this.#evidence.updateWitnessIfDue(),
+      }),
+    ];
+    await runner.run(loops, signal);
     await this.witness();
   }
 
@@ -169,7 +171,7 @@ export class EpochWatch implements Gate, Epochs {
     }
     if (epoch.timeline === undefined && timeline !== undefined) {
       await store.transact(async (transaction) =>
-        putEpoch(transaction, { timeline, ...(await readEpoch(transaction)) }),
+        epochRecord.put(transaction, null, { timeline, ...(await readEpoch(transaction)) }),
       );
     }
     return true;
@@ -255,7 +257,7 @@ export class EpochWatch implements Gate, Epochs {
         epoch = successorOf(epoch, this.#state, found, { id: random.uuid(), nowMs });
         for (const begin of this.#beginSteps) await begin(transaction, epoch);
       } else if (isNeeded) epoch = { ...epoch, isOver: true };
-      putEpoch(transaction, epoch);
+      epochRecord.put(transaction, null, epoch);
       return ok(epoch);
     });
     if (!recorded.ok) {

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { createMemorySideFiles, type SideFiles } from "../../blobs/side-files.ts";
-import { appendEvents, chainStart, countLogged, readHead, verifyEvents } from "../../events/log.ts";
+import { appendEvents, countLogged, readHead, verifyEvents } from "../../events/log.ts";
+import { chainStart } from "../../events/tables.ts";
 import { type Epochs, firstEpoch } from "../../meta/epoch.ts";
+import { runRound } from "../../meta/loop-runner.ts";
 import { reserveNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { withMeta } from "../../meta/testing/meta-world.ts";
@@ -30,7 +32,8 @@ function restored(sideFiles: SideFiles, body: (scene: Scene) => Promise<void>) {
     const { loops = [] } = createNumbersFeature(env, deps);
     await body({
       store,
-      mark: async () => await loops[0]?.run(AbortSignal.abort()),
+      mark: async () =>
+        void (await Promise.all(loops.map((each) => runRound(env, each, AbortSignal.abort())))),
       async beginEpoch(refusals = 0) {
         for (let attempt = 0; attempt < refusals; attempt++) {
           const refused = store.transact(async (transaction) => {

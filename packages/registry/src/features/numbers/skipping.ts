@@ -2,11 +2,12 @@
 // outside the store, and a new epoch moves the counter well past both its stored value and its mark.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { onTicks, sleepUnlessAborted, waitAtMost } from "@sampan/env/async";
+import { waitAtMost } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { noteLostVersions } from "../../content/tags/tag-versions.ts";
 import { epochsOf } from "../../meta/epoch.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { raiseNumbers, readNumbers } from "./counters.ts";
@@ -22,7 +23,7 @@ const reserveMsMax = 5_000;
 export function skipLostNumbers(
   env: Env,
   { store, blobs }: { readonly store: Store; readonly blobs: Pick<BlobStore, "sideFiles"> },
-): { run(signal: AbortSignal): Promise<void> } {
+): Loop {
   function logFailure(error: unknown): void {
     if (!isStoreFailure(error)) throw error;
     env.log.warn("cannot record the highest IDs beside the blobs", { error: errorMessage(error) });
@@ -61,10 +62,5 @@ export function skipLostNumbers(
     marked = await raiseMarks(env, blobs.sideFiles, (marks) => highestOf([stored, marks]));
   }
 
-  async function run(signal: AbortSignal): Promise<void> {
-    do await mark().catch(logFailure);
-    while (await sleepUnlessAborted(onTicks(env.clock), markMs, signal));
-  }
-
-  return { run };
+  return loop({ name: "recording of the highest IDs", everyMs: markMs, run: mark });
 }

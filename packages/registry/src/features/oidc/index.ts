@@ -1,19 +1,16 @@
 // Sign-in through an OpenID Connect provider. Its libraries load on first use.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { loop } from "../../meta/loop.ts";
 import { issuerName } from "./issuer-url.core.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
 import { oidcRoutes } from "./oidc.api.ts";
 import { oidcGroupsByName, oidcGroupsUnreadable, oidcUnreachable } from "./oidc.health.ts";
 import type { OidcProvider } from "./provider.ts";
-
-const keepAlive = { delayMs: 10 * 60_000, intervalMs: 60 * 60_000 };
 
 export function createOidcFeature(env: Env, { store }: { readonly store: Store }): Feature {
   let loaded: Promise<OidcProvider> | undefined;
@@ -21,11 +18,6 @@ export function createOidcFeature(env: Env, { store }: { readonly store: Store }
     loaded ??= import("./provider.ts").then((file) => file.createOidcProvider(env, { store }));
     return loaded;
   };
-  const pass = (signal: AbortSignal) =>
-    keepGrantsAlive(env, { store, provider }, signal).catch((error: unknown) => {
-      if (!isStoreFailure(error)) throw error;
-      env.log.warn("cannot refresh OIDC tokens", { error: errorMessage(error) });
-    });
   return {
     routes: withDeps({ provider }, oidcRoutes),
     loginProvider: {
@@ -42,10 +34,12 @@ export function createOidcFeature(env: Env, { store }: { readonly store: Store }
       oidcGroupsByName,
     ]),
     loops: [
-      {
-        run: (signal) =>
-          runPeriodically(env.clock, { ...keepAlive, run: () => pass(signal) }, signal),
-      },
+      loop({
+        name: "refresh of OIDC tokens",
+        everyMs: 60 * 60_000,
+        delayMs: 10 * 60_000,
+        run: (signal) => keepGrantsAlive(env, { store, provider }, signal),
+      }),
     ],
     close: async () => (await loaded)?.close(),
   };

@@ -3,10 +3,10 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { readFullConfiguration } from "../configuration/configuration.store.ts";
 import { findExternalUser } from "../users/external-users.store.ts";
-import { changeGrant, type Grant, listGrants } from "./grants.store.ts";
+import { changeGrant, type Grant, oidcGrants } from "./grants.store.ts";
 import { issuerName } from "./issuer-url.core.ts";
 import type { OidcProvider } from "./provider.ts";
 
@@ -52,10 +52,6 @@ export async function keepGrantsAlive(
 }
 
 async function* allGrants(store: Store): AsyncGenerator<Grant> {
-  let page: Grant[] = [];
-  do {
-    const after = page.at(-1) ?? null;
-    page = await withSnapshot(store, (reader) => listGrants(reader, { after, limit: pageSize }));
-    yield* page;
-  } while (page.length === pageSize);
+  const pages = oidcGrants.pages(snapshotPerRead(store), oidcGrants.range(), { limit: pageSize });
+  for await (const page of pages) yield* page.map(({ value }) => value);
 }

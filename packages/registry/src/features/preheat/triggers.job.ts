@@ -18,7 +18,7 @@ import {
 } from "../../jobs/executions.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
-import type { Execution, Trigger } from "../../jobs/records.ts";
+import type { Execution, Trigger } from "../../jobs/records.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";

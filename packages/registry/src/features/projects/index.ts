@@ -3,7 +3,7 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
-import { createSweepLoop } from "../../meta/sweep-loop.ts";
+import { dailySweep, loop } from "../../meta/loop.ts";
 import { sweepRepositories } from "./condemned-repositories.store.ts";
 import { metadataRoutes } from "./metadatas.api.ts";
 import { createProjectDeletionLoop } from "./project-deletions.job.ts";
@@ -15,9 +15,10 @@ export function createProjectsFeature(env: Env, { store }: { readonly store: Sto
     routes: [...projectRoutes, ...projectSummaryRoutes, ...metadataRoutes],
     loops: [
       createProjectDeletionLoop(env, store),
-      createSweepLoop(env, {
-        of: "the records of deleted repositories",
-        sweep: (signal) => sweepRepositories(store, signal),
+      loop({
+        name: "cleanup of deleted repositories",
+        ...dailySweep,
+        run: (signal) => sweepRepositories(store, signal),
       }),
     ],
   };

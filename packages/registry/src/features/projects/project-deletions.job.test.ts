@@ -9,6 +9,7 @@ import { projectDeletionKey } from "../../content/gc/gc-keys.ts";
 import { createTag } from "../../content/tags/tag-creation.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { app, by, createTeam, team } from "../../meta/testing/deletion-world.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
@@ -102,7 +103,9 @@ test("two registries finish a deletion that stopped after any transaction", asyn
       isDone = (await deleteProject(env, dying, { ...deletion, isPermanent: commits % 2 === 0 }))
         .ok;
       const stop = new AbortController();
-      const loops = [1, 2].map(() => createProjectDeletionLoop(env, store).run(stop.signal));
+      const loops = [1, 2].map(() =>
+        runLoops(env, [createProjectDeletionLoop(env, store)], stop.signal),
+      );
       await env.clock.sleep(120_000);
       stop.abort();
       await Promise.all(loops);

@@ -7,6 +7,7 @@ import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import {
   advanceDeletion,
@@ -17,8 +18,9 @@ import { createDeletionGate } from "../../distribution/deletion-gate.ts";
 import { afterDeletion } from "../../distribution/miss-handler.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
 import { decodeEvent } from "../../events/outbox.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { check } from "../../management/testing/api-world.ts";
-import { blobKey, outboxRange } from "../../meta/keys.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   app,
@@ -63,9 +65,9 @@ async function digestsLeft({ read }: MetaWorld): Promise<string[]> {
 }
 
 /** Runs the loops of two registries until the deletion has finished. */
-async function runLoops({ env, store, read }: MetaWorld): Promise<void> {
+async function runTwoLoops({ env, store, read }: MetaWorld): Promise<void> {
   const stop = new AbortController();
-  const loops = [1, 2].map(() => createDeletionLoop(env, store).run(stop.signal));
+  const loops = [1, 2].map(() => runLoops(env, [createDeletionLoop(env, store)], stop.signal));
   while (await read((reader) => isBeingDeleted(reader, app))) await env.clock.sleep(100);
   stop.abort();
   await Promise.all(loops);
@@ -77,11 +79,11 @@ test("two registries resume an interrupted deletion, with one event for each art
     await pushImage(meta.calm, app, testIndex([image(1), image(2), image(3)]));
     value(await condemnRepository(meta.calm, deletion));
     assert.equal(value(await advanceDeletion(meta.calm, app)), "more");
-    await runLoops(meta);
+    await runTwoLoops(meta);
     assert.deepEqual(await digestsLeft(meta), []);
     assert.equal(await usedBytes(meta), 0);
     assert.equal(await meta.read((reader) => findBlob(reader, app, digestOf("shared"))), null);
-    const rows = await meta.read((reader) => reader.scan(outboxRange(0n), { limit: 1_000 }));
+    const rows = await meta.read((reader) => reader.scan(outboxRows.range(), { limit: 1_000 }));
     const events = rows.map((row) => decodeEvent(row.value));
     const deleted = events.filter(({ type }) => type.endsWith(".deleted"));
     assert.deepEqual(
@@ -105,7 +107,10 @@ test("read-only mode pauses the deletion, a project's deletion and garbage colle
     value(await condemnRepository(calm, deletion));
     value(await advanceDeletion(calm, app));
     await setReadOnly(true);
-    const loops = [createDeletionLoop(env, calm).run(stop.signal), collector.run(stop.signal)];
+    const loops = [
+      runLoops(env, [createDeletionLoop(env, calm)], stop.signal),
+      runLoops(env, [collector.loop], stop.signal),
+    ];
     await env.clock.sleep(60_000);
     const refused = await deleteProject(env, calm, { name: team, ...by });
     assert.deepEqual(refused, { ok: false, error: { code: "read-only" } });
@@ -150,7 +155,7 @@ test("a manifest that is pushed again during the deletion is all that remains", 
     await pushImage(meta.calm, app, empty);
     value(await condemnRepository(meta.calm, deletion));
     value(await pushManifest(meta.calm, app, empty, ["new"]));
-    await runLoops(meta);
+    await runTwoLoops(meta);
     assert.deepEqual(await digestsLeft(meta), [empty.digest]);
     assert.equal(await usedBytes(meta), empty.bytes.length);
   }));
@@ -162,7 +167,7 @@ test("a blob whose upload ends during the deletion is garbage collected", () =>
     await uploadBlobs(meta.calm, app, [digestOf("late")]);
     value(await finishDeletion(meta.calm, app));
     await collect(meta);
-    assert.equal(await meta.read((reader) => reader.get(blobKey(digestOf("late")))), null);
+    assert.equal(await meta.read((reader) => reader.get(blobRecords.key(digestOf("late")))), null);
   }));
 
 test("a push to another repository gets the quota of the deleted one", () =>
@@ -250,7 +255,7 @@ worldTest("a registry that restarts during a deletion finishes it", {}, async (w
   const deps = { store: w.store, blobs: w.blobs };
   const feature = createArtifactsFeature(env, { ...deps, verdicts: createVerdicts(env, deps) });
   const stop = new AbortController();
-  const loops = (feature.loops ?? []).map((loop) => loop.run(stop.signal));
+  const loops = (feature.loops ?? []).map((loop) => runLoops(env, [loop], stop.signal));
   assert.notEqual(loops.length, 0);
   while (!lines.join().includes("removed the artifacts")) await env.clock.sleep(5);
   stop.abort();

@@ -1,8 +1,7 @@
 // Divides the deletion of a repository between its request and a loop that every registry runs. The
 // loop pauses in read-only mode.
 
-import { type Env, errorMessage, ok, type Result } from "@sampan/env";
-import { onTicks, runPeriodically } from "@sampan/env/async";
+import { type Env, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import {
@@ -11,7 +10,8 @@ import {
   listDeletions,
   type RepositoryDeletion,
 } from "../../content/repositories/repository-removal.ts";
-import { type CommitFailure, isStoreFailure } from "../../meta/outcome.ts";
+import { type Fail, type Loop, loop } from "../../meta/loop.ts";
+import { type CommitFailure } from "../../meta/outcome.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { condemnRepository, type RepositoryDeletionFailure } from "./repository-deletion.store.ts";
 
@@ -37,7 +37,7 @@ export async function startRepositoryDeletion(
   return ok(null);
 }
 
-export function createDeletionLoop(env: Env, store: Store) {
+export function createDeletionLoop(env: Env, store: Store): Loop {
   let known: readonly RepositoryName[] = [];
 
   /** A request or another registry may do the last step, so only the list shows every end. */
@@ -55,37 +55,23 @@ export function createDeletionLoop(env: Env, store: Store) {
 
   /** Returns false if the deletion has to wait for the next round. */
   async function advance(repository: RepositoryName): Promise<boolean> {
-    try {
-      if (await isReadOnly(store)) return false;
-      return (await advanceDeletion(store, repository)).ok;
-    } catch (error) {
-      if (!isStoreFailure(error)) throw error;
-      const message = `cannot finish deleting a repository: ${errorMessage(error)}; retrying`;
-      env.log.warn(message, { repository });
-      return false;
-    }
+    return !(await isReadOnly(store)) && (await advanceDeletion(store, repository)).ok;
   }
 
-  async function drain(signal: AbortSignal): Promise<void> {
+  async function run(signal: AbortSignal, fail: Fail): Promise<void> {
     const failed = new Set<string>();
     while (!signal.aborted) {
-      const listed = await listDeletions(store, null, deletionsTogetherMax).catch((error) => {
-        if (!isStoreFailure(error)) throw error;
-        env.log.debug("cannot list the unfinished deletions of repositories", { error });
-        return null;
-      });
-      if (listed === null) return;
+      const listed = await listDeletions(store, null, deletionsTogetherMax);
       logChanges(listed);
       const due = listed.filter((repository) => !failed.has(repository));
       if (due.length === 0) return;
       for (const repository of due) {
-        if (!signal.aborted && !(await advance(repository))) failed.add(repository);
+        if (signal.aborted) return;
+        const hasAdvanced = await advance(repository).catch((error) => fail(error, { repository }));
+        if (hasAdvanced !== true) failed.add(repository);
       }
     }
   }
 
-  return {
-    run: (signal: AbortSignal) =>
-      runPeriodically(onTicks(env.clock), { intervalMs: pollMs, run: () => drain(signal) }, signal),
-  };
+  return loop({ name: "repository deletion", everyMs: pollMs, run });
 }

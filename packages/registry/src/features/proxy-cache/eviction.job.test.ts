@@ -11,6 +11,7 @@ import { listTombstones } from "../../content/tags/tag-versions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { jsonOf } from "../../distribution/testing/http-client.ts";
 import type { LogEvent } from "../../events/event.ts";
+import { runRound } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createConnect } from "../registries/connection.ts";
@@ -45,7 +46,11 @@ async function openCache(context: TestContext, limitBytes: number) {
         await world.flushPulls();
         await during();
       };
-      await createEviction(env, { store, flushPulls }).evict(new AbortController().signal);
+      await runRound(
+        env,
+        createEviction(env, { store, flushPulls }).loop,
+        new AbortController().signal,
+      );
       const listed = jsonOf(await api("GET", artifacts)) as { tags: { name: string }[] | null }[];
       return listed
         .flatMap(({ tags }) => tags ?? [])

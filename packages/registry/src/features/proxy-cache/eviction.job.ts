@@ -5,8 +5,7 @@
 // Every registry process runs this loop. They choose the same artifacts in the same order, and each
 // deletion checks again in its transaction, so they need no lease.
 
-import { AssertionError, type Env, errorMessage } from "@sampan/env";
-import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
@@ -16,6 +15,7 @@ import {
   type RepositoryCursor,
 } from "../../content/repositories/repositories.ts";
 import { Ages } from "../../meta/ages/ages.ts";
+import { type Fail, type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
@@ -46,8 +46,7 @@ export interface Eviction {
   /** Lists the artifacts of all caches that are not in use, least recently used first. */
   listReplaceable(isUpstream: IsUpstream, signal: AbortSignal): AsyncIterable<Reclaimable>;
   /** Evicts from every project that is above its limit. */
-  evict(signal: AbortSignal): Promise<void>;
-  run(signal: AbortSignal): Promise<void>;
+  readonly loop: Loop;
 }
 
 const intervalMs = 10_000;
@@ -183,7 +182,7 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
     }
   }
 
-  async function evict(signal: AbortSignal): Promise<void> {
+  async function run(signal: AbortSignal, fail: Fail): Promise<void> {
     const projects = await listCaches();
     for (const [id, untilMs] of resting) if (untilMs <= env.clock.monotonic()) resting.delete(id);
     for (const project of projects) {
@@ -191,28 +190,16 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
       if (limitBytes === Number.POSITIVE_INFINITY || resting.has(project.id)) continue;
       const { usedBytes } = await withSnapshot(store, (reader) => readQuota(reader, project.name));
       if (usedBytes <= limitBytes || signal.aborted || (await isReadOnly(store))) continue;
-      const isWithin = await shrink(project, signal).catch(logFailure({ project: project.name }));
-      if (!isWithin) resting.set(project.id, env.clock.monotonic() + restMs);
+      const isWithin = await shrink(project, signal).catch((error) =>
+        fail(error, { project: project.name }),
+      );
+      if (isWithin !== true) resting.set(project.id, env.clock.monotonic() + restMs);
     }
   }
 
-  function logFailure(fields: { readonly project?: string }): (error: unknown) => false {
-    return (error) => {
-      if (error instanceof AssertionError) throw error;
-      const message = "cannot evict images from the proxy cache; retrying later";
-      env.log.warn(message, { ...fields, error: errorMessage(error) });
-      return false;
-    };
-  }
-
   return {
-    evict,
     listReplaceable,
-    async run(signal) {
-      while (await sleepUnlessAborted(onTicks(env.clock), intervalMs, signal)) {
-        await evict(signal).catch(logFailure({}));
-      }
-    },
+    loop: loop({ name: "proxy cache eviction", everyMs: intervalMs, delayMs: intervalMs, run }),
   };
 }
 

@@ -1,11 +1,11 @@
 // Proxy cache projects, which fetch what they lack from an upstream registry.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
 import { projectOf } from "../../core/project-name.ts";
 import type { FindMissHandler } from "../../distribution/context.ts";
 import { refuseChanges } from "../../distribution/miss-handler.ts";
 import { createProjectCache, type ProjectCacheDeps } from "../../distribution/project-cache.ts";
+import { type Loop, loop, type Next } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { createConnect } from "../registries/connection.ts";
@@ -27,7 +27,7 @@ export interface ProxyCacheFeature {
   readonly listReplaceable: ListReclaimable;
   readonly repairCandidates: RepairSource["candidates"];
   /** Resumes the reports of pulls that an earlier process has left. */
-  readonly unsentReports: { run(signal: AbortSignal): Promise<void> };
+  readonly unsentReports: Loop;
   /** Aborts the downloads in progress, and saves the unsent reports. */
   close(): Promise<void>;
 }
@@ -52,22 +52,22 @@ export function createProxyCacheFeature(
     return loaded;
   }
 
-  async function resumeReports(signal: AbortSignal): Promise<void> {
-    do {
-      try {
-        const pulls = await readUnsentPulls(deps.store);
-        if (pulls.length === 0) return;
-        const cache = await load();
-        unsentPulls.adopt(pulls);
-        return cache.restore(pulls);
-      } catch (error) {
-        env.log.warn("cannot read the unsent reports of pulls", { reason: errorMessage(error) });
-      }
-    } while (await sleepUnlessAborted(env.clock, loadRetryMs, signal));
+  async function resumeReports(): Promise<Next> {
+    const pulls = await readUnsentPulls(deps.store);
+    if (pulls.length > 0) {
+      const cache = await load();
+      unsentPulls.adopt(pulls);
+      cache.restore(pulls);
+    }
+    return { waitMs: Number.POSITIVE_INFINITY };
   }
 
   return {
-    unsentReports: { run: resumeReports },
+    unsentReports: loop({
+      name: "loading of unsent pulls",
+      everyMs: loadRetryMs,
+      run: resumeReports,
+    }),
     findMissHandler: createProjectCache(env, deps, async (project) => {
       if (project.virtualOf !== undefined) return refuseChanges;
       if (project.registryId === undefined) return null;

@@ -3,6 +3,7 @@ import { type TestContext, test } from "node:test";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { pulledAgoHeader, type RepositoryName, uncountedHeaders } from "@sampan/oci/model";
 import { createAuth } from "../../auth/auth.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { createProxyCacheFeature } from "./index.ts";
 import { isDockerHub } from "./names.core.ts";
 import { imageOf, openProxyWorld } from "./testing/proxy-world.ts";
@@ -120,7 +121,7 @@ test("the next process sends the reports that are left in the store", async (con
     flushPulls: async () => {},
   };
   const next = createProxyCacheFeature(env, deps, {});
-  await next.unsentReports.run(new AbortController().signal);
+  await runLoops(env, [next.unsentReports], new AbortController().signal);
   while (upstream.reports.length === 0) await env.clock.sleep(20);
   await next.close();
   assert.deepEqual(upstream.reports, [pathOf(one)]);

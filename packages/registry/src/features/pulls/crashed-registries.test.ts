@@ -1,5 +1,6 @@
 import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { withMeta } from "../../meta/testing/meta-world.ts";
 import { listCounters, readPullLoss } from "./counters.store.ts";
 import { createPullsFeature } from "./index.ts";
@@ -10,7 +11,7 @@ test("the records of crashed registries go, and their pulls count as lost", () =
     for (let n = 0; n < 9; n += 1) await create(`crashed-${n}`).counter.open();
     const stop = new AbortController();
     const loops = ["a", "b"].flatMap((instance) => create(instance).loops ?? []);
-    const running = Promise.all(loops.map((loop) => loop.run(stop.signal)));
+    const running = runLoops(env, loops, stop.signal);
     await env.clock.sleep(11 * 60_000);
     const left = (await read(listCounters)).map(({ instance }) => instance);
     stop.abort();

@@ -3,8 +3,8 @@
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
+import { dailySweep, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { createSweepLoop } from "../../meta/sweep-loop.ts";
 import { listCounters } from "./counters.store.ts";
 import { createPullCounter, type PullCounter, type PullCounterOptions } from "./pulls.job.ts";
 
@@ -22,12 +22,13 @@ export function createPullsFeature(
   options: PullCounterOptions,
 ): PullsFeature {
   const counter = createPullCounter(env, deps, options);
-  const sweeps = createSweepLoop(env, {
-    of: "the records of crashed registries",
-    async sweep() {
+  const sweeps = loop({
+    name: "cleanup after crashed registries",
+    ...dailySweep,
+    async run() {
       const { length } = await withSnapshot(deps.store, listCounters);
       if (length > uncheckedCountersMax) await counter.flushAll(env.clock.monotonic());
     },
   });
-  return { routes: [], loops: [counter, sweeps], counter };
+  return { routes: [], loops: [counter.loop, sweeps], counter };
 }

@@ -2,18 +2,19 @@
 // A crash leaves such a record behind, so a process counts only until it ignores a flush request.
 
 import { type Env, errorMessage } from "@sampan/env";
-import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { type CounterRecord, listCounters, requestFlush } from "./counters.store.ts";
+import { listCounters, requestFlush } from "./counters.store.ts";
 import { answerMs, isFailureOfStore, type PullCounterOptions, pollMs } from "./pulls.job.ts";
+import type { CounterRecord } from "./tables.store.ts";
 
 export interface OlderRegistries {
   /** True until a check has shown otherwise. Reads nothing. */
   mayBeRunning(): boolean;
   /** After a failure of the store, the last result stands. */
   check(): Promise<void>;
-  run(signal: AbortSignal): Promise<void>;
+  readonly loop: Loop;
 }
 
 /** A flush request, and the processes that had a record when it was made. */
@@ -62,8 +63,12 @@ export function watchOlderRegistries(
   return {
     mayBeRunning: () => mayBeRunning,
     check,
-    async run(signal) {
-      while (await sleepUnlessAborted(onTicks(env.clock), pollMs, signal)) await check();
-    },
+    loop: loop({
+      name: "check for registries of 0.3.0",
+      everyMs: pollMs,
+      delayMs: pollMs,
+      isQuiet: true,
+      run: look,
+    }),
   };
 }

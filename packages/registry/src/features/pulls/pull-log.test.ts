@@ -5,8 +5,8 @@ import test from "node:test";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { auditTermsOf } from "../../events/audit-terms.ts";
-import { decodeEvent } from "../../events/outbox.ts";
-import { outboxRange } from "../../meta/keys.ts";
+import { outboxRows } from "../../events/tables.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {
@@ -19,10 +19,10 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { listKnownCaches } from "./caches.store.ts";
-import { allCachesKey } from "./pull-keys.store.ts";
 import { createPullLog, gatheredMax, toldAgainMs } from "./pull-log.ts";
 import { createPullCounter } from "./pulls.job.ts";
 import { readPullCounts } from "./pulls.store.ts";
+import { allCaches } from "./tables.store.ts";
 
 const app = repository("library/app");
 const image = testImage("one");
@@ -31,8 +31,8 @@ const { digest } = image;
 /** Returns the logged pulls in order, in the form `ci library/app:v1`. */
 async function pulled({ read }: MetaWorld): Promise<string[]> {
   assert.deepEqual(await read(brokenInvariants), []);
-  const entries = await read((reader) => reader.scan(outboxRange(0n), { limit: 2_000 }));
-  const events = entries.map(({ value }) => decodeEvent(value));
+  const entries = await read((reader) => reader.scan(outboxRows.range(), { limit: 2_000 }));
+  const events = entries.map(({ value }) => outboxRows.decode(value));
   return events
     .filter((event) => auditTermsOf(event).operation === "pull")
     .map((event) => `${event.actor} ${auditTermsOf(event).resource}`);
@@ -81,7 +81,7 @@ for (const writes of [0, 1, 2]) {
       counter.note(app, digest, { actor: "ci", tag: null });
       await counter.flush();
       assert.deepEqual(await pulled(meta), []);
-      await counter.run(AbortSignal.abort());
+      await runLoops(meta.env, [counter.loop], AbortSignal.abort());
       assert.equal((await pulled(meta)).length, 1);
       assert.deepEqual(await meta.read((reader) => readPullCounts(reader, [app])), [1]);
     }));
@@ -104,7 +104,7 @@ test("an undetermined commit loses no entry, and the buffer has a limit", () =>
 test("an unreadable list of caches is replaced, and pulls are still logged", () =>
   withMeta({}, async (meta) => {
     await pushImage(meta.store, app, image);
-    await meta.store.transact(async (at) => at.put(allCachesKey(), Buffer.from("{")));
+    await meta.store.transact(async (at) => at.put(allCaches.key(null), Buffer.from("{")));
     const counter = createPullCounter(meta.env, meta);
     counter.note(app, digest, { actor: "ci", tag: null, cache: "192.0.2.1" });
     await counter.flush();

@@ -5,6 +5,7 @@ import test from "node:test";
 import { computeDigest } from "@sampan/oci/model";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { listTimedTags } from "../../content/tags/tags.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {
@@ -40,7 +41,7 @@ test("what was pulled is written now and then, and at the end", () =>
     for (const image of [one, two]) await pushImage(store, app, image);
     const pulls = createPullCounter(env, { store });
     const stop = new AbortController();
-    const running = pulls.run(stop.signal);
+    const running = runLoops(env, [pulls.loop], stop.signal);
     pulls.note(app, one.digest, null);
     pulls.note(app, one.digest, null);
     pulls.note(repository("library/none"), one.digest, null);
@@ -62,7 +63,7 @@ test("a pull that is served after the last write is written before its response"
     const { env, store } = meta;
     await pushImage(store, app, one);
     const pulls = createPullCounter(env, { store });
-    await pulls.run(AbortSignal.abort());
+    await runLoops(env, [pulls.loop], AbortSignal.abort());
     pulls.note(app, one.digest, null);
     const pulledMs = env.clock.now();
     await pulls.open();
@@ -80,7 +81,7 @@ test("a pull by tag sets the pull time of that tag until it is moved", () =>
     };
     const pulls = createPullCounter(env, { store });
     const stop = new AbortController();
-    const running = pulls.run(stop.signal);
+    const running = runLoops(env, [pulls.loop], stop.signal);
     pulls.note(app, one.digest, { actor: null, tag: tag("a") });
     const pulledMs = env.clock.now();
     await env.clock.sleep(untilWrittenMs);
@@ -112,7 +113,7 @@ test("many repositories are written in pages", () =>
     await pushImage(store, app, one);
     const pulls = createPullCounter(env, { store });
     const stop = new AbortController();
-    const running = pulls.run(stop.signal);
+    const running = runLoops(env, [pulls.loop], stop.signal);
     for (let count = 0; count < 2_500; count += 1) {
       pulls.note(repository(`library/r${count}`), one.digest, null);
       pulls.note(app, one.digest, null);

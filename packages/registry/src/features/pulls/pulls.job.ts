@@ -3,18 +3,18 @@
 // (counters.store.ts), and retention allows for it.
 
 import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
-import { Mutex, onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { Mutex } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { Client } from "../../auth/event-source.ts";
 import { exclusiveFormat } from "../../meta/format.ts";
+import { type Loop, loop, type Next } from "../../meta/loop.ts";
 import { masterKeysOf } from "../../meta/master-keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { addCachePulls, putLostCaches } from "./caches.store.ts";
 import {
-  type CounterRecord,
   checkIn,
   giveUpOn,
   hasCountedPulls,
@@ -26,6 +26,7 @@ import { EarlyWrites } from "./early-writes.ts";
 import { PullBuffer } from "./pull-buffer.store.ts";
 import { createPullLog, gatheredMax, loggedTogetherMax } from "./pull-log.ts";
 import { addPulls, type RepositoryPulls } from "./pulls.store.ts";
+import type { CounterRecord } from "./tables.store.ts";
 
 export interface PulledBy {
   /** Null if the client is anonymous; such a pull is not in the audit log. */
@@ -63,8 +64,8 @@ export interface PullCounter {
   flushAll(sinceMs: number): Promise<void>;
   /** After an outage, waits until the caches have had time to report the pulls that they served in it. */
   awaitReports(signal: AbortSignal): Promise<void>;
-  /** Runs until the signal is aborted, then writes the remaining pulls. */
-  run(signal: AbortSignal): Promise<void>;
+  /** It writes the remaining pulls when it stops. */
+  readonly loop: Loop;
 }
 
 export interface PullCounterOptions {
@@ -189,6 +190,25 @@ export function createPullCounter(
     }
   }
 
+  let writtenMs = 0;
+  async function poll(): Promise<Next> {
+    const startMs = env.clock.monotonic();
+    // An outage is logged by the next write, not by every poll.
+    const request = await withSnapshot(store, readFlushRequest).catch((error: unknown) => {
+      if (!isFailureOfStore(error)) throw error;
+      noteOutage();
+      return 0;
+    });
+    if (env.clock.monotonic() - startMs > writeMs) noteOutage();
+    const isRequested = request !== 0 && request !== stored?.request;
+    // The poll that is nearest to the interval writes.
+    if (isRequested || env.clock.monotonic() - writtenMs >= writeMs - pollMs / 2) {
+      writtenMs = env.clock.monotonic();
+      await write({ request });
+    }
+    return { isStalled: early.isStoreFailing };
+  }
+
   return {
     note(repository, digest, by) {
       const actor = by?.actor ?? null;
@@ -226,28 +246,20 @@ export function createPullCounter(
       // The other processes may have received reports since their last flush.
       if (flushedAllMs < reportedMs) flushedAllMs = Number.NEGATIVE_INFINITY;
     },
-    async run(signal) {
-      await open();
-      let writtenMs = env.clock.monotonic();
-      const poll = async (): Promise<void> => {
-        const startMs = env.clock.monotonic();
-        // An outage is logged by the next write, not by every poll.
-        const request = await withSnapshot(store, readFlushRequest).catch((error: unknown) => {
-          if (!isFailureOfStore(error)) throw error;
-          noteOutage();
-          return 0;
-        });
-        if (env.clock.monotonic() - startMs > writeMs) noteOutage();
-        const isRequested = request !== 0 && request !== stored?.request;
-        // The poll that is nearest to the interval writes.
-        if (!isRequested && env.clock.monotonic() - writtenMs < writeMs - pollMs / 2) return;
+    loop: loop({
+      name: "update of pull counts",
+      everyMs: pollMs,
+      delayMs: pollMs,
+      async start() {
+        await open();
         writtenMs = env.clock.monotonic();
-        await write({ request });
-      };
-      while (await sleepUnlessAborted(onTicks(env.clock), pollMs, signal)) await orLog(poll());
-      isStopping = true;
-      await orLog(write({ isLast: true }));
-    },
+      },
+      run: poll,
+      stop() {
+        isStopping = true;
+        return write({ isLast: true });
+      },
+    }),
   };
 }
 

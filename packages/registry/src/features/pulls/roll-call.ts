@@ -1,10 +1,14 @@
 // Finds the processes that run on the store, from the records of their pull counters.
+//
+// There is no separate list of processes: an older registry writes only this record and answers only
+// a flush request, and removing a silent one must record the loss of its pull times in the same commit.
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { type CounterRecord, giveUpOn, listCounters, requestFlush } from "./counters.store.ts";
+import { giveUpOn, listCounters, requestFlush } from "./counters.store.ts";
 import { answerMs } from "./pulls.job.ts";
+import type { CounterRecord } from "./tables.store.ts";
 
 const pollMs = 250;
 

@@ -9,7 +9,7 @@ import { listWork } from "../../content/gc/work-queue.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { featureBytes, keyPrefixes } from "../../meta/keys.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import {
   countDue,
@@ -32,8 +32,9 @@ import { brokenReservations } from "../../meta/testing/reservations.ts";
 import { condemnUnneeded } from "../gc/mark-phase.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
-import { pendingLinkPrefix, refreshReservations } from "./quota-reservations.store.ts";
+import { refreshReservations } from "./quota-reservations.store.ts";
 import { readQuota, setQuota } from "./quotas.store.ts";
+import { pendingLinks } from "./tables.store.ts";
 import { createUsageCounter } from "./usage.job.ts";
 
 const team = "team" as ProjectName;
@@ -87,7 +88,7 @@ reservationTest("a blob counts once, before and after its manifest", imageBytes,
   assert.equal(await used(meta), 2 * blobBytes);
   for (const to of [a, b]) value(await pushManifest(meta.store, to, image));
   assert.equal(await used(meta), imageBytes);
-  assert.deepEqual(await meta.read((reader) => entriesOf(reader, pendingLinkPrefix)), []);
+  assert.deepEqual(await meta.read((reader) => entriesOf(reader, pendingLinks.prefix)), []);
 });
 
 reservationTest("a blob mounted elsewhere still counts after its image", plenty, async (meta) => {
@@ -112,7 +113,7 @@ reservationTest("the usage job releases what was collected", plenty, async (meta
   await collect(meta);
   await uploadBlobs(meta.store, a, [digestOf("recent")]);
   const stop = new AbortController();
-  const running = createUsageCounter(meta.env, meta).run(stop.signal);
+  const running = runLoops(meta.env, [createUsageCounter(meta.env, meta)], stop.signal);
   await meta.env.clock.sleep(10_000);
   stop.abort();
   await running;
@@ -131,7 +132,7 @@ reservationTest(
   unlimitedBytes,
   async (meta) => {
     await uploadBlobs(meta.store, a, image.blobs);
-    const quotaKeys = keyPrefixes.feature + String.fromCharCode(featureBytes.quotas);
+    const quotaKeys = pendingLinks.prefix.slice(0, -1);
     assert.deepEqual(await meta.read((reader) => entriesOf(reader, quotaKeys)), []);
   },
 );

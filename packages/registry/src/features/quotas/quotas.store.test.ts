@@ -11,19 +11,21 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { decodeEvent } from "../../events/outbox.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { createSequencer } from "../../events/sequencer.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
-import type { MetaWorld, TestManifest } from "../../meta/testing/meta-world.ts";
 import {
   countDue,
   failure,
   isStored,
   location,
+  type MetaWorld,
   nowMs,
   overlapped,
   persist,
   pushImage,
   pushManifest,
   repository,
+  type TestManifest,
   tag,
   testImage,
   testIndex,
@@ -35,8 +37,8 @@ import { deleteProject } from "../projects/project-removal.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
-import { usageCountKey } from "./quota-keys.store.ts";
-import { findQuota, readQuota, readQuotas, setQuota } from "./quotas.store.ts";
+import { readQuota, readQuotas, setQuota } from "./quotas.store.ts";
+import { quotaRecords, usageCounts } from "./tables.store.ts";
 import { noteChangedUsages } from "./usage-changes.store.ts";
 import { countUsage, type DueCount, listDueCounts, storeCount } from "./usage-count.store.ts";
 
@@ -74,7 +76,7 @@ const plenty = 1_000_000;
 const by = { actor: "t", nowMs };
 
 async function used(meta: MetaWorld): Promise<number | null> {
-  return (await meta.read((reader) => findQuota(reader, team)))?.usedBytes ?? null;
+  return (await meta.read((reader) => quotaRecords.get(reader, team)))?.usedBytes ?? null;
 }
 
 quotaTest("what two repositories of a project share counts once", plenty, async (meta) => {
@@ -266,7 +268,7 @@ quotaTest(
     const noted: DueCount = { project: team, note: "1", isLimited: false };
     const note = async () => {
       await calm.transact(async (transaction) => {
-        transaction.put(usageCountKey(team), Buffer.from(noted.note));
+        usageCounts.put(transaction, team, noted.note);
       });
     };
     value(await deleteProject(meta.env, calm, { name: team, actor: "t" }));
@@ -341,7 +343,7 @@ quotaTest("what was purged unread may have changed all usages", unlimitedBytes, 
 /** Moves the events from the outbox into the log. */
 async function sequence({ env, store }: MetaWorld): Promise<void> {
   const stop = new AbortController();
-  const running = createSequencer(env, { store }, { owner: "one" }).run(stop.signal);
+  const running = runLoops(env, [createSequencer(env, { store }, { owner: "one" })], stop.signal);
   await env.clock.sleep(1_000);
   stop.abort();
   await running;

@@ -6,6 +6,7 @@ import { transactionAgeMsMax } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createSequencer } from "../../events/sequencer.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {
@@ -38,8 +39,8 @@ async function besidePushes(meta: MetaWorld, body: () => Promise<void>): Promise
   value(await persist(() => createProject(store, made)));
   const stop = new AbortController();
   const behind = [
-    createSequencer(env, { store }, { owner: "one" }).run(stop.signal),
-    createUsageCounter(env, { store }).run(stop.signal),
+    runLoops(env, [createSequencer(env, { store }, { owner: "one" })], stop.signal),
+    runLoops(env, [createUsageCounter(env, { store })], stop.signal),
   ];
   let isOver = false;
   const push = async (to: string) => {
@@ -85,7 +86,7 @@ test("a count waits for the slowest push that has seen no limit", () =>
     await pushImage(calm, to, other);
     await uploadBlobs(calm, to, image.blobs);
     const stop = new AbortController();
-    const counting = createUsageCounter(env, { store: calm }).run(stop.signal);
+    const counting = runLoops(env, [createUsageCounter(env, { store: calm })], stop.signal);
     const slow = overlapped(calm, async () => {
       const limit = { project: team, hardBytes: 1_000_000, estimateBytes: 0, actor: "t", nowMs };
       value(await setQuota(calm, limit));
@@ -116,7 +117,11 @@ test("without a limit, what is shown follows the pushes", () =>
     const counted = await meta.read((reader) => entriesOf(reader, "Sq"));
     assert.equal(counted.length, 1);
     const stop = new AbortController();
-    const running = createUsageCounter(meta.env, { store: meta.store }).run(stop.signal);
+    const running = runLoops(
+      meta.env,
+      [createUsageCounter(meta.env, { store: meta.store })],
+      stop.signal,
+    );
     await meta.env.clock.sleep(20_000);
     stop.abort();
     await running;
@@ -135,8 +140,8 @@ test("projects that were never counted do not wait for the pauses between recoun
     }
     const stop = new AbortController();
     const running = [
-      createSequencer(env, { store: calm }, { owner: "one" }).run(stop.signal),
-      createUsageCounter(env, { store: calm }).run(stop.signal),
+      runLoops(env, [createSequencer(env, { store: calm }, { owner: "one" })], stop.signal),
+      runLoops(env, [createUsageCounter(env, { store: calm })], stop.signal),
     ];
     await env.clock.sleep(4_000);
     stop.abort();

@@ -2,20 +2,15 @@
 // makes the usage exact after a first limit was set (usage-count.store.ts), and releases the reservations
 // of blobs that were garbage collected (quota-reservations.store.ts). Any number of processes may run it.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
-import type { Key, Store } from "@sampan/kv/txn";
+import { type Env } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
+import type { Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { refreshReservations } from "./quota-reservations.store.ts";
+import { type PendingLink, refreshReservations } from "./quota-reservations.store.ts";
 import { hasUnnotedEvents, noteChangedUsages } from "./usage-changes.store.ts";
 import { type DueCount, type ListedCount, listDueCounts, storeCount } from "./usage-count.store.ts";
-
-export interface UsageCounter {
-  /** Runs until the signal is aborted. */
-  run(signal: AbortSignal): Promise<void>;
-}
 
 const idleMs = 1_000;
 const failedMs = 10_000;
@@ -43,11 +38,13 @@ const refreshIntervalMs = 5_000;
 /** The time that one round spends on reservations. A longer pass continues in the next round. */
 const refreshMsMax = 20;
 
-export function createUsageCounter(env: Env, deps: { readonly store: Store }): UsageCounter {
-  return new LoopingCounter(env, deps.store);
+export function createUsageCounter(env: Env, deps: { readonly store: Store }): Loop {
+  const counter = new UsageCounter(env, deps.store);
+  const run = (signal: AbortSignal) => counter.round(signal);
+  return loop({ name: "update of storage usage", everyMs: idleMs, retry: failedMs, run });
 }
 
-class LoopingCounter implements UsageCounter {
+class UsageCounter {
   readonly #env: Env;
   readonly #store: Store;
   /** When each count request for a first limit was first seen, in monotonic milliseconds. */
@@ -63,7 +60,7 @@ class LoopingCounter implements UsageCounter {
   /** The last project counted for display. The next in name order goes first (round robin). */
   #last = "";
   /** Where the pass over reservations continues; null between two passes. */
-  #refreshFrom: Key | null = null;
+  #refreshFrom: PendingLink | null = null;
   /** Monotonic milliseconds. */
   #refreshDueMs = 0;
 
@@ -72,22 +69,7 @@ class LoopingCounter implements UsageCounter {
     this.#store = store;
   }
 
-  async run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      let waitMs = idleMs;
-      try {
-        await this.#round(signal);
-      } catch (error) {
-        if (!isStoreFailure(error)) throw error;
-        const fields = { error: errorMessage(error) };
-        this.#env.log.warn("cannot update project storage usage; retrying later", fields);
-        waitMs = failedMs;
-      }
-      await sleepUnlessAborted(onTicks(this.#env.clock), waitMs, signal);
-    }
-  }
-
-  async #round(signal: AbortSignal): Promise<void> {
+  async round(signal: AbortSignal): Promise<void> {
     const [hasEvents, waiting] = await withSnapshot(this.#store, (reader) =>
       Promise.all([hasUnnotedEvents(reader), listDueCounts(reader, { after: null, limit: 1 })]),
     );

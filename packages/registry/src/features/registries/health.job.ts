@@ -1,10 +1,10 @@
 // Pings all remote registries periodically, so that lists show their health. Every process runs the
 // checks, and writes a result only if it has changed.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { forEachConcurrently, runPeriodically } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
+import { forEachConcurrently } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { pingRemote } from "./ping.ts";
 import { loginBackoffOf } from "./refused-logins.ts";
@@ -15,31 +15,19 @@ import {
 } from "./remote-registries.store.ts";
 import { targetOf } from "./target.ts";
 
-export interface RemoteHealth {
-  /** Runs until the signal is aborted. */
-  run(signal: AbortSignal): Promise<void>;
-}
-
 /** The same interval as in Harbor. */
 const intervalMs = 5 * 60_000;
 /** Concurrent pings, so that a few unresponsive registries do not delay the others. */
 const askedTogetherMax = 8;
 
-export function createRemoteHealth(env: Env, { store }: { readonly store: Store }): RemoteHealth {
-  return {
-    run(signal) {
-      const run = () =>
-        askAll(env, store, signal).catch((error: unknown) => {
-          if (signal.aborted) return;
-          if (!isStoreFailure(error)) throw error;
-          const fields = { error: errorMessage(error) };
-          env.log.warn("health check of remote registries failed; retrying later", fields);
-        });
-      // The random delay spreads out the checks of processes that start together.
-      const delayMs = env.random.fraction() * intervalMs;
-      return runPeriodically(env.clock, { delayMs, intervalMs, run }, signal);
-    },
-  };
+export function createRemoteHealth(env: Env, { store }: { readonly store: Store }): Loop {
+  return loop({
+    name: "health check of remote registries",
+    everyMs: intervalMs,
+    // The random delay spreads out the checks of processes that start together.
+    delayMs: env.random.fraction() * intervalMs,
+    run: (signal) => askAll(env, store, signal),
+  });
 }
 
 /** Checks every registry once. */

@@ -35,6 +35,6 @@ export function createReplicationFeature(
       replicationCollision,
     ]),
     repairSources: [createPartnerSource(env, deps)],
-    loops: [supervisor, createLagMetrics(env, deps.store)],
+    loops: [supervisor.loop, createLagMetrics(env, deps.store)],
   };
 }

@@ -20,14 +20,8 @@ import {
   readLogPieces,
 } from "./executions/executions.store.ts";
 import { dryRun } from "./policies/dry-run.ts";
-import { findPolicy, listPolicies } from "./policies/policies.store.ts";
-import {
-  createPolicy,
-  deletePolicy,
-  replicationJob,
-  unknownPolicy,
-  updatePolicy,
-} from "./policies/policies.ts";
+import { findPolicy, listPolicies, replicationJob } from "./policies/policies.store.ts";
+import { createPolicy, deletePolicy, unknownPolicy, updatePolicy } from "./policies/policies.ts";
 import { readBacklog, readStatus } from "./policies/status.job.ts";
 import type { Outcome, Replication, ReplicationFailure } from "./replication.ts";
 import { type ReplicationDeps, Sides } from "./transfer/sides.ts";

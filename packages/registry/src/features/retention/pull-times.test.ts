@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { runLoops } from "../../meta/loop-runner.ts";
 import {
   type MetaWorld,
   overlapped,
@@ -11,10 +12,10 @@ import {
   testImage,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { isBackedUp } from "../backup/backup-keys.store.ts";
+import { isBackedUp } from "../backup/backed-up.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
-import { counterKey, earlierLossesKey } from "../pulls/pull-keys.store.ts";
 import { createPullCounter, type PullCounter } from "../pulls/pulls.job.ts";
+import { earlierLosses, pullCounters } from "../pulls/tables.store.ts";
 import { dayMs, exists, pushAt, ruleOf, runPolicy, setPolicy } from "./testing/retention-world.ts";
 
 const app = repository("library/app");
@@ -26,9 +27,9 @@ function counterOf({ env, store }: MetaWorld, instance = "a", timesMax = 100): P
 }
 
 /** Runs the counter. The result stops it cleanly. */
-function running(counter: PullCounter): () => Promise<void> {
+function running({ env }: MetaWorld, counter: PullCounter): () => Promise<void> {
   const stop = new AbortController();
-  const done = counter.run(stop.signal);
+  const done = runLoops(env, [counter.loop], stop.signal);
   return () => {
     stop.abort();
     return done;
@@ -90,10 +91,12 @@ const losses: Record<string, (meta: MetaWorld) => Promise<PullCounter>> = {
   async "the store lost its writes"(meta) {
     const counter = counterOf(meta);
     await pullBoth(meta, counter);
-    const earlier = await meta.read((reader) => reader.get(counterKey("a")));
+    const earlier = await meta.read((reader) => reader.get(pullCounters.key("a")));
     assert.ok(earlier !== null);
     await counter.flush();
-    await meta.calm.transact(async (transaction) => transaction.put(counterKey("a"), earlier));
+    await meta.calm.transact(async (transaction) =>
+      transaction.put(pullCounters.key("a"), earlier),
+    );
     return counter;
   },
 };
@@ -150,7 +153,7 @@ test("a clean restart loses nothing", () =>
     await setPolicy(meta, [pulledLast]);
     const counter = counterOf(meta);
     await pullBoth(meta, counter);
-    await running(counter)();
+    await running(meta, counter)();
     assert.deepEqual(await retain(meta, counterOf(meta)), ["live"]);
   }));
 
@@ -158,7 +161,7 @@ test("a run waits for the pulls that another process has in memory", () =>
   withMeta({}, async (meta) => {
     await setPolicy(meta, [pulledLast]);
     const worker = counterOf(meta, "a/2");
-    const stop = running(worker);
+    const stop = running(meta, worker);
     await pullBoth(meta, worker);
     assert.deepEqual(await retain(meta, counterOf(meta)), ["live"]);
     await stop();
@@ -185,9 +188,9 @@ const outages: Record<string, (meta: MetaWorld) => Promise<[PullCounter, () => P
   async "a restart"(meta) {
     const before = counterOf(meta);
     await pullBoth(meta, before);
-    await running(before)();
+    await running(meta, before)();
     const counter = counterOf(meta);
-    return [counter, running(counter)];
+    return [counter, running(meta, counter)];
   },
   async "an outage of the store"(meta) {
     let isDown = false;
@@ -195,7 +198,7 @@ const outages: Record<string, (meta: MetaWorld) => Promise<[PullCounter, () => P
       isDown ? Promise.reject(new IoError("unreachable", "down")) : meta.store.snapshot(...given);
     const store = { ...overlapped(meta.store, async () => {}), snapshot };
     const counter = counterOf({ ...meta, store });
-    const stop = running(counter);
+    const stop = running(meta, counter);
     await pullBoth(meta, counter);
     isDown = true;
     await meta.env.clock.sleep(60_000);
@@ -247,7 +250,7 @@ for (const [last, left] of [
       }
       counter.note(app, testImage("live").digest, { actor: null, tag: null, pushedMs });
       await counter.open();
-      const key = earlierLossesKey();
+      const key = earlierLosses.key(null);
       if (last === "restore" && !isBackedUp({ key, value: new Uint8Array() }))
         await meta.calm.transact(async (transaction) => transaction.delete(key));
       assert.deepEqual(await retain(meta, counterOf(meta)), left);

@@ -4,7 +4,7 @@ import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";
-import { createSweepLoop } from "../../meta/sweep-loop.ts";
+import { dailySweep, loop } from "../../meta/loop.ts";
 import { overrideRoutes } from "./overrides.api.ts";
 import { releaseRoute } from "./release.api.ts";
 import { reservedHostRoutes } from "./reserved-hosts.api.ts";
@@ -14,16 +14,15 @@ import { sweepUnusedNames } from "./unused-names.store.ts";
 
 export { createNameRouting } from "./resolver.api.ts";
 
-const intervalMs = 7 * 24 * 3_600_000;
-
 export function createRoutingFeature(env: Env, { store }: { readonly store: Store }): Feature {
   return {
     routes: [releaseRoute, ...overrideRoutes, ...reservedHostRoutes, ...reservedNameRoutes],
     loops: [
-      createSweepLoop(env, {
-        of: "unused names",
-        intervalMs,
-        sweep: (signal) => sweepUnusedNames(env, store, signal),
+      loop({
+        name: "cleanup of unused names",
+        everyMs: 7 * dailySweep.everyMs,
+        delayMs: dailySweep.delayMs,
+        run: (signal) => sweepUnusedNames(env, store, signal),
       }),
     ],
     healthChecks: bindChecks(store, [mirrorAnswersAnyHost, mirrorSharesName]),

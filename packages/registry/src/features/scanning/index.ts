@@ -78,7 +78,7 @@ export function createScanning(
       loops: [
         createRematchLoop(matching),
         createRecomputeLoop({ ...matching, builtIn, advisories }),
-        createScanSweep(env, store),
+        createScanSweep(store),
       ],
       close: () => inventories.close(),
     }),

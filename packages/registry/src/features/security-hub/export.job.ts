@@ -1,13 +1,12 @@
 // The SCAN_DATA_EXPORT job, which writes a project's findings to a CSV file, and the loop that
 // deletes expired files.
 
-import { assert, type Clock, type Env, errorMessage } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { assert, type Clock, type Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { filterOf } from "../../core/repository-limit.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import { readAge } from "../../meta/ages/ages.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import {
@@ -170,15 +169,7 @@ export async function deleteExpiredExports(store: Store, clock: Clock): Promise<
   }
 }
 
-export function createExportCleanup(
-  env: Env,
-  store: Store,
-): { run(signal: AbortSignal): Promise<void> } {
-  const run = () =>
-    deleteExpiredExports(store, env.clock).catch((error: unknown) => {
-      if (!isStoreFailure(error)) throw error;
-      env.log.warn("cannot delete expired exports; retrying later", { error: errorMessage(error) });
-    });
-  const task = { intervalMs: cleanupIntervalMs, delayMs: 60_000, run };
-  return { run: (signal) => runPeriodically(env.clock, task, signal) };
+export function createExportCleanup(env: Env, store: Store): Loop {
+  const run = () => deleteExpiredExports(store, env.clock);
+  return loop({ name: "cleanup of exports", everyMs: cleanupIntervalMs, delayMs: 60_000, run });
 }

@@ -5,6 +5,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { rootCertificates } from "node:tls";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { listSigners, readEffectiveSigners, signersMax } from "./signers.store.ts";
 
@@ -113,7 +114,7 @@ check("changes are audited", async ({ call, env, store }) => {
   await call(`DELETE ${library}/ci`);
   await call(`POST ${system}`, { body: key });
   const stop = new AbortController();
-  const running = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
+  const running = runLoops(env, [createSequencer(env, { store }, { owner: "test" })], stop.signal);
   let entries: Record<string, string>[] = [];
   const deadlineMs = Date.now() + 60_000;
   try {

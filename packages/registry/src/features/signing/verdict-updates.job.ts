@@ -1,16 +1,15 @@
 // Computes verdicts ahead of the pulls that need them: when a signature is pushed, and when the
 // trusted signers change. The gate does not depend on this work, since it verifies on demand too.
 
-import { type Env, errorMessage, ok } from "@sampan/env";
-import { onTicks, runPeriodically } from "@sampan/env/async";
+import { type Env, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { EventConsumer } from "../../events/consumer.ts";
 import type { LogEvent } from "../../events/event.ts";
-import { outlineKey } from "../../meta/keys.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -18,7 +17,7 @@ import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import type { Attachment } from "./verdict.core.ts";
-import { firstRefresh, imagesToRefresh, putRefresh, removeRefresh } from "./verdicts.store.ts";
+import { firstRefresh, imagesToRefresh, refreshes } from "./verdicts.store.ts";
 import type { Verdicts } from "./verdicts.ts";
 
 const refreshPollMs = 2_000;
@@ -35,7 +34,7 @@ export function createVerdictConsumer(verdicts: Verdicts): EventConsumer {
     wants: (event) => event.type === "artifact.pushed" || isSignerChange(event),
     async handle(transaction, events) {
       for (const { project } of events.filter(isSignerChange)) {
-        putRefresh(transaction, { project, after: null });
+        refreshes.put(transaction, project, { project, after: null });
       }
       await updateAll(verdicts, transaction, await signedImages(transaction, events));
     },
@@ -50,7 +49,7 @@ interface Update {
 /** Returns the images to which the events attached a manifest. */
 async function signedImages(reader: Reader, events: readonly LogEvent[]): Promise<Update[]> {
   const pushes = events.filter((event) => event.type === "artifact.pushed");
-  const outlines = await reader.getMany(pushes.map(({ digest }) => outlineKey(digest)));
+  const outlines = await reader.getMany(pushes.map(({ digest }) => manifestOutlines.key(digest)));
   const updates = new Map<string, Update>();
   const add = (image: ManifestOf, attachment: Attachment) => {
     const key = `${image.repository}@${image.digest}`;
@@ -60,7 +59,7 @@ async function signedImages(reader: Reader, events: readonly LogEvent[]): Promis
   };
   for (const [index, { repository, digest, tags }] of pushes.entries()) {
     const outline = outlines[index] ?? null;
-    const subject = readable(outline, decodeOutline)?.subject ?? null;
+    const subject = readable(outline, manifestOutlines.decode)?.subject ?? null;
     if (subject !== null) add({ repository, digest: subject }, { digest, isTagged: false });
     for (const tag of tags.filter(isSignatureTag)) {
       const signed = tag.slice(0, -".sig".length).replace("-", ":") as Digest;
@@ -97,7 +96,7 @@ async function readTrust(
 export function createVerdictRefresher(
   env: Env,
   { store, verdicts }: { readonly store: Store; readonly verdicts: Verdicts },
-): { run(signal: AbortSignal): Promise<void> } {
+): Loop {
   async function step(transaction: Transaction) {
     const refresh = await firstRefresh(transaction);
     if (refresh === null) return ok(null);
@@ -105,30 +104,20 @@ export function createVerdictRefresher(
     const updates = images.map((image) => ({ image, pushed: [] }));
     await updateAll(verdicts, transaction, updates);
     const after = images[refreshBatch - 1];
-    if (after === undefined) removeRefresh(transaction, refresh.project);
-    else putRefresh(transaction, { ...refresh, after });
+    if (after === undefined) refreshes.delete(transaction, refresh.project);
+    else refreshes.put(transaction, refresh.project, { ...refresh, after });
     return ok(null);
   }
 
-  async function refreshAll(signal: AbortSignal): Promise<void> {
-    try {
+  return loop({
+    name: "refresh of signature verdicts",
+    everyMs: refreshPollMs,
+    delayMs: refreshPollMs,
+    async run(signal) {
       while (!signal.aborted && (await withSnapshot(store, firstRefresh)) !== null) {
         if (!(await runTransaction(store, step)).ok) return;
         await env.clock.sleep(0);
       }
-    } catch (error) {
-      env.log.warn("cannot refresh signature verdicts; retrying", { error: errorMessage(error) });
-    }
-  }
-
-  return {
-    run(signal) {
-      const run = () => refreshAll(signal);
-      return runPeriodically(
-        onTicks(env.clock),
-        { intervalMs: refreshPollMs, delayMs: refreshPollMs, run },
-        signal,
-      );
     },
-  };
+  });
 }

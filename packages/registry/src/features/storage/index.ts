@@ -5,6 +5,7 @@ import { SingleFlight } from "@sampan/env/async";
 import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
+import { repairRoutes } from "../damaged-records/repair.api.ts";
 import { createStoreCheck, type StoreCheckDeps, type StoreCheckOptions } from "./check.ts";
 import { blobStoreEmpty, contentDamaged, contentUnreadable } from "./damage.health.ts";
 import type { RepairDeps } from "./repair/attempt.ts";
@@ -24,7 +25,7 @@ export function createStorageFeature(
   const check = createStoreCheck(env, deps, options);
   const verifying = new SingleFlight<string, Fault | null>();
   return {
-    routes: withDeps({ check, graceMs: options.graceMs }, storageRoutes),
+    routes: [...withDeps({ check, graceMs: options.graceMs }, storageRoutes), ...repairRoutes],
     healthChecks: bindChecks({ ...deps, env, verifying }, [
       contentDamaged,
       contentUnreadable,

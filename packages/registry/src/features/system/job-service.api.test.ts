@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { createSequencer } from "../../events/sequencer.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { pushImage, repository, testImage } from "../../meta/testing/meta-world.ts";
 
 const gc = "/api/v2.0/system/gc";
@@ -147,7 +148,11 @@ check("who asks is told of in the audit log", async ({ call, store, env }) => {
     await call(`POST ${gc}/schedule`, { body: { schedule: { type, cron } } });
   }
   const stop = new AbortController();
-  const sequencing = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
+  const sequencing = runLoops(
+    env,
+    [createSequencer(env, { store }, { owner: "test" })],
+    stop.signal,
+  );
   const path = "/api/v2.0/auditlog-exts?q=resource=GARBAGE_COLLECTION";
   while ((await call(`GET ${path}`)).json.length < 3) {
     await new Promise((resolve) => setTimeout(resolve, 20)); // tidy: real time, as scrypt needs it

@@ -3,15 +3,22 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { strictCalm, strictStorm } from "@sampan/kv/txn/strict";
-import { orderPrefixes } from "../../content/manifests/list-rows.ts";
+import {
+  projectPushTimeRows,
+  pullTimeRows,
+  pushTimeRows,
+  sizeRows,
+} from "../../content/manifests/list-rows.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import { listByPushTime } from "../../content/manifests/push-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { projectStarts } from "../../events/event-index.ts";
 import { readHead } from "../../events/log.ts";
 import { searchEvents } from "../../events/search.ts";
 import { createSequencer } from "../../events/sequencer.ts";
-import { formatVersion } from "../../meta/format.ts";
-import { formatKey, keyPrefixes } from "../../meta/keys.ts";
+import { eventTermRows, outboxRows } from "../../events/tables.ts";
+import { formatRecord, formatVersion } from "../../meta/format.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {
@@ -24,6 +31,7 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import { accessoriesOf, signatureTag } from "../artifacts/accessories/accessories.store.ts";
+import { publicProjects } from "../projects/tables.store.ts";
 import { createUser } from "../users/users.store.ts";
 import { isInstalled } from "./installation.store.ts";
 import { upgrade } from "./upgrade.store.ts";
@@ -32,21 +40,33 @@ const library = "library" as ProjectName;
 
 /** Removes the records that format 1 did not have. */
 async function downgrade({ calm, read }: MetaWorld): Promise<void> {
-  const { pushTime, projectPushTime, eventTerm, projectStart, publicProject } = keyPrefixes;
-  const lists = [pushTime, projectPushTime, ...Object.values(orderPrefixes)];
+  const [eventTerm, projectStart, publicProject] = [
+    eventTermRows.prefix,
+    projectStarts.prefix,
+    publicProjects.prefix,
+  ];
+  const lists = [pushTimeRows, projectPushTimeRows, sizeRows, pullTimeRows].map(
+    ({ prefix }) => prefix,
+  );
   for (const prefix of [...lists, eventTerm, projectStart, publicProject]) {
     const entries = await read((reader) => entriesOf(reader, prefix));
     await calm.transact(async (transaction) => {
       for (const { key } of entries) transaction.delete(key);
     });
   }
-  await calm.transact(async (transaction) => transaction.put(formatKey(), Uint8Array.of(1)));
+  await calm.transact(async (transaction) =>
+    transaction.put(formatRecord.key(null), Uint8Array.of(1)),
+  );
 }
 
 async function sequence({ env, calm, read }: MetaWorld): Promise<void> {
   const stop = new AbortController();
-  const running = createSequencer(env, { store: calm }, { owner: "test" }).run(stop.signal);
-  while ((await read((reader) => entriesOf(reader, keyPrefixes.outbox))).length > 0) {
+  const running = runLoops(
+    env,
+    [createSequencer(env, { store: calm }, { owner: "test" })],
+    stop.signal,
+  );
+  while ((await read((reader) => entriesOf(reader, outboxRows.prefix))).length > 0) {
     await env.clock.sleep(100);
   }
   stop.abort();
@@ -134,7 +154,10 @@ test("a deletion beside the upgrade leaves no row behind", () =>
     }
     await meta.env.clock.sleep(strictStorm.lateCommitMsMax * 2);
     assert.deepEqual(await meta.read(brokenInvariants), []);
-    assert.equal((await meta.read((reader) => reader.get(formatKey())))?.[0], formatVersion);
+    assert.equal(
+      (await meta.read((reader) => reader.get(formatRecord.key(null))))?.[0],
+      formatVersion,
+    );
   }));
 
 test("an upgrade that comes late gives no user's number twice", () =>

@@ -1,23 +1,22 @@
 // Limits the history of each tag by age and by count. The newest change beyond a limit stays as the start
 // of the history, because its state may have lasted into the period that is retained.
 
-import { type Clock, type Env, errorMessage, ok } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { type Clock, type Env, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { trashPeriodMsMax } from "../../core/trash-period.ts";
 import { Ages } from "../../meta/ages/ages.ts";
-import { under } from "../../meta/keys.ts";
-import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
+import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { millisecondsOf } from "../backup/origin.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import {
-  changesPrefix,
   decodeChange,
   deleteChange,
   type StoredChange,
+  tagChanges,
   tagSegments,
   truncateAt,
 } from "./changes.store.ts";
@@ -31,18 +30,14 @@ export const historyLimits = { ageMs: 90 * dayMs, changesPerTag: 1_000, changesP
 
 type Expiry = typeof historyLimits & { readonly clock: Clock };
 
-export async function runExpiry(env: Env, store: Store, signal: AbortSignal): Promise<void> {
-  const startedMs = env.clock.now();
-  const begin = () => store.transact((transaction) => beginHistory(transaction, startedMs));
-  const warn = (error: unknown) => {
-    if (signal.aborted) return;
-    if (!isStoreFailure(error)) throw error;
-    env.log.warn("cannot maintain the tag history", { error: errorMessage(error) });
-  };
-  const expire = () => expireHistory(store, { ...historyLimits, clock: env.clock }, signal);
-  const run = () => begin().then(expire).catch(warn);
-  await begin().catch(warn);
-  await runPeriodically(env.clock, { delayMs, intervalMs: dayMs, run }, signal);
+export function createExpiryLoop({ clock }: Env, store: Store): Loop {
+  const startedMs = clock.now();
+  const start = () => store.transact((transaction) => beginHistory(transaction, startedMs));
+  async function run(signal: AbortSignal): Promise<void> {
+    await start();
+    await expireHistory(store, { ...historyLimits, clock }, signal);
+  }
+  return loop({ name: "expiry of the tag history", everyMs: dayMs, delayMs, start, run });
 }
 
 /** The scan runs backwards, so it meets the newest change of each tag first. */
@@ -62,7 +57,7 @@ export async function expireHistory(
 ): Promise<void> {
   const ages = new Ages(expiry.clock);
   await withSnapshot(store, (reader) => ages.load(reader));
-  let position: Position = { end: under(changesPrefix).end, tag: "", kept: 0, start: null };
+  let position: Position = { end: tagChanges.range().end, tag: "", kept: 0, start: null };
   while (position.end !== null && !signal.aborted && !(await isReadOnly(store))) {
     const step = await runTransaction<Position, never>(store, async (transaction) =>
       ok(await expirePage(transaction, expiry, position, ages)),
@@ -80,7 +75,7 @@ async function expirePage(
   position: Position,
   ages: Ages,
 ): Promise<Position> {
-  const range = { ...under(changesPrefix), end: position.end };
+  const range = { ...tagChanges.range(), end: position.end };
   const entries = await transaction.scan(range, { limit, reverse: true });
   const periods = new Map<number, number>();
   let { tag, kept, start } = position;

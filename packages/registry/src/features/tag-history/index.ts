@@ -6,7 +6,7 @@ import type { BlobStore } from "../../blobs/blobs.ts";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.ts";
-import { runExpiry } from "./expiry.job.ts";
+import { createExpiryLoop } from "./expiry.job.ts";
 import { historyRoute } from "./history.api.ts";
 import { rollbackRoute } from "./rollback.api.ts";
 
@@ -16,6 +16,6 @@ export function createTagHistoryFeature(
 ): Feature {
   return {
     routes: [historyRoute, ...withDeps(createArtifactContent(env, deps), [rollbackRoute])],
-    loops: [{ run: (signal) => runExpiry(env, deps.store, signal) }],
+    loops: [createExpiryLoop(env, deps.store)],
   };
 }

@@ -58,32 +58,25 @@ export function createTrashSpaceFeature(
   { store }: { readonly store: Store },
   { graceMs }: { readonly graceMs: number },
 ): Feature {
-  const { stopped, watch } = createStop();
-  const readUsage = createUsageCache(env, store, stopped);
+  const stop = new AbortController();
+  const readUsage = createUsageCache(env, store, stop.signal);
   return {
     routes: withDeps(readUsage, statusRoutes),
-    loops: [watch, expiryLoop(env, store, graceMs), metricsLoop(env, readUsage)],
+    loops: [expiryLoop(env, store, graceMs), metricsLoop(env, readUsage, stop)],
   };
 }
 
 /** Everything that stores blobs must use the returned `blobs`. */
 export function createDiskGuardFeature(env: Env, deps: SpaceDeps): Feature & { blobs: BlobStore } {
-  const { stopped, watch } = createStop();
-  const guard = createDiskGuard(env, deps, stopped);
+  const stop = new AbortController();
+  const guard = createDiskGuard(env, deps, stop.signal);
   return {
     blobs: guard.blobs,
     routes: [],
-    loops: [watch, reserveLoop(env, guard)],
+    loops: [reserveLoop(guard, stop)],
     healthChecks: [
       ...bindChecks(deps, [trashUnprotected]),
       ...bindChecks({ env, guard }, [uploadRefused]),
     ],
   };
-}
-
-/** Work that requests and loops share ends with the loops. */
-function createStop() {
-  const stop = new AbortController();
-  const run = async (signal: AbortSignal) => signal.addEventListener("abort", () => stop.abort());
-  return { stopped: stop.signal, watch: { run } };
 }

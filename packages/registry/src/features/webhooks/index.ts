@@ -30,12 +30,13 @@ export function createWebhooksFeature(
   const { webhookAllow = [], externalUrl, instance } = options;
   const mayReach = createAddressGuard(webhookAllow);
   const sender = new Sender(env, { store, mayReach }, instance);
-  const { wake, dropped } = sender;
+  const { dropped } = sender;
+  const { wake } = sender.loop;
   const routes = [...policyRoutes, ...deliveryRoutes];
   return {
     routes: withDeps({ mayReach, wake }, [...routes, ...systemRoutesOf(routes)]),
     consumers: [createWebhookConsumer(env, { externalUrl, dropped, wake })],
     healthChecks: bindChecks({ env, store }, [webhookStuck, webhookDropped]),
-    loops: [sender, { run: (signal) => watchRobotExpiries(env, store, signal) }],
+    loops: [sender.loop, watchRobotExpiries(env, store)],
   };
 }

@@ -1,29 +1,25 @@
 // Announces the robots that are about to expire. An expiry is announced only once, so it waits until a
 // webhook would receive the event.
 
-import { type Env, errorMessage, ok } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { type Env, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
+import { type Loop, loop } from "../../meta/loop.ts";
+import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanValues } from "../../meta/table-scans.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { scanRecords } from "../replication/records.store.ts";
 import { announceExpiry, expiryOf, scanRobots } from "../robots/robots.store.ts";
-import { policiesRange } from "./keys.store.ts";
-import { type Policy, systemScope } from "./policy.core.ts";
+import { webhookPolicies } from "./policies.store.ts";
+import { systemScope } from "./policy.core.ts";
 
 const noticeMs = 7 * 24 * 3_600_000;
 const pollMs = 60_000;
 /** Further robots wait for the next poll. */
 const robotsPerPollMax = 200;
 
-export function watchRobotExpiries(env: Env, store: Store, signal: AbortSignal): Promise<void> {
-  const run = () =>
-    announceExpiries(store, env.clock.now()).catch((error: unknown) => {
-      if (!isStoreFailure(error)) throw error;
-      env.log.warn("cannot check for expiring robots; retrying", { error: errorMessage(error) });
-    });
-  return runPeriodically(env.clock, { intervalMs: pollMs, delayMs: pollMs, run }, signal);
+export function watchRobotExpiries(env: Env, store: Store): Loop {
+  const run = () => announceExpiries(store, env.clock.now());
+  return loop({ name: "robot expiry notices", everyMs: pollMs, delayMs: pollMs, run });
 }
 
 export async function announceExpiries(store: Store, nowMs: number): Promise<void> {
@@ -36,7 +32,9 @@ export async function announceExpiries(store: Store, nowMs: number): Promise<voi
 
 async function findExpiring(reader: Reader, nowMs: number) {
   const scopes = new Set<number>();
-  const policies = scanRecords<Policy>(reader, policiesRange(null), { skipsDamaged: true });
+  const policies = scanValues(reader, webhookPolicies, webhookPolicies.range(), {
+    skipsDamaged: true,
+  });
   for await (const policy of policies) {
     if (policy.enabled && policy.eventTypes.includes("ROBOT_EXPIRING"))
       scopes.add(policy.projectId);

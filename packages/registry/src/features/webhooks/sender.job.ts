@@ -12,23 +12,21 @@ import {
   type Gauge,
   trustedTime,
 } from "@sampan/env";
-import { onTicks } from "@sampan/env/async";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { IsWithin } from "../../http/networks.ts";
-import { Alarm } from "../../jobs/alarm.ts";
-import { judgeLease, type LeaseWatch } from "../../jobs/jobs.core.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { takeoverMs } from "../../jobs/jobs.core.ts";
+import { LeaseWatch } from "../../meta/leases.ts";
+import { type Fail, loop, type Next } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { listValues } from "../../meta/table-scans.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { openSecret } from "../keys/sealed-secrets.ts";
-import { listRecords } from "../replication/records.store.ts";
 import { type Attempt, isAttemptDue } from "./delivery.core.ts";
 import { bodyOf, contentTypeOf } from "./formats.core.ts";
 import { revealAddress } from "./hidden-addresses.ts";
-import { activeRange } from "./keys.store.ts";
 import { findPolicy } from "./policies.store.ts";
 import { sealedFor } from "./policy.core.ts";
-import { type QueueRef, readQueue } from "./queues.store.ts";
+import { activeQueues, type QueueRef, readQueue } from "./queues.store.ts";
 import type { Turn, TurnRequest } from "./turns.store.ts";
 
 /** The process that queues a delivery is woken at once, so this poll is for takeovers. */
@@ -43,22 +41,27 @@ export class Sender {
   readonly #env: Env;
   readonly #deps: SenderDeps;
   readonly #owner: string;
-  readonly #alarm: Alarm;
   readonly #attempts: Counter;
   readonly #backlog: Gauge;
   /** Counts events that were never delivered, by reason. */
   readonly dropped: Counter;
   readonly #workers = new Map<number, Promise<void>>();
   /** The claims of other processes, by target. */
-  #watches = new Map<number, LeaseWatch>();
-  #failure: AssertionError | null = null;
+  readonly #watch: LeaseWatch;
+  /** Wake it after a queue has been activated. */
+  readonly loop = loop({
+    name: "webhook delivery",
+    everyMs: pollMs,
+    run: (signal, fail) => this.#poll(signal, fail),
+    stop: () => Promise.all(this.#workers.values()),
+  });
 
   /** `owner` must be stable across restarts and unique among running processes. */
   constructor(env: Env, deps: SenderDeps, owner: string) {
     this.#env = env;
     this.#deps = deps;
     this.#owner = owner;
-    this.#alarm = new Alarm(onTicks(env.clock));
+    this.#watch = new LeaseWatch(env.clock, owner, takeoverMs);
     this.#attempts = env.metrics.counter("sampan_webhook_attempts_total", {
       help: "Webhook requests of this process, by outcome: success, rejected or unavailable.",
       labels: ["outcome"],
@@ -72,29 +75,12 @@ export class Sender {
     });
   }
 
-  /** Call it after a queue has been activated. */
-  readonly wake = (): void => this.#alarm.ring();
-
-  async run(signal: AbortSignal): Promise<void> {
-    signal.addEventListener("abort", this.wake, { once: true });
-    while (!signal.aborted) {
-      const waitMs = await this.#poll(signal).catch((error: unknown) => {
-        if (!isStoreFailure(error)) throw error;
-        this.#env.log.warn("cannot read the webhook queues", { error: errorMessage(error) });
-        return pollMs;
-      });
-      await this.#alarm.sleep(waitMs);
-      if (this.#failure !== null) throw this.#failure;
-    }
-    await Promise.all(this.#workers.values());
-  }
-
-  /** Starts a worker for each queue that is due. Returns the time until the next poll. */
-  async #poll(signal: AbortSignal): Promise<number> {
+  /** Starts a worker for each queue that is due. */
+  async #poll(signal: AbortSignal, fail: Fail): Promise<Next> {
     const { clock } = this.#env;
     const queues = await withSnapshot(this.#deps.store, readActiveQueues);
     this.#backlog.set(queues.reduce((sum, { backlog }) => sum + backlog, 0));
-    const watches = new Map<number, LeaseWatch>();
+    const watched: number[] = [];
     let waitMs = pollMs;
     for (const { queue, progress, isPaused } of queues) {
       const { targetId } = queue;
@@ -105,26 +91,20 @@ export class Sender {
         waitMs = Math.min(waitMs, dueMs - nowMs);
         continue;
       }
-      if (claim !== null) {
-        const seen = { lease: { ...claim, beat: 0 }, nowMs: clock.monotonic() };
-        const verdict = judgeLease(this.#owner, seen, this.#watches.get(targetId) ?? null);
-        if (verdict.type === "alive") {
-          watches.set(targetId, verdict.watch);
-          continue;
-        }
-      }
-      this.#workers.set(targetId, this.#work(queue, claim?.run ?? null, signal));
+      watched.push(targetId);
+      if (claim !== null && !this.#watch.mayTake(claim, targetId)) continue;
+      this.#workers.set(targetId, this.#work(queue, claim?.run ?? null, signal).catch(fail));
     }
-    this.#watches = watches;
-    return waitMs;
+    this.#watch.keepOnly(watched);
+    return { waitMs };
   }
 
   async #work(queue: QueueRef, deadRun: number | null, signal: AbortSignal): Promise<void> {
     try {
       await this.#drain(queue, deadRun, signal);
-      this.wake();
+      this.loop.wake();
     } catch (error) {
-      if (error instanceof AssertionError) this.#failure = error;
+      if (error instanceof AssertionError) throw error;
       const fields = { policy: queue.policy.id, error: errorMessage(error) };
       this.#env.log.warn("a webhook delivery was interrupted and will be repeated", fields);
     } finally {
@@ -192,7 +172,7 @@ export class Sender {
 }
 
 async function readActiveQueues(reader: Reader) {
-  const active = await listRecords<QueueRef>(reader, activeRange());
+  const active = await listValues(reader, activeQueues);
   const isOn = active.length === 0 || (await readConfiguration(reader)).notification_enable;
   const read = async (queue: QueueRef) => {
     // The records of a deleted policy are removed even while webhooks are turned off.

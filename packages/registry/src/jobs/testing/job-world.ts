@@ -5,11 +5,12 @@ import assert from "node:assert/strict";
 import type { SimulatedProcess } from "@sampan/env/simulated";
 import type { Store } from "@sampan/kv/txn";
 import type { StrictRates } from "@sampan/kv/txn/strict";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { type MetaWorld, value, withMeta } from "../../meta/testing/meta-world.ts";
 import type { Actor } from "../actor.ts";
 import { type ExecutionRequest, startExecution } from "../executions.ts";
 import type { JobKind } from "../job-kind.ts";
-import { type Attributes, type Execution, findExecution } from "../records.ts";
+import { type Attributes, type Execution, jobExecutions } from "../records.store.ts";
 import { createJobWorker } from "../worker.ts";
 
 /** One run of a task, in virtual milliseconds. */
@@ -97,7 +98,8 @@ export async function withJobs(
         return value(await startExecution(meta.calm, { ...request, actor: null })).id;
       },
       find: async (id) =>
-        (await meta.read((reader) => findExecution(reader, id))) ?? assert.fail(`${id} is gone`),
+        (await meta.read((reader) => jobExecutions.get(reader, id))) ??
+        assert.fail(`${id} is gone`),
       by: () => ({ actor: "ann", nowMs: meta.env.clock.now() }),
       pass: (seconds) => meta.env.clock.sleep(seconds * 1_000),
     });
@@ -112,7 +114,7 @@ function startWorker(
   const { process, store, owner } = of;
   const worker = createJobWorker(process.env, { store, kinds: [kind] }, { owner });
   const closing = new AbortController();
-  const running = worker.run(closing.signal);
+  const running = runLoops(process.env, [worker.loop], closing.signal);
   return {
     async stop() {
       closing.abort();

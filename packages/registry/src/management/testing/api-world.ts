@@ -13,6 +13,7 @@ import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findMisplacedSecrets } from "../../features/keys/testing/misplaced.ts";
 import { WriteAdmission } from "../../http/write-admission.ts";
 import { createJobWorker } from "../../jobs/worker.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import { answerFaults } from "./answer-faults.ts";
 import { createTestFeatures, testOptions } from "./features.ts";
 
@@ -69,7 +70,7 @@ export function check(
       const jobs = createJobWorker(env, { store, kinds }, { owner: "test" });
       const stop = new AbortController();
       // A test may close the store under it, which ends it.
-      const working = jobs.run(stop.signal).catch((error: unknown) => {
+      const working = runLoops(env, [jobs.loop], stop.signal).catch((error: unknown) => {
         if (errorCode(error) !== "closed") throw error;
       });
       const writes = new WriteAdmission();

@@ -1,8 +1,9 @@
 // Reads the audit log in tests, after the sequencer has moved every pending event into it.
 
+import { outboxRows } from "../../events/tables.ts";
 import { equal, ok } from "node:assert/strict";
 import { createSequencer } from "../../events/sequencer.ts";
-import { outboxRange } from "../../meta/keys.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
 import type { ApiEvent } from "../../schema/index.ts";
 import type { Api } from "./api-world.ts";
 
@@ -11,12 +12,12 @@ const drainTimeoutMs = 60_000;
 
 export async function drainOutbox({ env, store }: Pick<Api, "env" | "store">): Promise<void> {
   const stop = new AbortController();
-  const running = createSequencer(env, { store }, { owner: "test" }).run(stop.signal);
+  const running = runLoops(env, [createSequencer(env, { store }, { owner: "test" })], stop.signal);
   const deadlineMs = env.clock.monotonic() + drainTimeoutMs;
   try {
     for (;;) {
       const snapshot = await store.snapshot();
-      const pending = await snapshot.scan(outboxRange(0n), { limit: 1 });
+      const pending = await snapshot.scan(outboxRows.range(), { limit: 1 });
       snapshot.release();
       if (pending.length === 0) break;
       ok(env.clock.monotonic() < deadlineMs, "the sequencer did not empty the outbox");

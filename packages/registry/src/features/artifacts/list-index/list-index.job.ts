@@ -3,16 +3,16 @@
 // Counts in the list's own snapshot show whether an older release has pushed or deleted an artifact. For its
 // other writes, see comparisons.ts.
 
-import { type Env, errorMessage, ok } from "@sampan/env";
-import { onTicks, runPeriodically } from "@sampan/env/async";
+import { type Env, ok } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { indexedMark, listsBuiltKey, type Order } from "../../../content/manifests/list-rows.ts";
+import { listsBuilt, type Order } from "../../../content/manifests/list-rows.ts";
 import { countArtifacts } from "../../../content/manifests/push-times.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
-import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
+import { type Loop, loop } from "../../../meta/loop.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { Comparisons } from "./comparisons.ts";
@@ -35,7 +35,7 @@ export interface ListIndex {
   hasCharts(reader: Snapshot, project: ProjectName): Promise<boolean>;
   /** Reports a row that differs from its artifact. */
   distrust(repository: RepositoryName): void;
-  run(signal: AbortSignal): Promise<void>;
+  readonly loops: readonly Loop[];
 }
 
 const tickMs = 2_000;
@@ -139,24 +139,37 @@ export function createListIndex(
   }
 
   async function build(signal: AbortSignal): Promise<void> {
-    if ((await withSnapshot(store, (reader) => reader.get(listsBuiltKey()))) !== null) return;
+    if ((await withSnapshot(store, (reader) => reader.get(listsBuilt.key(null)))) !== null) return;
     if ((await complete(null, signal)) < builtArtifactsMin) return;
-    await runTransaction(store, async (each) => ok(each.put(listsBuiltKey(), indexedMark)));
+    await runTransaction(store, async (each) => ok(listsBuilt.put(each, null, true)));
   }
 
-  function everyTick(signal: AbortSignal, work: () => Promise<unknown>): Promise<void> {
-    const run = () =>
-      work().then(
-        () => {},
-        (error: unknown) => {
-          if (signal.aborted) return;
-          if (!isStoreFailure(error)) throw error;
-          env.log.debug("cannot update the list index", { error: errorMessage(error) });
-        },
-      );
-    return runPeriodically(onTicks(clock), { intervalMs: tickMs, run }, signal);
+  let buildMs = clock.monotonic() + restMs;
+  let askedMs = clock.monotonic();
+
+  async function watch(): Promise<void> {
+    if (await comparisons.watch()) return;
+    // An older registry that was killed has left its record behind.
+    if (clock.monotonic() - askedMs < restMs) return;
+    askedMs = clock.monotonic();
+    await flushPulls?.(askedMs);
   }
 
+  async function repairDue(signal: AbortSignal): Promise<void> {
+    for (const name of await comparisons.listDue(compareEveryMs)) plan(name);
+    const isBuildDue = clock.monotonic() >= buildMs;
+    if (!isBuildDue && dueRepositories.size + dueProjects.size === 0) return;
+    if (isBuildDue) buildMs = clock.monotonic() + restMs;
+    if (await isReadOnly(store)) return;
+    await drain(dueRepositories, (repository) => repair(repository, signal));
+    await drain(dueProjects, (project) => repairCharts(project, signal));
+    if (!isBuildDue) return;
+    await build(signal);
+    buildMs = Number.POSITIVE_INFINITY;
+  }
+
+  // A list that cannot use the index scans instead, so a failure needs no warning.
+  const timing = { everyMs: tickMs, isQuiet: true };
   return {
     async hasOrder(reader, repository, order) {
       if ((await countArtifacts(reader, repository)) < artifactsMin) return false;
@@ -181,29 +194,15 @@ export function createListIndex(
       comparisons.distrust(repository);
       plan(repository);
     },
-    async run(signal) {
-      let buildMs = clock.monotonic() + restMs;
-      let askedMs = clock.monotonic();
-      const watching = everyTick(signal, async () => {
-        if (await comparisons.watch()) return;
-        // An older registry that was killed has left its record behind.
-        if (clock.monotonic() - askedMs < restMs) return;
-        askedMs = clock.monotonic();
-        await flushPulls?.(askedMs);
-      });
-      const repairing = everyTick(signal, async () => {
-        for (const name of await comparisons.listDue(compareEveryMs)) plan(name);
-        const isBuildDue = clock.monotonic() >= buildMs;
-        if (!isBuildDue && dueRepositories.size + dueProjects.size === 0) return;
-        if (isBuildDue) buildMs = clock.monotonic() + restMs;
-        if (await isReadOnly(store)) return;
-        await drain(dueRepositories, (repository) => repair(repository, signal));
-        await drain(dueProjects, (project) => repairCharts(project, signal));
-        if (!isBuildDue) return;
-        await build(signal);
-        buildMs = Number.POSITIVE_INFINITY;
-      });
-      await Promise.all([watching, repairing]);
-    },
+    loops: [
+      loop({ name: "watch of the list index", ...timing, run: watch }),
+      // The first build reads every artifact.
+      loop({
+        name: "repair of the list index",
+        ...timing,
+        roundMsMax: 24 * 3_600_000,
+        run: repairDue,
+      }),
+    ],
   };
 }

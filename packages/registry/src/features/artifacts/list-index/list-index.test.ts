@@ -6,14 +6,16 @@ import type { Key, Snapshot, Store } from "@sampan/kv/txn";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { hiddenChildrenMax } from "../../../content/manifests/artifact-visibility.ts";
-import { orderPrefixes } from "../../../content/manifests/list-rows.ts";
+import { pushTimeRows, sizeRows } from "../../../content/manifests/list-rows.ts";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
+import { tagRecords } from "../../../content/manifests/manifest-records.ts";
 import { deleteManifest, deleteTag } from "../../../content/manifests/manifest-removal.ts";
 import { createTag } from "../../../content/tags/tag-creation.ts";
 import { scanTimedTags, type TimedTag } from "../../../content/tags/tags.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { listed } from "../../../management/listing.ts";
-import { featurePrefix, keyPrefixes, tagKey } from "../../../meta/keys.ts";
+import { featurePrefix } from "../../../meta/keys.ts";
+import { runLoops } from "../../../meta/loop-runner.ts";
 import { brokenInvariants, entriesOf } from "../../../meta/testing/invariants.ts";
 import {
   type MetaWorld,
@@ -56,7 +58,7 @@ function olderRelease(store: Store): Store {
           overriding(inner, {
             put(key, bytes) {
               if (!isRow(key))
-                inner.put(key, starts(key, keyPrefixes.pushTime) ? Buffer.of() : bytes);
+                inner.put(key, starts(key, pushTimeRows.prefix) ? Buffer.of() : bytes);
             },
             delete: (key) => void (isRow(key) || inner.delete(key)),
           }),
@@ -163,7 +165,7 @@ function check(name: string, body: (scene: ReturnType<typeof createScene>) => Pr
     withMeta({}, async (meta) => {
       const scene = createScene(meta);
       const stop = new AbortController();
-      const running = scene.index.run(stop.signal);
+      const running = runLoops(scene.env, scene.index.loops, stop.signal);
       await body(scene).finally(() => stop.abort());
       await running;
       assert.deepEqual(await meta.read(brokenInvariants), []);
@@ -254,7 +256,7 @@ for (const release of ["this", "an older"]) {
 check("an unreadable tag record has a row, so that the repairs end", async (scene) => {
   const { store, read, tagRowsOf, pass } = scene;
   await fill(olderRelease(store));
-  const key = tagKey(app, tag("v4"));
+  const key = tagRecords.key({ repository: app, tag: tag("v4") });
   const intact = (await read((reader) => reader.get(key))) ?? assert.fail();
   await store.transact(async (transaction) => transaction.put(key, Buffer.of(255)));
   value(await deleteTag(olderRelease(store), { ...by, tag: tag("v3") }));
@@ -299,7 +301,7 @@ check(
     await pull(olderRelease(scene.store), image(1), 50);
     const next = createScene(scene);
     const stop = new AbortController();
-    const running = next.index.run(stop.signal);
+    const running = runLoops(scene.env, next.index.loops, stop.signal);
     await scene.pass(8);
     const isIndexed = await next.isIndexed("-pull_time").finally(() => stop.abort());
     await running;
@@ -458,7 +460,7 @@ check("the store check reports a lost row, and a list restores it", async (scene
   const findings = async () =>
     (await createStoreCheck(env, { store, blobs: createMemoryBlobs(env), hash }).page(null))
       .findings;
-  const [row] = await read((reader) => entriesOf(reader, orderPrefixes.size));
+  const [row] = await read((reader) => entriesOf(reader, sizeRows.prefix));
   await store.transact(async (transaction) => transaction.delete(row?.key ?? assert.fail()));
   assert.match((await findings())[0]?.detail ?? "", /the list index lacks library\/app@/);
   await rowsOf("pull_time");

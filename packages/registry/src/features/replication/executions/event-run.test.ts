@@ -6,7 +6,8 @@ import { test } from "node:test";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { readEvents } from "../../../events/log.ts";
 import { createSequencer } from "../../../events/sequencer.ts";
-import { eventKey } from "../../../meta/keys.ts";
+import { loggedEvents } from "../../../events/tables.ts";
+import { runLoops } from "../../../meta/loop-runner.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { setQuota } from "../../quotas/quotas.store.ts";
 import type { PolicyFields } from "../policies/policy.core.ts";
@@ -191,7 +192,11 @@ test("a policy catches up with pushes and deletions whose events were purged", a
   await a.remove(app, "old");
   const image = await a.push(`${app}:new`, "two");
   const end = new AbortController();
-  const sequencing = createSequencer(a.env, { store: a.store }, { owner: "first" }).run(end.signal);
+  const sequencing = runLoops(
+    a.env,
+    [createSequencer(a.env, { store: a.store }, { owner: "first" })],
+    end.signal,
+  );
   const events = await until(async () => {
     const page = await withSnapshot(a.store, (at) => readEvents(at, { after: 0, limit: 100 }));
     return page.events.some((event) => "tags" in event && event.tags[0] === "new")
@@ -200,7 +205,7 @@ test("a policy catches up with pushes and deletions whose events were purged", a
   }).finally(() => end.abort());
   await sequencing;
   await a.store.transact(async (transaction) => {
-    for (const { seq } of events) transaction.delete(eventKey(seq));
+    for (const { seq } of events) transaction.delete(loggedEvents.key(seq));
   });
   a.startProcess("first");
   await arrives(b, "new", image.digest);

@@ -1,17 +1,16 @@
 // How far a policy is behind, for the API and the metrics.
 
-import { type Env, errorMessage } from "@sampan/env";
+import { type Env } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { findCursor, readLag } from "../../../events/cursors.ts";
 import { readEvents } from "../../../events/log.ts";
 import type { Backlog } from "../../../jobs/queues.ts";
-import { isStoreFailure } from "../../../meta/outcome.ts";
+import { type Loop, loop } from "../../../meta/loop.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { scanValues } from "../../../meta/table-scans.ts";
 import { listExecutions } from "../executions/executions.store.ts";
-import { changesRange } from "../keys.store.ts";
-import { scanRecords } from "../records.store.ts";
 import type { FailingReference, PolicyStatus } from "../replication.ts";
-import { type Change, findComparison } from "../workers/changes.store.ts";
+import { changeQueues, findComparison } from "../workers/changes.store.ts";
 import { wantsEvent } from "../workers/consumer.ts";
 import { findLease } from "../workers/lease.ts";
 import { isQueuePaused } from "../workers/queue.ts";
@@ -37,7 +36,11 @@ export async function readStatus(
   let failing = 0;
   const failures: FailingReference[] = [];
   for (const queue of ["pending", "failing"] as const) {
-    for await (const change of scanRecords<Change>(reader, changesRange(id, queue))) {
+    for await (const change of scanValues(
+      reader,
+      changeQueues[queue],
+      changeQueues[queue].range({ policy: id }),
+    )) {
       const { repository, reference, failure } = change;
       if (change.isImplied && failure === null) continue;
       pending += 1;
@@ -110,10 +113,7 @@ export async function hasUnreadEvents(
 }
 
 /** Publishes the lag of the event-based policies. Every process reports the same values. */
-export function createLagMetrics(
-  env: Env,
-  store: Store,
-): { run(signal: AbortSignal): Promise<void> } {
+export function createLagMetrics(env: Env, store: Store): Loop {
   const gauge = (name: string, help: string, read: (status: PolicyStatus) => number) => ({
     gauge: env.metrics.gauge(name, { help, labels: ["policy"] }),
     read,
@@ -155,23 +155,15 @@ export function createLagMetrics(
     }
   }
 
-  return {
-    async run(signal) {
-      while (!signal.aborted) {
-        const startMs = env.clock.monotonic();
-        try {
-          await withSnapshot(store, publish);
-        } catch (error) {
-          if (!isStoreFailure(error)) throw error;
-          env.log.warn("cannot read the replication lag", { error: errorMessage(error) });
-        }
-        // Counting a long queue takes at most a tenth of the time.
-        const waitMs = Math.min(
-          60_000,
-          Math.max(metricsMs, 10 * (env.clock.monotonic() - startMs)),
-        );
-        await env.clock.sleep(waitMs, signal).catch(() => {});
-      }
+  return loop({
+    name: "replication metrics",
+    everyMs: metricsMs,
+    async run() {
+      const startMs = env.clock.monotonic();
+      await withSnapshot(store, publish);
+      // Counting a long queue takes at most a tenth of the time.
+      const restMs = 10 * (env.clock.monotonic() - startMs);
+      return { waitMs: Math.min(60_000, Math.max(metricsMs, restMs)) };
     },
-  };
+  });
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ok } from "@sampan/env";
 import { giveUpMs, takeoverMs } from "../../../jobs/jobs.core.ts";
+import { runLoops } from "../../../meta/loop-runner.ts";
 import {
   type MetaWorld,
   pushImage,
@@ -12,9 +13,8 @@ import {
   withMeta,
 } from "../../../meta/testing/meta-world.ts";
 import type { RegistryConnection } from "../../registries/client.ts";
-import { leaseKey } from "../keys.store.ts";
-import { putRecord } from "../records.store.ts";
 import { createMirrorPolicies } from "../testing/simulation.ts";
+import { policyLeases } from "./lease.store.ts";
 import { findLease } from "./lease.ts";
 import { Supervisor } from "./supervisor.job.ts";
 
@@ -45,7 +45,7 @@ function startProcess({ world, calm }: MetaWorld, owner: string) {
     localRepository: () => assert.fail("no transfer gets as far as reading the source"),
   };
   const end = new AbortController();
-  const running = new Supervisor(env, deps, owner).run(end.signal);
+  const running = runLoops(env, [new Supervisor(env, deps, owner).loop], end.signal);
   const stop = async () => {
     end.abort();
     await running;
@@ -78,9 +78,9 @@ test("a process that has lost its lease aborts its transfers and leaves the new 
     await clock.sleep(5_000);
     assert.equal(first.transfers[0]?.aborted, false);
     await meta.calm.transact(async (transaction) => {
-      const lease = await findLease(transaction, policyId);
+      const lease = (await findLease(transaction, policyId)) ?? assert.fail();
       const taken = { ...lease, owner: "second", birthTs: "1", writeTs: "1" };
-      putRecord(transaction, leaseKey(policyId), taken);
+      policyLeases.put(transaction, { policy: policyId }, taken);
     });
     await clock.sleep(giveUpMs);
     assert.deepEqual(

@@ -2,21 +2,20 @@
 // this loop. While no policy has work, it reads one empty range per poll and writes nothing.
 
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
-import { onTicks } from "@sampan/env/async";
-import { Alarm } from "../../../jobs/alarm.ts";
-import { judgeLease, type LeaseWatch } from "../../../jobs/jobs.core.ts";
-import { isStoreFailure } from "../../../meta/outcome.ts";
+import { takeoverMs } from "../../../jobs/jobs.core.ts";
+import { Alarm } from "../../../meta/alarm.ts";
+import { LeaseWatch } from "../../../meta/leases.ts";
+import { type Fail, loop } from "../../../meta/loop.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { listValues } from "../../../meta/table-scans.ts";
 import { purgePolicy } from "../executions/history.ts";
 import type { PolicyContext } from "../executions/tasks.ts";
-import { activitiesRange, activityKey } from "../keys.store.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import type { Policy } from "../policies/policy.core.ts";
-import { listRecords } from "../records.store.ts";
 import { Retries } from "../transfer/retries.ts";
 import { type ReplicationDeps, Sides } from "../transfer/sides.ts";
 import { Transfers } from "../transfer/transfer.ts";
-import { type Activity, isRetryDueAt } from "./changes.store.ts";
+import { isRetryDueAt, policyActivities } from "./changes.store.ts";
 import { findLease, type PolicyLease, takeLease } from "./lease.ts";
 import { PolicyWorker } from "./worker.job.ts";
 
@@ -27,20 +26,25 @@ export class Supervisor {
   readonly #env: Env;
   readonly #deps: ReplicationDeps;
   readonly #owner: string;
-  readonly #alarm: Alarm;
   readonly #counters: PolicyContext["counters"];
   readonly #workers = new Map<number, { readonly alarm: Alarm; readonly ended: Promise<void> }>();
   readonly #storingPushTimes = new Set<number>();
   /** The leases of other processes, by policy. */
-  #watches = new Map<number, LeaseWatch>();
-  #failure: { readonly error: unknown } | null = null;
+  readonly #watch: LeaseWatch;
+  readonly loop = loop({
+    name: "replication",
+    everyMs: pollMs,
+    start: (signal) => void signal.addEventListener("abort", this.wake, { once: true }),
+    run: (signal, fail) => this.#poll(signal, fail),
+    stop: () => Promise.all([...this.#workers.values()].map(({ ended }) => ended)),
+  });
 
   /** `owner` must be stable across restarts and unique among running processes. */
   constructor(env: Env, deps: ReplicationDeps, owner: string) {
     this.#env = env;
     this.#deps = deps;
     this.#owner = owner;
-    this.#alarm = new Alarm(onTicks(env.clock));
+    this.#watch = new LeaseWatch(env.clock, owner, takeoverMs);
     this.#counters = {
       references: env.metrics.counter("sampan_replication_references_total", {
         help: "Tags and untagged artifacts that this process has tried to replicate, by outcome.",
@@ -55,50 +59,29 @@ export class Supervisor {
 
   /** Call it after work has been queued. */
   readonly wake = (): void => {
-    this.#alarm.ring();
+    this.loop.wake();
     for (const { alarm } of this.#workers.values()) alarm.ring();
   };
 
-  async run(signal: AbortSignal): Promise<void> {
-    signal.addEventListener("abort", this.wake, { once: true });
-    while (!signal.aborted) {
-      try {
-        await this.#poll(signal);
-      } catch (error) {
-        if (!isStoreFailure(error)) throw error;
-        this.#env.log.warn("cannot read the replication queue", { error: errorMessage(error) });
-      }
-      await this.#alarm.sleep(pollMs);
-      if (this.#failure !== null) throw this.#failure.error;
-    }
-    await Promise.all([...this.#workers.values()].map(({ ended }) => ended));
-  }
-
-  async #poll(signal: AbortSignal): Promise<void> {
+  async #poll(signal: AbortSignal, fail: Fail): Promise<void> {
     const { store } = this.#deps;
     const { clock } = this.#env;
-    const all = await withSnapshot(store, (at) => listRecords<Activity>(at, activitiesRange()));
-    const watches = new Map<number, LeaseWatch>();
+    const all = await withSnapshot(store, (at) => listValues(at, policyActivities));
+    const watched: number[] = [];
     for (const { policyId, dueMs } of all) {
       if (!isRetryDueAt(dueMs, clock.now()) || this.#workers.has(policyId) || signal.aborted)
         continue;
       const seen = await withSnapshot(store, (reader) => findLease(reader, policyId));
-      if (seen !== null) {
-        const observation = { lease: seen, nowMs: clock.monotonic() };
-        const verdict = judgeLease(this.#owner, observation, this.#watches.get(policyId) ?? null);
-        if (verdict.type === "alive") {
-          watches.set(policyId, verdict.watch);
-          continue;
-        }
-      }
+      watched.push(policyId);
+      if (seen !== null && !this.#watch.mayTake(seen, policyId)) continue;
       const lease = await takeLease(this.#env, { store, policyId }, { owner: this.#owner, seen });
-      if (lease !== null) this.#follow(policyId, lease, signal);
+      if (lease !== null) this.#follow(policyId, lease, signal, fail);
     }
-    this.#watches = watches;
+    this.#watch.keepOnly(watched);
   }
 
-  #follow(policyId: number, lease: PolicyLease, closing: AbortSignal): void {
-    const alarm = new Alarm(this.#env.clock);
+  #follow(policyId: number, lease: PolicyLease, closing: AbortSignal, fail: Fail): void {
+    const alarm = new Alarm();
     const ended = withAnySignal([closing, lease.signal], (signal) =>
       this.#work({ policyId, lease, alarm }, signal),
     )
@@ -106,7 +89,7 @@ export class Supervisor {
         // Work that was queued during the release has rung only the worker's alarm.
         () => true,
         async (error: unknown) => {
-          if (error instanceof AssertionError) this.#failure = { error };
+          if (error instanceof AssertionError) fail(error);
           else if (!closing.aborted) {
             const fields = { policy: policyId, error: errorMessage(error) };
             this.#env.log.warn("a replication was interrupted and will continue", fields);
@@ -119,7 +102,7 @@ export class Supervisor {
       .then((isIdle) => {
         lease.end();
         this.#workers.delete(policyId);
-        if (isIdle) this.#alarm.ring();
+        if (isIdle) this.loop.wake();
       });
     this.#workers.set(policyId, { alarm, ended });
   }
@@ -139,7 +122,7 @@ export class Supervisor {
     }
     await purgePolicy({ store, lease }, policyId);
     await lease.release(async (transaction) => {
-      transaction.delete(activityKey(policyId));
+      policyActivities.delete(transaction, policyId);
       return true;
     });
   }

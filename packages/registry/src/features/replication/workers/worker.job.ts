@@ -3,8 +3,9 @@
 
 import { setMaxListeners } from "node:events";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import type { Alarm } from "../../../jobs/alarm.ts";
+import type { Alarm } from "../../../meta/alarm.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { listValues, scanValues } from "../../../meta/table-scans.ts";
 import { sweepCopies } from "../deletion/copy-records.ts";
 import { retryBatch, runBatch, runComparison } from "../executions/event-run.ts";
 import type { ReplicationExecution } from "../executions/execution.core.ts";
@@ -12,16 +13,25 @@ import { listExecutions } from "../executions/executions.store.ts";
 import { abandon, runFull } from "../executions/full-run.ts";
 import { clearQueue, sweepExecutions } from "../executions/history.ts";
 import type { PolicyContext } from "../executions/tasks.ts";
-import { activityKey, changesRange, type Queue, queueStopKey } from "../keys.store.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents, replicatesDeletions } from "../policies/policy.core.ts";
 import { hasUnreadEvents } from "../policies/status.job.ts";
-import { findRecord, listRecords, scanRecords } from "../records.store.ts";
 import { isDigest, nameOf } from "../transfer/item.core.ts";
-import type { Activity, Change, Comparison } from "./changes.store.ts";
-import { findComparison, isRetryDueAt, settleChange, signalWork } from "./changes.store.ts";
+import {
+  type Change,
+  type Comparison,
+  changeQueues,
+  findComparison,
+  isRetryDueAt,
+  policyActivities,
+  type Queue,
+  type QueueStop,
+  queueStops,
+  settleChange,
+  signalWork,
+} from "./changes.store.ts";
 import { Oldest } from "./oldest.core.ts";
-import { isQueuePaused, type QueueStop } from "./queue.ts";
+import { isQueuePaused } from "./queue.ts";
 
 /** Work that another process has queued is found within this time. */
 const pollMs = 250;
@@ -85,7 +95,7 @@ export class PolicyWorker {
         if (!(await withSnapshot(this.#context.store, (at) => this.#turn(at)))) return "changed";
         if (this.#runs.size === 0 && this.#seenStamp !== null && (await this.#release()))
           return "idle";
-        await this.#alarm.sleep(pollMs);
+        await this.#alarm.sleep(this.#context.env.clock, pollMs);
       }
     } finally {
       signal.removeEventListener("abort", interrupt);
@@ -118,7 +128,7 @@ export class PolicyWorker {
   /** Starts and stops runs. Returns false if the policy has changed. */
   async #turn(reader: Reader): Promise<boolean> {
     const { env, sides, retries } = this.#context;
-    const stamp = (await findRecord<Activity>(reader, activityKey(this.#id)))?.stamp ?? "";
+    const stamp = (await policyActivities.get(reader, this.#id))?.stamp ?? "";
     const isRetryDue = isRetryDueAt(this.#retryAtMs, env.clock.now()) && !this.#has("failing");
     if (stamp === this.#seenStamp && !isRetryDue) return true;
     this.#seenStamp = stamp;
@@ -134,7 +144,7 @@ export class PolicyWorker {
     }
     const comparison = this.#has("comparison") ? null : await findComparison(reader, this.#id);
     if (comparison !== null) this.#compare(comparison);
-    const stop = await findRecord<QueueStop>(reader, queueStopKey(this.#id));
+    const stop = await queueStops.get(reader, { policy: this.#id });
     if (stop !== null) this.#stopChanges(stop);
     // During a pause or an outage the changes stay in the queue instead of piling up as executions. The
     // order of the pushes is known only after a comparison, and a batch must join it before the next.
@@ -231,7 +241,11 @@ export class PolicyWorker {
     }
     const picked = new Oldest<Change>(room, ({ pushedMs, changedMs }) => pushedMs ?? changedMs);
     let retryAtMs = Number.POSITIVE_INFINITY;
-    for await (const change of scanRecords<Change>(reader, changesRange(this.#id, queue))) {
+    for await (const change of scanValues(
+      reader,
+      changeQueues[queue],
+      changeQueues[queue].range({ policy: this.#id }),
+    )) {
       // The oldest pushes of a repository can be anywhere in its range, so that is read to its end.
       if (picked.count >= room && change.repository !== picked.last?.repository) {
         this.#seenStamp = null;
@@ -271,16 +285,18 @@ export class PolicyWorker {
         await env.clock.sleep(pollMs, abort.signal);
       }
       for (const queue of ["failing", "pending"] as const) {
-        const range = changesRange(this.#id, queue);
-        const all = await withSnapshot(store, (reader) => listRecords<Change>(reader, range));
+        const range = changeQueues[queue].range({ policy: this.#id });
+        const all = await withSnapshot(store, (reader) =>
+          listValues(reader, changeQueues[queue], range),
+        );
         const changes = all.filter(({ changedMs }) => changedMs <= stop.atMs);
         for (let start = 0; start < changes.length; start += batchChangesMax) {
           await this.#park(changes.slice(start, start + batchChangesMax));
         }
       }
       await lease.write(async (transaction) => {
-        const found = await findRecord<QueueStop>(transaction, queueStopKey(this.#id));
-        if (found?.atMs === stop.atMs) transaction.delete(queueStopKey(this.#id));
+        const found = await queueStops.get(transaction, { policy: this.#id });
+        if (found?.atMs === stop.atMs) queueStops.delete(transaction, { policy: this.#id });
       });
     });
   }
@@ -298,8 +314,10 @@ export class PolicyWorker {
   /** Makes all failed and stopped changes due. */
   async #requeueFailing(): Promise<void> {
     const { store, lease } = this.#context;
-    const range = changesRange(this.#id, "failing");
-    const changes = await withSnapshot(store, (reader) => listRecords<Change>(reader, range));
+    const range = changeQueues.failing.range({ policy: this.#id });
+    const changes = await withSnapshot(store, (reader) =>
+      listValues(reader, changeQueues.failing, range),
+    );
     for (let start = 0; start < changes.length; start += batchChangesMax) {
       await lease.write(async (transaction) => {
         for (const change of changes.slice(start, start + batchChangesMax)) {
@@ -330,10 +348,10 @@ export class PolicyWorker {
   async #release(): Promise<boolean> {
     const stamp = this.#seenStamp;
     return await this.#context.lease.release(async (transaction: Transaction) => {
-      const activity = await findRecord<Activity>(transaction, activityKey(this.#id));
+      const activity = await policyActivities.get(transaction, this.#id);
       if ((activity?.stamp ?? "") !== stamp) return false;
       if (Number.isFinite(this.#retryAtMs)) signalWork(transaction, this.#id, this.#retryAtMs);
-      else transaction.delete(activityKey(this.#id));
+      else policyActivities.delete(transaction, this.#id);
       return true;
     });
   }

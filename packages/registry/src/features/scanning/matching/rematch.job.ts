@@ -5,32 +5,28 @@
 // current costs nothing more than its read.
 
 import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
-import { onTicks, runPeriodically } from "@sampan/env/async";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
+import { type Loop, loop } from "../../../meta/loop.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
 import { gapsOfScan } from "../coverage/gaps.core.ts";
-import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
 import {
-  decodeLayerList,
-  decodeScanRecord,
-  findScanRecords,
   type LayerList,
-  putLayerList,
-  putScanRecord,
+  layerLists,
   type ScanRecord,
+  scanRecords,
 } from "../records/scan-records.store.ts";
 import { mergeIndexSummaries } from "../reports/index-summaries.ts";
 import { isInProgress, type ScanResult, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
 import type { Inventories } from "./inventories.ts";
 import { decodeKeyHashes, encodeKeyHashes, hashKey } from "./key-hashes.core.ts";
-import { putMatchedRevision, readMatchedRevision } from "./matched-revision.store.ts";
+import { matchedRevision, readMatchedRevision } from "./matched-revision.store.ts";
 import type { FeedView, Matcher } from "./matcher.ts";
 
 export interface RematchDeps {
@@ -46,18 +42,12 @@ const pageRecords = 256;
 /** A transaction writes about this much, and at least one image. */
 const writeBytesMax = 1024 * 1024;
 
-export function createRematchLoop(deps: RematchDeps): { run(signal: AbortSignal): Promise<void> } {
-  const { clock, log } = deps.env;
-  return {
-    run(signal) {
-      const run = () =>
-        rematch(deps, signal).catch((error: unknown) => {
-          if (!isStoreFailure(error)) throw error;
-          log.warn("cannot update scan summaries; retrying", { error: errorMessage(error) });
-        });
-      return runPeriodically(onTicks(clock), { intervalMs: pollMs, run }, signal);
-    },
-  };
+export function createRematchLoop(deps: RematchDeps): Loop {
+  return loop({
+    name: "update of scan summaries",
+    everyMs: pollMs,
+    run: async (signal) => void (await rematch(deps, signal)),
+  });
 }
 
 /** Brings all summaries up to the feed's revision. Returns the number of images that it matched. */
@@ -71,12 +61,12 @@ export async function rematch(deps: RematchDeps, signal: AbortSignal): Promise<n
   const { matched, target } = await commit(store, async (transaction) => {
     const found = await readMatchedRevision(transaction);
     // This write conflicts with the scans that are committing; see `registerSummary`.
-    putMatchedRevision(transaction, found);
+    matchedRevision.put(transaction, null, found);
     return { matched: found, target: await readFeedRevision(transaction) };
   });
 
   const pages = () =>
-    scanPages(snapshotPerRead(store), scanRange("record", null), { limit: pageRecords, signal });
+    scanPages(snapshotPerRead(store), scanRecords.range(), { limit: pageRecords, signal });
   let images = 0;
   const changesAt = createChangeReader();
   for await (const page of pages()) {
@@ -98,7 +88,7 @@ export async function rematch(deps: RematchDeps, signal: AbortSignal): Promise<n
   await commit(store, async (transaction) => {
     const found = await readMatchedRevision(transaction);
     const isOvertaken = found.setbacks !== matched.setbacks || found.revision !== matched.revision;
-    if (!isOvertaken) putMatchedRevision(transaction, { ...found, revision: target });
+    if (!isOvertaken) matchedRevision.put(transaction, null, { ...found, revision: target });
   });
   const ms = Math.round(env.clock.monotonic() - startMs);
   if (images > 0) env.log.info("scan summaries updated", { revision: target, images, ms });
@@ -120,8 +110,8 @@ interface Row {
 }
 
 function rowOf({ key, value }: Entry): Row | [] {
-  const record = readable(value, decodeScanRecord);
-  return record === null ? [] : { manifest: manifestOfScanKey(key), record };
+  const record = readable(value, scanRecords.decode);
+  return record === null ? [] : { manifest: scanRecords.idOf(key), record };
 }
 
 /** The hashes of the lookup keys that changed. */
@@ -173,14 +163,14 @@ async function matchPage(
     return isStale ? [{ image: manifest, previous: result }] : [];
   });
   if (stale.length === 0) return [];
-  const values = await reader.getMany(stale.map(({ image }) => scanKey("layers", image)));
+  const values = await reader.getMany(stale.map(({ image }) => layerLists.key(image)));
   const updates: Update[] = [];
   for (const [index, { image, previous }] of stale.entries()) {
     const value = values[index];
     if (!value) continue;
     const update = { image, from: previous.feedRevision, to: feed.revision };
     try {
-      const list = decodeLayerList(value);
+      const list = layerLists.decode(value);
       const matched = await matchImage(deps.inventories, { reader, feed, changes }, list);
       if (matched === null) continue;
       const { summary, vulnerableHashes } = matched;
@@ -248,7 +238,7 @@ async function storeUpdates(store: Store, updates: readonly Update[]): Promise<v
 
 async function applyUpdates(transaction: Transaction, updates: readonly Update[]): Promise<void> {
   const images = updates.map(({ image }) => image);
-  const records = await findScanRecords(transaction, images);
+  const records = await scanRecords.getMany(transaction, images);
   for (const [index, { image, from, to, outcome }] of updates.entries()) {
     const record = records[index];
     // The image may have been deleted, scanned again or re-matched by another process meanwhile.
@@ -258,12 +248,12 @@ async function applyUpdates(transaction: Transaction, updates: readonly Update[]
     if ("error" in outcome) {
       const failure = { status: "Error", message: outcome.error } as const;
       const state = isInProgress(record.status) ? record : { ...record, ...failure };
-      putScanRecord(transaction, image, { ...state, result: null });
-      transaction.delete(scanKey("layers", image));
+      scanRecords.put(transaction, image, { ...state, result: null });
+      layerLists.delete(transaction, image);
       continue;
     }
-    putScanRecord(transaction, image, { ...record, result: outcome.result });
+    scanRecords.put(transaction, image, { ...record, result: outcome.result });
     // A result of another revision came with its own list, which does not fit the new summary.
-    if (outcome.isListChanged || stored !== from) putLayerList(transaction, image, outcome.list);
+    if (outcome.isListChanged || stored !== from) layerLists.put(transaction, image, outcome.list);
   }
 }

@@ -1,68 +1,49 @@
 // Deletes what scans leave behind: the job history of deleted manifests, the indexes of layers that
 // garbage collection has removed, and the progress of scan-all executions that left the history.
 
-import { type Env, errorMessage, ok } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { ok } from "@sampan/env";
 import type { Entry, Key, Range, Store, Transaction } from "@sampan/kv/txn";
+import { blobRecords } from "../../../content/blobs/blob-records.ts";
 import { listExecutions, sweepExecutions } from "../../../jobs/executions.ts";
-import { executionKey } from "../../../jobs/job-keys.ts";
-import { blobKey } from "../../../meta/keys.ts";
-import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
+import { jobExecutions } from "../../../jobs/records.store.ts";
+import { type Loop, loop } from "../../../meta/loop.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import { vendorOf } from "../scans/scan-queue.ts";
-import {
-  executionOfScanAllKey,
-  layerIndexesRange,
-  layerOfIndexKey,
-  manifestOfScanKey,
-  scanAllRange,
-  scanKey,
-  scanRange,
-} from "./scan-keys.store.ts";
+import { deletedScans, layerIndexes, scanAllProgress, scanRecords } from "./scan-records.store.ts";
 
 const intervalMs = 15 * 60_000;
 const pageKeys = 500;
 
-export function createScanSweep(
-  env: Env,
-  store: Store,
-): { run(signal: AbortSignal): Promise<void> } {
-  return {
-    run(signal) {
-      const run = () =>
-        sweepScans(store, signal).catch((error: unknown) => {
-          if (!isStoreFailure(error)) throw error;
-          env.log.warn("cannot delete unused scan data", { error: errorMessage(error) });
-        });
-      return runPeriodically(env.clock, { intervalMs, delayMs: 60_000, run }, signal);
-    },
-  };
+export function createScanSweep(store: Store): Loop {
+  const run = (signal: AbortSignal) => sweepScans(store, signal);
+  return loop({ name: "cleanup of scan data", everyMs: intervalMs, delayMs: 60_000, run });
 }
 
 /** A commit that fails is left to the next sweep. */
 export async function sweepScans(store: Store, signal: AbortSignal): Promise<void> {
   const pagesOf = (range: Range) =>
     scanPages(snapshotPerRead(store), range, { limit: pageKeys, keysOnly: true, signal });
-  for await (const page of pagesOf(scanRange("deleted", null))) {
+  for await (const page of pagesOf(deletedScans.range())) {
     for (const { key } of page) if (!signal.aborted) await sweepJobs(store, key);
   }
-  for await (const page of pagesOf(layerIndexesRange())) {
-    await deleteOrphans(store, page, (key) => blobKey(layerOfIndexKey(key)));
+  for await (const page of pagesOf(layerIndexes.range())) {
+    await deleteOrphans(store, page, (key) => blobRecords.key(layerIndexes.idOf(key)));
   }
-  for await (const page of pagesOf(scanAllRange())) {
-    await deleteOrphans(store, page, (key) => executionKey(executionOfScanAllKey(key)));
+  for await (const page of pagesOf(scanAllProgress.range())) {
+    await deleteOrphans(store, page, (key) => jobExecutions.key(scanAllProgress.idOf(key)));
   }
 }
 
 async function sweepJobs(store: Store, marker: Key): Promise<void> {
-  const manifest = manifestOfScanKey(marker);
+  const manifest = deletedScans.idOf(marker);
   const vendor = vendorOf(manifest);
   // The manifest may have been pushed and scanned again, and then it needs its latest log.
-  const record = await withSnapshot(store, (reader) => reader.get(scanKey("record", manifest)));
+  const record = await withSnapshot(store, (reader) => reader.get(scanRecords.key(manifest)));
   if (record === null) await sweepExecutions(store, vendor, 0);
   await runTransaction<null, never>(store, async (transaction) => {
-    const isScanned = (await transaction.get(scanKey("record", manifest))) !== null;
+    const isScanned = (await transaction.get(scanRecords.key(manifest))) !== null;
     if (isScanned || (await listExecutions(transaction, vendor)).length === 0) {
       transaction.delete(marker);
     }

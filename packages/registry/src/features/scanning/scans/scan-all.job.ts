@@ -4,21 +4,21 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
 import { isChild } from "../../../content/manifests/artifact-visibility.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { type Actor, emitJobEvent } from "../../../jobs/actor.ts";
-import { addExecution, listExecutions, numbersSetting } from "../../../jobs/executions.ts";
+import { addExecution, lineUpForJobNumbers, listExecutions } from "../../../jobs/executions.ts";
 import type { JobKind } from "../../../jobs/job-kind.ts";
 import { isFinal, noTasks, type TaskCounts } from "../../../jobs/jobs.core.ts";
-import type { Execution } from "../../../jobs/records.ts";
-import { allManifestsRange, manifestKey, readKey } from "../../../meta/keys.ts";
+import type { Execution } from "../../../jobs/records.store.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
-import { lineUpForNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { scanAllKey } from "../records/scan-keys.store.ts";
-import type { ImageRecord } from "../records/scan-records.store.ts";
+import {
+  type ImageRecord,
+  type ScanAllProgress,
+  scanAllProgress,
+} from "../records/scan-records.store.ts";
 import type { ScanStatus } from "../scan.core.ts";
 import { type QueueDeps, queueScan, stopImages } from "./scan-queue.ts";
 import { isUnfinished, readCurrentRecords } from "./scan-status.ts";
@@ -30,22 +30,11 @@ export const scanAllVendor = { type: scanAll, id: 0 } as const;
 /** No further manifest is queued while this many scans are unfinished. */
 export const outstandingMax = 64;
 const pollMs = 200;
-const recordVersion = 1;
-
-interface Progress {
-  readonly execution: number;
-  /** The last manifest that was visited. */
-  readonly after: ManifestOf | null;
-  readonly isListed: boolean;
-  /** The scans that have ended, by status. */
-  readonly ended: TaskCounts;
-  readonly outstanding: readonly ManifestOf[];
-}
 
 /** Returns the progress of the execution, which is empty until it has started. */
-async function findProgress(reader: Reader, execution: number): Promise<Progress> {
-  const value = await reader.get(scanAllKey(execution));
-  if (value !== null) return decodeJson<Progress>(value, recordVersion);
+async function findProgress(reader: Reader, execution: number): Promise<ScanAllProgress> {
+  const progress = await scanAllProgress.get(reader, execution);
+  if (progress !== null) return progress;
   return { execution, after: null, isListed: false, ended: noTasks, outstanding: [] };
 }
 
@@ -65,7 +54,7 @@ export function startScanAll(
   by: Actor,
 ): Promise<Result<null, { readonly code: "in-progress" } | CommitFailure>> {
   return runTransaction(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     const executions = await listExecutions(transaction, scanAllVendor);
     if (executions.some(({ birthTs }) => attempt.isOurs(BigInt(birthTs)))) return ok(null);
     if (executions.some(({ status }) => !isFinal(status))) {
@@ -90,16 +79,12 @@ export function stopQueuedScans(
   by: Actor,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     const progress = await findProgress(transaction, execution);
     await stopImages(transaction, progress.outstanding, by);
-    putProgress(transaction, { ...progress, isListed: true });
+    scanAllProgress.put(transaction, execution, { ...progress, isListed: true });
     return ok(null);
   });
-}
-
-function putProgress(transaction: Transaction, progress: Progress): void {
-  transaction.put(scanAllKey(progress.execution), encodeJson(recordVersion, progress));
 }
 
 export function createScanAllJob(deps: QueueDeps): JobKind {
@@ -116,7 +101,7 @@ export function createScanAllJob(deps: QueueDeps): JobKind {
       for (;;) {
         signal.throwIfAborted();
         const stepped = await runTransaction<Step, never>(store, async (transaction, attempt) => {
-          await lineUpForNumber(transaction, numbersSetting, attempt);
+          await lineUpForJobNumbers(transaction, attempt);
           return ok(await step(deps, transaction, execution));
         });
         if (!stepped.ok) throw new IoError("io", `cannot queue scans: ${stepped.error.code}`);
@@ -134,7 +119,7 @@ export function createScanAllJob(deps: QueueDeps): JobKind {
 }
 
 interface Step {
-  readonly progress: Progress;
+  readonly progress: ScanAllProgress;
   readonly refusals: readonly string[];
 }
 
@@ -176,7 +161,7 @@ async function step(
     }
   }
   if (limit > 0 || outstanding.length < before.outstanding.length) {
-    putProgress(transaction, progress);
+    scanAllProgress.put(transaction, execution.id, progress);
   }
   return { progress, refusals };
 }
@@ -186,10 +171,5 @@ async function listManifestsAfter(
   after: ManifestOf | null,
   limit: number,
 ): Promise<ManifestOf[]> {
-  const range = allManifestsRange(after && manifestKey(after.repository, after.digest));
-  const entries = await reader.scan(range, { limit, keysOnly: true });
-  return entries.map(({ key }) => {
-    const segments = readKey(key);
-    return { repository: segments.text() as RepositoryName, digest: segments.digest() };
-  });
+  return manifestLinks.scanIds(reader, manifestLinks.range(null, after), { limit });
 }

@@ -9,13 +9,18 @@ import type { ManifestOf } from "../../../content/manifests/manifest-records.ts"
 import { statManifest } from "../../../content/manifests/manifests.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { type JobContext, type JobKind, JobPostponed } from "../../../jobs/job-kind.ts";
-import type { Attributes } from "../../../jobs/records.ts";
+import type { Attributes } from "../../../jobs/records.store.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { gapsOf, reasonsAt } from "../coverage/gaps.core.ts";
+import { matchedRevision } from "../matching/matched-revision.store.ts";
 import { encodeCompressed } from "../records/compressed.store.ts";
-import { matchedRevisionKey, scanKey } from "../records/scan-keys.store.ts";
-import { findScanRecord, type ImageRecord, putScanRecord } from "../records/scan-records.store.ts";
+import {
+  externalFindings,
+  type ImageRecord,
+  layerLists,
+  scanRecords,
+} from "../records/scan-records.store.ts";
 import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
 import { isInProgress, summarize } from "../scan.core.ts";
 import { type BuiltInDeps, type Scanned, scanWithBuiltIn } from "./built-in-scan.ts";
@@ -52,7 +57,7 @@ export function createScanJob(deps: ScanJobDeps): JobKind {
       await mergeIndexSummaries(deps.store, deps.reports, [manifest, ...ancestors]);
       for (const index of ancestors) {
         await runTransaction<null, never>(deps.store, async (transaction) => {
-          const record = await findScanRecord(transaction, index);
+          const record = await scanRecords.get(transaction, index);
           const isCovered = record?.type === "index" && record.children.includes(manifest.digest);
           if (!isCovered) await summarizeIndex(deps, transaction, index);
           return ok(null);
@@ -101,12 +106,13 @@ async function updateRecord(
   write?: Scanned["write"],
 ): Promise<boolean> {
   const updated = await runTransaction<boolean, never>(store, async (transaction, attempt) => {
-    if (attempt.isRetry && write) await transaction.lock([matchedRevisionKey()], { hot: true });
-    const record = await findScanRecord(transaction, manifest);
+    if (attempt.isRetry && write)
+      await transaction.lock([matchedRevision.key(null)], { hot: true });
+    const record = await scanRecords.get(transaction, manifest);
     if (record?.type !== "image" || record.reportId !== reportId) return ok(false);
     if (!isInProgress(record.status))
       return ok(attempt.mayBeDone && record.status === change.status);
-    putScanRecord(transaction, manifest, { ...record, ...change });
+    scanRecords.put(transaction, manifest, { ...record, ...change });
     emitScanFinished(transaction, manifest, { ...record, ...change });
     await write?.(transaction);
     return ok(true);
@@ -142,8 +148,8 @@ async function scanWithProjectScanner(deps: ScanJobDeps, run: Run): Promise<Scan
   return {
     result: { scanner, summary, feedRevision: null, generatedMs: deps.env.clock.now() },
     async write(transaction) {
-      transaction.put(scanKey("findings", manifest), value);
-      transaction.delete(scanKey("layers", manifest));
+      transaction.put(externalFindings.key(manifest), value);
+      layerLists.delete(transaction, manifest);
     },
   };
 }

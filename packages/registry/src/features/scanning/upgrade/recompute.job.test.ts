@@ -4,17 +4,18 @@ import assert from "node:assert/strict";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { npmLayer } from "@sampan/scanner/testing";
 import type { Pushed } from "../../../management/testing/content.ts";
+import { runRound } from "../../../meta/loop-runner.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
 import { createArtifactContent } from "../../artifacts/artifact-content.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { createInventories } from "../matching/inventories.ts";
 import { createMatcher } from "../matching/matcher.ts";
 import { encodeCompressed } from "../records/compressed.store.ts";
-import { layerIndexKey, scanKey } from "../records/scan-keys.store.ts";
-import { decodeLayerList, findScanRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { layerIndexes, layerLists, scanRecords } from "../records/scan-records.store.ts";
 import { createReports } from "../reports/reports.ts";
 import { check, type ScanWorld, waitFor } from "../testing/scan-world.ts";
-import { holdLease, leaseMs, releaseLease } from "./lease.store.ts";
-import { recomputeOutdated } from "./recompute.job.ts";
+import { recomputeLease } from "./lease.store.ts";
+import { createRecomputeLoop } from "./recompute.job.ts";
 
 const advisory = {
   id: "CVE-2024-1000",
@@ -29,16 +30,17 @@ async function makeOutdated({ store }: ScanWorld, { digest }: Pushed): Promise<v
   const image = { repository: "library/app" as RepositoryName, digest: digest as Digest };
   const empty = await encodeCompressed({ version: 0, files: [], changes: "" }, "the index");
   await store.transact(async (transaction) => {
-    const record = await findScanRecord(transaction, image);
-    const list = await transaction.get(scanKey("layers", image));
+    const record = await scanRecords.get(transaction, image);
+    const list = await transaction.get(layerLists.key(image));
     assert.ok(record?.type === "image" && record.result !== null && list !== null);
     const scanner = { ...record.result.scanner, version: "0.2.0" };
     const summary = { total: 0, fixable: 0, counts: {}, notCovered: [] };
-    putScanRecord(transaction, image, {
+    scanRecords.put(transaction, image, {
       ...record,
       result: { ...record.result, scanner, summary },
     });
-    for (const each of decodeLayerList(list).layers) transaction.put(layerIndexKey(each), empty);
+    for (const each of layerLists.decode(list).layers)
+      transaction.put(layerIndexes.key(each), empty);
   });
 }
 
@@ -54,7 +56,9 @@ check(
     const waiting = await world.overview(image);
     assert.deepEqual([waiting?.scan_status, waiting?.severity], ["Success", "None"]);
     // Another process cannot do the same work meanwhile.
-    assert.equal(await holdLease(world.store, "other", world.env.clock.now()), false);
+    assert.ok(
+      await withSnapshot(world.store, (at) => recomputeLease.isHeld(at, world.env.clock.now())),
+    );
     release();
     assert.deepEqual(await world.settle(image, ({ severity }) => severity === "High"), first);
     assert.equal((await world.report(image))?.vulnerabilities.length, 1);
@@ -96,17 +100,8 @@ check("nothing is recomputed in read-only mode", async (world) => {
     const reports = createReports({ content, inventories, matcher });
     const builtIn = { name: "Sampan", vendor: "Sampan", version: "1.2.3" };
     const deps = { env, store, inventories, matcher, reports, builtIn, advisories: null };
-    assert.equal(await recomputeOutdated(deps, new AbortController().signal), false);
+    const next = await runRound(env, createRecomputeLoop(deps), new AbortController().signal);
+    assert.deepEqual(next, { waitMs: 5_000 });
     assert.equal(world.reads(layer), 1);
   });
-});
-
-check("the lease passes to another process when it expires or is released", async ({ store }) => {
-  assert.equal(await holdLease(store, "a", 0), true);
-  assert.equal(await holdLease(store, "b", leaseMs - 1), false);
-  assert.equal(await holdLease(store, "b", leaseMs), true);
-  await releaseLease(store, "a");
-  assert.equal(await holdLease(store, "a", leaseMs), false);
-  await releaseLease(store, "b");
-  assert.equal(await holdLease(store, "a", leaseMs), true);
 });

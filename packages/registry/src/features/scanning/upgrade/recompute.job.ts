@@ -2,18 +2,19 @@
 // that no scan waits for it. Only the result changes: the scan's status stays and no event is emitted.
 // Each result names its scanner, so a pass that was interrupted continues with those that remain.
 
-import { errorMessage, IoError, ok } from "@sampan/env";
-import { runPeriodically, sleepUnlessAborted } from "@sampan/env/async";
+import { assert, errorMessage, IoError, ok } from "@sampan/env";
+import { sleepUnlessAborted } from "@sampan/env/async";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
+import { type Loop, loop, type Next } from "../../../meta/loop.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
-import { findScanRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { scanRecords } from "../records/scan-records.store.ts";
 import { findAncestors, mergeIndexSummaries } from "../reports/index-summaries.ts";
 import type { ScanResult } from "../scan.core.ts";
 import type { ScannedPage } from "../scan-services.ts";
 import { type BuiltInDeps, scanWithBuiltIn } from "../scans/built-in-scan.ts";
-import { holdLease, leaseMs, readHolder, releaseLease } from "./lease.store.ts";
+import { recomputeLease } from "./lease.store.ts";
 
 /** The wait after a pass that could not run to its end. */
 const retryMs = 5_000;
@@ -25,43 +26,37 @@ const restMsMax = 10_000;
 const loadPollMs = 500;
 const pageRecords = 256;
 
-export function createRecomputeLoop(deps: BuiltInDeps): {
-  run(signal: AbortSignal): Promise<void>;
-} {
-  const { clock, log } = deps.env;
-  return {
-    async run(signal) {
-      while (!signal.aborted) {
-        const isComplete = await recomputeOutdated(deps, signal).catch((error: unknown) => {
-          if (!isStoreFailure(error)) throw error;
-          log.warn("cannot recompute scan results; retrying", { error: errorMessage(error) });
-          return false;
-        });
-        await sleepUnlessAborted(clock, isComplete ? passIntervalMs : retryMs, signal);
-      }
-    },
-  };
-}
-
-/** Returns false if the pass must be repeated. It writes nothing unless a result is outdated. */
-export async function recomputeOutdated(deps: BuiltInDeps, signal: AbortSignal): Promise<boolean> {
+export function createRecomputeLoop(deps: BuiltInDeps): Loop {
   const { env, store } = deps;
-  const holder = await withSnapshot(store, (reader) => readHolder(reader, env.clock.now()));
-  if (holder !== null || (await isReadOnly(store))) return false;
-  const images = outdatedImages(deps, signal);
-  const first = await images.next();
-  if (first.done) return true;
-  return withLease(deps, signal, async (held) => {
+  /** The pass that `prepare` has begun, and its first image. */
+  let pass: { readonly images: AsyncIterator<ManifestOf>; readonly first: ManifestOf } | null =
+    null;
+
+  async function prepare(signal: AbortSignal): Promise<"take" | Next> {
+    if (await isReadOnly(store)) return { waitMs: retryMs };
+    const images = outdatedImages(deps, signal);
+    const first = await images.next();
+    pass = first.done ? null : { images, first: first.value };
+    return pass === null ? {} : "take";
+  }
+
+  async function run(held: AbortSignal): Promise<Next> {
+    assert(pass !== null, "a round of the recomputation was not prepared");
+    const { images, first } = pass;
     const counts = { recomputed: 0, failed: 0 };
     env.log.info("recomputing the scan results of an older release");
-    for (let next: IteratorResult<ManifestOf> = first; !next.done; next = await images.next()) {
-      if (held.aborted || (await isReadOnly(store))) return false;
+    for (
+      let next: IteratorResult<ManifestOf> = { value: first };
+      !next.done;
+      next = await images.next()
+    ) {
+      if (held.aborted || (await isReadOnly(store))) return { waitMs: retryMs };
       const startMs = env.clock.monotonic();
       try {
         await recompute(deps, next.value, held);
         counts.recomputed += 1;
       } catch (error) {
-        if (held.aborted) return false;
+        if (held.aborted) return { waitMs: retryMs };
         counts.failed += 1;
         const fields = { ...next.value, error: errorMessage(error) };
         env.log.warn("cannot recompute a scan result; the old one stays in force", fields);
@@ -70,38 +65,17 @@ export async function recomputeOutdated(deps: BuiltInDeps, signal: AbortSignal):
       await sleepUnlessAborted(env.clock, Math.min(Math.max(tookMs, restMsMin), restMsMax), held);
     }
     env.log.info("scan results recomputed", counts);
-    return !held.aborted;
-  });
-}
-
-/** Returns false if another process has the lease. The body's signal is aborted if the lease is lost. */
-async function withLease(
-  { env, store }: BuiltInDeps,
-  signal: AbortSignal,
-  body: (held: AbortSignal) => Promise<boolean>,
-): Promise<boolean> {
-  const token = env.random.uuid();
-  const hold = () => holdLease(store, token, env.clock.now());
-  if (signal.aborted || !(await hold())) return false;
-  const held = new AbortController();
-  const end = () => held.abort();
-  signal.addEventListener("abort", end);
-  if (signal.aborted) end();
-  const run = () => hold().then((isHeld) => isHeld || end(), end);
-  const intervalMs = leaseMs / 3;
-  const renewals = runPeriodically(
-    env.clock,
-    { intervalMs, delayMs: intervalMs, run },
-    held.signal,
-  );
-  try {
-    return await body(held.signal);
-  } finally {
-    signal.removeEventListener("abort", end);
-    end();
-    await renewals;
-    await releaseLease(store, token);
+    return held.aborted ? { waitMs: retryMs } : {};
   }
+
+  return loop({
+    name: "recomputation of scan results",
+    everyMs: passIntervalMs,
+    retry: retryMs,
+    roundMsMax: Number.POSITIVE_INFINITY,
+    lease: { store, of: recomputeLease, prepare },
+    run,
+  });
 }
 
 async function* outdatedImages(deps: BuiltInDeps, signal: AbortSignal): AsyncGenerator<ManifestOf> {
@@ -139,11 +113,11 @@ async function recompute(deps: BuiltInDeps, image: ManifestOf, signal: AbortSign
     },
   });
   const stored = await runTransaction<null, never>(store, async (transaction) => {
-    const record = await findScanRecord(transaction, image);
+    const record = await scanRecords.get(transaction, image);
     // The image may have been deleted or scanned again meanwhile.
     if (record?.type !== "image" || record.result === null) return ok(null);
     if (!(await isOutdated(deps, record.result))) return ok(null);
-    putScanRecord(transaction, image, { ...record, result });
+    scanRecords.put(transaction, image, { ...record, result });
     await write(transaction);
     return ok(null);
   });

@@ -1,8 +1,8 @@
 // Walks the list of damaged content, and attempts each repair that is due. Every registry does so, because
 // each may reach other sources. They work in random order, so they rarely fetch the same content.
 
-import { AssertionError, errorMessage } from "@sampan/env";
-import { onTicks, runPeriodically, Semaphore, unlessAborted } from "@sampan/env/async";
+import { Semaphore, unlessAborted } from "@sampan/env/async";
+import { type Fail, type Loop, loop } from "../../../meta/loop.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { listDamaged, readStored, type StoredRecord } from "../stored.store.ts";
@@ -14,7 +14,7 @@ const pollMs = 5_000;
 const recordsPage = 256;
 const repairsMax = 4;
 
-export function createRepair(deps: RepairDeps): { run(signal: AbortSignal): Promise<void> } {
+export function createRepair(deps: RepairDeps): Loop {
   const { env, store } = deps;
   const { clock } = env;
   const attempts = env.metrics.counter("sampan_registry_repairs_total", {
@@ -39,32 +39,20 @@ export function createRepair(deps: RepairDeps): { run(signal: AbortSignal): Prom
     return source !== null;
   }
 
-  return {
-    run(signal) {
-      function failed(error: unknown): false {
-        if (error instanceof AssertionError) throw error;
-        if (!signal.aborted) env.log.warn("cannot run repairs", { error: errorMessage(error) });
-        return false;
-      }
+  async function run(signal: AbortSignal, fail: Fail): Promise<void> {
+    async function attempt(record: StoredRecord): Promise<void> {
+      const isRepaired = !signal.aborted && (await repair(record, signal).catch(fail));
+      retries.noteAttempt(record.position, isRepaired === true, clock.monotonic());
+    }
+    const page = await withSnapshot(store, (at) => listDamaged(at, { after, limit: recordsPage }));
+    if (page.records.length > 0 && (await isReadOnly(store))) return;
+    const due = page.records.filter((it) => retries.visit(it.position, clock.monotonic()));
+    await Promise.all(shuffled(env, due).map((it) => slots.run(1, () => attempt(it))));
+    after = page.next;
+    if (after === null) retries.endRound(clock.monotonic());
+  }
 
-      async function attempt(record: StoredRecord): Promise<void> {
-        const isRepaired = !signal.aborted && (await repair(record, signal).catch(failed));
-        retries.noteAttempt(record.position, isRepaired, clock.monotonic());
-      }
-
-      async function poll(): Promise<void> {
-        const page = await withSnapshot(store, (at) =>
-          listDamaged(at, { after, limit: recordsPage }),
-        );
-        if (page.records.length > 0 && (await isReadOnly(store))) return;
-        const due = page.records.filter((it) => retries.visit(it.position, clock.monotonic()));
-        await Promise.all(shuffled(env, due).map((it) => slots.run(1, () => attempt(it))));
-        after = page.next;
-        if (after === null) retries.endRound(clock.monotonic());
-      }
-
-      const task = { intervalMs: pollMs, delayMs: pollMs, run: () => poll().catch(failed) };
-      return runPeriodically(onTicks(clock), task, signal);
-    },
-  };
+  // A round may fetch hundreds of large blobs.
+  const roundMsMax = 24 * 3_600_000;
+  return loop({ name: "repair of content", everyMs: pollMs, delayMs: pollMs, roundMsMax, run });
 }

@@ -1,8 +1,8 @@
 // Continues a pass of the scrub: one task verifies the records in order, and another saves its position.
 
-import { errorMessage } from "@sampan/env";
-import { RateLimiter, sleepUnlessAborted, unlessAborted } from "@sampan/env/async";
+import { RateLimiter, unlessAborted } from "@sampan/env/async";
 import { streamBlobBody } from "../../../blobs/body-stream.ts";
+import { whileRenewing } from "../../../meta/leases.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listStored, type StoredRecord } from "../stored.store.ts";
 import { addSuspects } from "../suspects.store.ts";
@@ -31,12 +31,10 @@ export async function continuePass(
   shutdown: AbortSignal,
 ): Promise<void> {
   const { env, instance } = deps;
-  const stop = new AbortController();
-  const signal = AbortSignal.any([stop.signal, shutdown]);
   const limiter = new RateLimiter(env.clock, settings.bytesPerSecond);
   let progress = pass;
 
-  async function verifyAll(): Promise<void> {
+  async function verifyAll(signal: AbortSignal): Promise<true> {
     for (;;) {
       const page = { after: progress.after, limit: recordsPage };
       const records = await withSnapshot(deps.store, (reader) => listStored(reader, page));
@@ -50,7 +48,7 @@ export async function continuePass(
           ...(result !== "intact" && { [result]: progress[result] + 1 }),
         };
       }
-      if (records.length < recordsPage) return;
+      if (records.length < recordsPage) return true;
     }
   }
 
@@ -67,28 +65,20 @@ export async function continuePass(
     });
   }
 
-  async function keepSaving(): Promise<void> {
-    while (await sleepUnlessAborted(env.clock, saveMs, signal)) {
-      const saved = await save("running");
-      if (saved?.settings.bytesPerSecond !== settings.bytesPerSecond) return;
-      if (plan(saved) !== saved.state) return;
-    }
+  async function renew(): Promise<boolean> {
+    const saved = await save("running");
+    return (
+      saved?.settings.bytesPerSecond === settings.bytesPerSecond && plan(saved) === saved.state
+    );
   }
 
-  const saving = keepSaving()
-    .catch((error: unknown) => env.log.warn("the scrub pauses", { error: errorMessage(error) }))
-    .finally(() => stop.abort());
-  let isFinished = false;
-  try {
+  const isFinished = await whileRenewing(env.clock, { everyMs: saveMs, renew }, shutdown, (held) =>
     // A blob store that hangs must not hold up a shutdown.
-    await unlessAborted(verifyAll(), signal);
-    isFinished = true;
-  } catch (error) {
-    if (!signal.aborted) throw error;
-  } finally {
-    stop.abort();
-    await saving;
-  }
+    unlessAborted(verifyAll(held), held).catch((error: unknown) => {
+      if (!held.aborted) throw error;
+      return false;
+    }),
+  );
   await save(isFinished ? "finished" : "stopped");
   const { reason, depth, checked, damaged, skipped } = progress;
   if (isFinished) env.log.info("finished a scrub", { reason, depth, checked, damaged, skipped });

@@ -10,7 +10,8 @@ import { buildImage } from "@sampan/oci/testing";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { overriding } from "../../../blobs/overriding.ts";
 import { readBlobBody } from "../../../blobs/whole-body.ts";
-import { putEpoch } from "../../../meta/epoch.ts";
+import { epochRecord } from "../../../meta/epoch.ts";
+import { runLoops } from "../../../meta/loop-runner.ts";
 import { type MetaWorld, repository, value, withMeta } from "../../../meta/testing/meta-world.ts";
 import { createHold } from "../../backup/holds.store.ts";
 import { readHeldBlob } from "../../backup/reading.ts";
@@ -56,7 +57,7 @@ async function openWorld({ env, calm: store }: MetaWorld, isRemote: boolean) {
     faults,
     start(instance: string) {
       const stop = new AbortController();
-      const running = createScrub({ ...deps, instance }).run(stop.signal);
+      const running = runLoops(deps.env, [createScrub({ ...deps, instance })], stop.signal);
       stops.push(() => {
         stop.abort();
         return running;
@@ -181,7 +182,9 @@ scrubTest("a new epoch starts a check of existence, even if the scrub is off", a
   w.start("a");
   await w.after(100);
   assert.deepEqual(await listMarked(w), []);
-  await w.store.transact(async (transaction) => putEpoch(transaction, { id: "new", loss: null }));
+  await w.store.transact(async (transaction) =>
+    epochRecord.put(transaction, null, { id: "new", loss: null }),
+  );
   assert.equal((await w.after(15)).recovery, null);
   assert.deepEqual(await listMarked(w), [lost.digest]);
 });

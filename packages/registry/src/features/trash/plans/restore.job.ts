@@ -4,17 +4,17 @@
 
 import { ok } from "@sampan/env";
 import { type Reader, type Snapshot, snapshotAgeMsMax, type Transaction } from "@sampan/kv/txn";
+import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../../content/manifests/manifest-removal.ts";
 import { FinalJobError, type JobContext } from "../../../jobs/job-kind.ts";
-import { findExecution, putExecution } from "../../../jobs/records.ts";
-import { manifestKey, tagKey } from "../../../meta/keys.ts";
+import { jobExecutions } from "../../../jobs/records.store.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { deleteArtifact } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
 import { findProject, findProjectById } from "../../projects/projects.store.ts";
 import { unlimitedBytes } from "../../quotas/quota.core.ts";
-import { findQuota } from "../../quotas/quotas.store.ts";
+import { quotaRecords } from "../../quotas/tables.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { restoreSettings } from "../projects/revival.ts";
 import { restoreArtifacts } from "../restore/artifact.ts";
@@ -49,7 +49,7 @@ export async function runRestore(given: Omit<Run, "cause" | "mayDelete">): Promi
   const refused =
     selection.projectId === null ? [] : await restoreSettings(store, selection.projectId, by);
   for (const warning of refused) log.warn(warning);
-  const stored = await withSnapshot(store, (reader) => findExecution(reader, execution));
+  const stored = await withSnapshot(store, (reader) => jobExecutions.get(reader, execution));
   let { counts = noCounts } = (stored?.attributes ?? {}) as Partial<RestoreProgress>;
   for (let isDone = false; !isDone; ) {
     const summary = new Summary(counts);
@@ -162,7 +162,9 @@ async function whyNotToRemove(transaction: Transaction, step: Step): Promise<Ste
   if (survivor === undefined) return undefined;
   // The lock conflicts with a deletion of what was to stay.
   const { digest, tag } = survivor;
-  await transaction.lock([tag ? tagKey(repository, tag) : manifestKey(repository, digest)]);
+  await transaction.lock([
+    tag ? tagRecords.key({ repository, tag }) : manifestLinks.key({ repository, digest }),
+  ]);
   const isThere = tag
     ? (await readTag(transaction, repository, tag))?.digest === digest
     : await isPresent(transaction, { repository, digest });
@@ -173,14 +175,14 @@ async function whyNotToRemove(transaction: Transaction, step: Step): Promise<Ste
 async function isOverQuota(reader: Reader, { selection }: Run): Promise<boolean> {
   if (selection.atMs === undefined) return false;
   const project = await findProjectById(reader, selection.projectId ?? 0);
-  const quota = project && (await findQuota(reader, project.name));
+  const quota = project && (await quotaRecords.get(reader, project.name));
   return quota !== null && quota.hardBytes !== unlimitedBytes && quota.usedBytes > quota.hardBytes;
 }
 
 /** If the commit fails, the next batch or the end of the run stores the progress. */
 async function saveProgress(run: Run, summary: Summary): Promise<void> {
   await runTransaction<null, never>(run.store, async (transaction) => {
-    const execution = await findExecution(transaction, run.execution);
+    const execution = await jobExecutions.get(transaction, run.execution);
     if (execution === null) return ok(null);
     const earlier = (execution.attributes as RestoreProgress).warnings.filter(
       (warning) => warning !== overdraftWarning,
@@ -195,7 +197,7 @@ async function saveProgress(run: Run, summary: Summary): Promise<void> {
       ],
     };
     run.report(progress);
-    putExecution(transaction, {
+    jobExecutions.put(transaction, execution.id, {
       ...execution,
       attributes: { ...execution.attributes, ...progress },
     });

@@ -16,6 +16,7 @@ import type { TakeChunk } from "../../../distribution/request.ts";
 import { withRoomForRetry } from "../../../distribution/uploads/room-for-retry.ts";
 import { listIdleUploads } from "../../../distribution/uploads/sweep.ts";
 import { problemsOf } from "../../../management/testing/findings.ts";
+import { runLoops } from "../../../meta/loop-runner.ts";
 import {
   isStored,
   type MetaWorld,
@@ -32,7 +33,7 @@ import { createCollector } from "../../gc/collect.job.ts";
 import { createProject } from "../../projects/projects.store.ts";
 import { condemnRepository } from "../../projects/repository-deletion.store.ts";
 import type { Reclaimable } from "../../storage/reclaimable.ts";
-import { entryKey } from "../entries/keys.store.ts";
+import { listedEntries } from "../entries/records.store.ts";
 import { listOldestEntries } from "../entries/search.store.ts";
 import {
   keptMsOf,
@@ -115,7 +116,11 @@ function createWorld({ env, store, read }: MetaWorld, signal: AbortSignal) {
     guard,
     guardIn,
     otherGuard: guardIn(env),
-    collecting: createCollector(env, { store, blobs: disk }, { graceMs }).run(signal),
+    collecting: runLoops(
+      env,
+      [createCollector(env, { store, blobs: disk }, { graceMs }).loop],
+      signal,
+    ),
     usage: createUsageCache(env, store, signal),
     expire: () => expireTrash(env, store, { graceMs, signal }),
     async discard(name: string, image = testImage(name)) {
@@ -302,11 +307,11 @@ check("an unreadable entry blocks neither eviction nor expiry", async (world) =>
   for (const name of "abcdefghijklmnopqrs") await world.discard(`brief/${name}`);
   const [oldest] = await world.read((reader) => listOldestEntries(reader, { limit: 1 }));
   assert.ok(oldest);
-  await world.store.transact(async (at) => at.put(entryKey(oldest), Buffer.from("\x01{")));
+  await world.store.transact(async (at) => at.put(listedEntries.key(oldest), Buffer.from("\x01{")));
   await world.guard.keepReserve();
   await world.env.clock.sleep(10_000);
   assert.equal(await world.expire(), 18);
-  assert.equal(await world.read((reader) => reader.get(entryKey(oldest))), null);
+  assert.equal(await world.read((reader) => reader.get(listedEntries.key(oldest))), null);
 });
 
 check("eviction frees the blobs of a repository whose deletion is unfinished", async (world) => {

@@ -1,9 +1,8 @@
 // The background loops that bound the recycle bin in time and in space, and report its size.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { onTicks, sleepUnlessAborted } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { isStoreFailure } from "../../../meta/outcome.ts";
+import { loop } from "../../../meta/loop.ts";
 import type { DiskGuard } from "./disk-guard.ts";
 import { expireTrash } from "./expiry.ts";
 import type { ReadUsage } from "./usage-cache.ts";
@@ -15,38 +14,36 @@ const measureEveryMs = 30_000;
 const pauseTimes = 20;
 const pauseMsMax = 60_000;
 
-/** `round` returns the time until the next one. */
-function loop(env: Env, name: string, round: (signal: AbortSignal) => Promise<number>) {
-  return {
-    async run(signal: AbortSignal): Promise<void> {
-      for (
-        let waitMs = reserveEveryMs;
-        await sleepUnlessAborted(onTicks(env.clock), waitMs, signal);
-      ) {
-        waitMs = await round(signal).catch((error: unknown) => {
-          if (!isStoreFailure(error)) throw error;
-          env.log.warn(`cannot ${name}; retrying later`, { error: errorMessage(error) });
-          return measureEveryMs;
-        });
-      }
-    },
-  };
-}
+const timing = { delayMs: reserveEveryMs, retry: measureEveryMs };
 
-export const reserveLoop = (env: Env, guard: DiskGuard) =>
-  loop(env, "check the disk space", async () =>
-    (await guard.keepReserve()) ? reserveEveryMs : pauseMsMax,
-  );
+/** Aborts `stop` when the loop is stopped, which ends the work that requests share with its rounds. */
+const linkTo = (stop: AbortController) => (signal: AbortSignal) =>
+  void signal.addEventListener("abort", () => stop.abort());
 
-export const expiryLoop = (env: Env, store: Store, graceMs: number) =>
-  loop(env, "expire entries of the recycle bin", async (signal) => {
-    const startMs = env.clock.monotonic();
-    const entries = await expireTrash(env, store, { graceMs, signal });
-    if (entries > 0) env.log.info("entries of the recycle bin expired", { entries });
-    return Math.min(expireEveryMs + (env.clock.monotonic() - startMs) * pauseTimes, pauseMsMax);
+export const reserveLoop = (guard: DiskGuard, stop: AbortController) =>
+  loop({
+    name: "check of the disk space",
+    everyMs: reserveEveryMs,
+    ...timing,
+    start: linkTo(stop),
+    run: async () => ((await guard.keepReserve()) ? {} : { waitMs: pauseMsMax }),
   });
 
-export function metricsLoop(env: Env, readUsage: ReadUsage) {
+export const expiryLoop = (env: Env, store: Store, graceMs: number) =>
+  loop({
+    name: "expiry of the recycle bin",
+    everyMs: expireEveryMs,
+    ...timing,
+    async run(signal) {
+      const startMs = env.clock.monotonic();
+      const entries = await expireTrash(env, store, { graceMs, signal });
+      if (entries > 0) env.log.info("entries of the recycle bin expired", { entries });
+      const restMs = (env.clock.monotonic() - startMs) * pauseTimes;
+      return { waitMs: Math.min(expireEveryMs + restMs, pauseMsMax) };
+    },
+  });
+
+export function metricsLoop(env: Env, readUsage: ReadUsage, stop: AbortController) {
   const entries = env.metrics.gauge("sampan_trash_entries", {
     help: "Entries in the recycle bins of all projects.",
   });
@@ -56,13 +53,17 @@ export function metricsLoop(env: Env, readUsage: ReadUsage) {
   const reclaimable = env.metrics.gauge("sampan_trash_reclaimable_bytes", {
     help: "Bytes that purging all recycle bins would free.",
   });
-  return loop(env, "measure the recycle bin", async () => {
-    const usage = await readUsage(null);
-    if (usage.isComplete) {
+  return loop({
+    name: "measurement of the recycle bin",
+    everyMs: measureEveryMs,
+    ...timing,
+    start: linkTo(stop),
+    async run() {
+      const usage = await readUsage(null);
+      if (!usage.isComplete) return;
       entries.set(usage.entries);
       bytes.set(usage.bytes);
       reclaimable.set(usage.reclaimableBytes);
-    }
-    return measureEveryMs;
+    },
   });
 }
