@@ -37,13 +37,15 @@ test("docs/reference/health.md is up to date", async () => {
   assert.ok(isFresh, "regenerate it with: npm test -- --rewrite monitoring");
 });
 
-test("each check has its own name, and those of servers have a title in the portal", async () => {
+test("each check has its own name, and those of servers have a title in each language", async () => {
   const checks = await collectHealthChecks();
   const names = checks.map(({ name }) => name);
   assert.deepEqual(names, [...new Set(names)]);
   const titles = readFileSync(join(root, "packages/portal/src/pages/health/check-titles.ts"));
-  for (const { name, file } of checks) {
+  for (const { name, title, file } of checks) {
     assert.match(name, /^[a-z]+(?:-[a-z]+)+$/);
-    assert.ok(file.startsWith("cli/") || titles.includes(`"${name}":`), `${name} has no title`);
+    if (file.startsWith("cli/")) continue;
+    assert.ok(title !== undefined, `${name} has no title`);
+    assert.ok(titles.includes(`"${name}":`), `${name} has no Chinese title in the portal`);
   }
 });

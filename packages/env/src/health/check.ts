@@ -31,6 +31,8 @@ export interface Finding extends Problem {
 export interface CheckInfo {
   /** Mutes, alerts and scripts use it, so it must not change between releases. */
   readonly name: string;
+  /** A headline for its findings, in English. Every check of a server has one. */
+  readonly title?: string;
   /** The highest severity of its findings. */
   readonly severity: Severity;
   /** When it has a finding, with the thresholds. */

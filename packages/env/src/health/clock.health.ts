@@ -12,6 +12,7 @@ const synchronize = "synchronize it, for example with `timedatectl set-ntp true`
 
 export const clockLeap: HealthCheck<{ readonly clock: Clock; readonly canConfirm?: boolean }> = {
   name: "clock-leap",
+  title: "The clock has jumped",
   severity: "warning",
   description:
     "The clock is not set, jumped by over a minute, or advanced by over 4 days between two runs.",

@@ -20,6 +20,7 @@ const ampleBytes = 100 * 1024 ** 3;
 
 const pdUnreachable: ClusterCheck = {
   name: "kv-pd-unreachable",
+  title: "PD is unreachable",
   severity: "error",
   description: "No leader of the placement driver (PD) responds within 4 s.",
   remedy:
@@ -41,6 +42,7 @@ const pdUnreachable: ClusterCheck = {
 const memberDown = stateCheck(
   {
     name: "kv-pd-member-down",
+    title: "A PD member is down",
     severity: "warning",
     description: "A PD member does not respond.",
     remedy: "Start the member, or remove it.",
@@ -59,6 +61,7 @@ const memberDown = stateCheck(
 const storeDown = stateCheck(
   {
     name: "kv-store-down",
+    title: "A store is down",
     severity: "warning",
     description: "A store that is not being removed has sent no heartbeat for 20 s.",
     remedy: "Start the store, or remove it.",
@@ -78,6 +81,7 @@ const storeDown = stateCheck(
 const storeCutFromPd = stateCheck(
   {
     name: "kv-store-cut-from-pd",
+    title: "A store node cannot reach PD",
     severity: "warning",
     description: "A store reaches other stores but not PD, so it gives up its leaders.",
     remedy: "Repair the network between the store and PD.",
@@ -99,6 +103,7 @@ const catchingUpMsMax = 60_000;
 const storeNotReady = stateCheck(
   {
     name: "kv-store-not-ready",
+    title: "A store is not ready",
     severity: "warning",
     description:
       "A store has not caught up a minute after its start, or one of its background tasks has failed.",
@@ -126,6 +131,7 @@ const storeNotReady = stateCheck(
 const mixedKeys = stateCheck(
   {
     name: "kv-mixed-keys",
+    title: "Raw and transactional keys are mixed",
     severity: "warning",
     description: "An API V1 cluster has both raw and transactional keys.",
     remedy: "Move one kind to another cluster.",
@@ -149,6 +155,7 @@ const mixedKeys = stateCheck(
 const storeOverloaded = stateCheck(
   {
     name: "kv-store-overloaded",
+    title: "A store is overloaded",
     severity: "warning",
     description: "A store has kept refusing requests with ServerIsBusy for a minute.",
     remedy: "Reduce the load, give the store more CPU time or a faster disk, or add stores.",
@@ -167,6 +174,7 @@ const storeOverloaded = stateCheck(
 const diskSlow = stateCheck(
   {
     name: "kv-disk-slow",
+    title: "A store node's disk is slow",
     severity: "warning",
     description: "The disk of a store or PD member has a slow score of 80 or more.",
     remedy: "Take other load off the disk, or replace the node.",
@@ -185,6 +193,7 @@ const diskSlow = stateCheck(
 const clockSkew = stateCheck(
   {
     name: "kv-clock-skew",
+    title: "A store node's clock is wrong",
     severity: "warning",
     description: "The clock of a store or of PD's leader is over a minute from the cluster's time.",
     remedy: "Synchronize the host's clock.",
@@ -207,6 +216,7 @@ const clockSkew = stateCheck(
 const storeSpace = stateCheck(
   {
     name: "kv-store-space",
+    title: "A store is low on space",
     severity: "error",
     description:
       "A store has under 15% and under 100 GiB of its disk free. It is an error once it rejects writes.",
@@ -233,6 +243,7 @@ const storeSpace = stateCheck(
 const noLeader = stateCheck(
   {
     name: "kv-region-no-leader",
+    title: "A region has no leader",
     severity: "error",
     description:
       "A region's last leader or half of its voters have been down for 20 s, or no store has joined.",
@@ -256,6 +267,7 @@ const noLeader = stateCheck(
 const shortOfReplicas = stateCheck(
   {
     name: "kv-region-replicas",
+    title: "A region is short of replicas",
     severity: "warning",
     description: "A region has fewer replicas on running stores than its placement rules require.",
     remedy: "Start or add stores, or correct the rules.",
@@ -274,6 +286,7 @@ const shortOfReplicas = stateCheck(
 const safePointStuck = stateCheck(
   {
     name: "kv-safe-point-stuck",
+    title: "The GC safe point does not advance",
     severity: "warning",
     description: "A service holds the GC safe point over a day back, or it has stopped for a day.",
     remedy: "Resume or remove that service, or start the client that collects garbage.",
@@ -308,6 +321,7 @@ const safePointStuck = stateCheck(
 const gcBlocked = stateCheck(
   {
     name: "kv-gc-blocked",
+    title: "Old locks block GC",
     severity: "warning",
     description: "A region that may have old locks has kept GC below its safe point for an hour.",
     remedy: "Make the region available, and end the transaction or flashback that is open in it.",
@@ -326,6 +340,7 @@ const gcBlocked = stateCheck(
 const restoreUnfinished = stateCheck(
   {
     name: "kv-restore-unfinished",
+    title: "A restore is unfinished",
     severity: "error",
     description: "A restore is running or was interrupted, so the cluster rejects clients.",
     remedy: "Wait for the restore, run it again, or abandon it.",
@@ -343,6 +358,7 @@ const restoreUnfinished = stateCheck(
 
 const certificateExpiry: ClusterCheck = {
   name: "kv-certificate-expiry",
+  title: "Expiry of a store node's certificate",
   severity: "error",
   description:
     "A node's certificate has under 14 days and a fifth of its life left. It is an error once it expires.",

@@ -16,6 +16,7 @@ type Condition = "broken" | "stopped" | "behind";
 const behind = stateCheck(
   {
     name: "kv-log-backup-behind",
+    title: "A log backup is behind",
     severity: "warning",
     description:
       "A log backup is over 10 minutes behind, or fails. It is an error if it fails and is a minute behind.",
@@ -42,6 +43,7 @@ const behind = stateCheck(
 const stopped = stateCheck(
   {
     name: "kv-log-backup-stopped",
+    title: "A log backup has stopped",
     severity: "error",
     description:
       "A log backup is paused, or has not run for 5 minutes. A pause without an error is a warning.",
@@ -61,6 +63,7 @@ const stopped = stateCheck(
 const broken = stateCheck(
   {
     name: "kv-log-backup-broken",
+    title: "GC has broken a log backup",
     severity: "error",
     description: "Garbage collection has passed a log backup's checkpoint.",
     remedy: "Start a new log with a full backup, or end the backup.",
@@ -81,6 +84,7 @@ const broken = stateCheck(
 const emptyRestore = stateCheck(
   {
     name: "kv-log-restore-empty",
+    title: "A log restore replayed nothing",
     severity: "error",
     description:
       "In the last 30 days, `br restore point` finished without sending the stores a log.",

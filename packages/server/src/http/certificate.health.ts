@@ -17,6 +17,7 @@ export interface CertificateDeps {
 
 export const certificateExpiry: HealthCheck<CertificateDeps> = {
   name: "tls-certificate-expiry",
+  title: "Expiry of the TLS certificate",
   severity: "error",
   description:
     "The server's certificate has under 14 days and a fifth of its lifetime left. " +

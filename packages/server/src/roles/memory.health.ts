@@ -13,6 +13,7 @@ const remedy =
 
 export const memoryBudgetSpent: HealthCheck<Pick<Env, "clock">> = {
   name: "memory-budget-spent",
+  title: "Transfers wait for memory",
   severity: "warning",
   description: "Transfers have queued for memory for 5 minutes, or one was refused in the last 10.",
   remedy,

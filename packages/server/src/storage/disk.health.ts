@@ -22,6 +22,7 @@ export interface DiskDeps {
 export const diskChecks: readonly HealthCheck<DiskDeps>[] = [
   {
     name: "disk-space",
+    title: "A disk is low on space",
     severity: "error",
     description:
       "A disk with blobs or metadata is 95% full, or 90% with under 100 GiB free. " +
@@ -33,6 +34,7 @@ export const diskChecks: readonly HealthCheck<DiskDeps>[] = [
   },
   {
     name: "disk-inodes",
+    title: "A disk is low on inodes",
     severity: "error",
     description:
       "A disk with blobs or metadata has used 90% of its inodes. An error if under 1,000 are left.",
@@ -42,6 +44,7 @@ export const diskChecks: readonly HealthCheck<DiskDeps>[] = [
   },
   {
     name: "disk-filling",
+    title: "A disk is filling up",
     severity: "warning",
     description: "At its usual growth over the last 4 to 14 days, a disk is full within 14 days.",
     remedy: "Enlarge the disk, or delete images and add retention rules.",

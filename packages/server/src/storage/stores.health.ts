@@ -19,6 +19,7 @@ export interface StoresDeps {
 export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
   {
     name: "database-unreachable",
+    title: "The database is unavailable",
     severity: "error",
     description: "The metadata store does not respond within 3 s, or refuses writes.",
     remedy: "Start the database, or make it writable.",
@@ -40,6 +41,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
   },
   {
     name: "blob-store-unreachable",
+    title: "The blob store is unavailable",
     severity: "error",
     description:
       "The bucket cannot be read within 3 s, or the blob directory is missing, unmounted or read-only.",
@@ -57,6 +59,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
   },
   {
     name: "blob-store-claimed",
+    title: "Another installation claims the blobs",
     severity: "warning",
     description: "No blobs are deleted, because a copy of this installation also claims them.",
     remedy: "Stop the copy, and restart once with `--blobs-take-over`.",
@@ -75,6 +78,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
   },
   {
     name: "bucket-writes-failing",
+    title: "Writes to the bucket fail",
     severity: "error",
     description:
       "The last upload to the bucket failed, within the last hour. An error after 3 in a row.",
@@ -93,6 +97,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
   },
   {
     name: "bucket-uploads-unlisted",
+    title: "The bucket cannot list its uploads",
     severity: "warning",
     description: "The S3 service lacks `ListMultipartUploads`.",
     remedy: "Add a lifecycle rule that aborts incomplete uploads, and mute the check.",

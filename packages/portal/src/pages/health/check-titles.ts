@@ -1,105 +1,9 @@
-// The title of each check that a registry can report.
+// The Chinese titles of the health checks. The English ones come with the report.
 
-import { defineMessages } from "../../i18n/messages.ts";
+import type { ApiHealthReport } from "@sampan/registry/schema";
+import { useLanguage } from "../../i18n/messages.ts";
 
-const english = {
-  "advisories-age": "Advisories are out of date",
-  "advisories-update": "Advisory updates fail",
-  "audit-forwarding-stuck": "Audit forwarding is stuck",
-  "audit-pulls-unlimited": "Pulls are never purged from the audit log",
-  "backup-age": "No recent backup",
-  "backup-failing": "A backup had a problem",
-  "blob-store-claimed": "Another installation claims the blobs",
-  "blob-store-unreachable": "The blob store is unavailable",
-  "bucket-uploads-unlisted": "The bucket cannot list its uploads",
-  "bucket-writes-failing": "Writes to the bucket fail",
-  "check-failed": "A check could not run",
-  "blob-store-empty": "The blob store is empty",
-  "clock-leap": "The clock has jumped",
-  "clock-skew": "Clocks disagree",
-  "content-damaged": "Content is damaged",
-  "database-unreachable": "The database is unavailable",
-  "disk-filling": "A disk is filling up",
-  "disk-inodes": "A disk is low on inodes",
-  "disk-space": "A disk is low on space",
-  "event-consumer-stuck": "Event processing is stuck",
-  "event-log-stuck": "The event log is stuck",
-  "store-lost-commits": "The metadata store has lost commits",
-  "store-unstable": "The metadata store keeps going back in time",
-  "gc-paused": "Garbage collection is paused",
-  "gc-stalled": "Garbage collection is overdue",
-  "groups-of-other-issuer": "Groups belong to an earlier issuer",
-  "image-end-of-life": "An image's OS is at or near its end of life",
-  "job-hung": "A job makes no progress",
-  "job-queue-paused": "Jobs wait in a paused queue",
-  "job-queue-stuck": "A job queue is stuck",
-  "key-rotation-stuck": "A key rotation is stuck",
-  "master-key-missing": "The master key is missing",
-  "master-key-unused": "A master key is not in use yet",
-  "secret-unreadable": "A stored secret cannot be decrypted",
-  "journal-behind": "The journal of the blob store is behind",
-  "kv-certificate-expiry": "Expiry of a store node's certificate",
-  "kv-clock-skew": "A store node's clock is wrong",
-  "kv-disk-slow": "A store node's disk is slow",
-  "kv-gc-blocked": "Old locks block GC",
-  "kv-log-backup-behind": "A log backup is behind",
-  "kv-log-backup-broken": "GC has broken a log backup",
-  "kv-log-backup-stopped": "A log backup has stopped",
-  "kv-log-restore-empty": "A log restore replayed nothing",
-  "kv-mixed-keys": "Raw and transactional keys are mixed",
-  "kv-pd-member-down": "A PD member is down",
-  "kv-pd-unreachable": "PD is unreachable",
-  "kv-region-no-leader": "A region has no leader",
-  "kv-region-replicas": "A region is short of replicas",
-  "kv-restore-unfinished": "A restore is unfinished",
-  "kv-safe-point-stuck": "The GC safe point does not advance",
-  "kv-store-cut-from-pd": "A store node cannot reach PD",
-  "kv-store-down": "A store is down",
-  "kv-store-overloaded": "A store is overloaded",
-  "kv-store-space": "A store is low on space",
-  "lazy-tag-outdated": "A lazy-pull tag is out of date",
-  "ldap-unreachable": "The LDAP directory is unavailable",
-  "memory-budget-spent": "Transfers wait for memory",
-  "mirror-answers-any-host": "Projects answer for any host",
-  "mirror-shares-name": "A project shares a mirror's name",
-  "oidc-groups-by-name": "The groups of an OIDC user cannot be matched by name",
-  "oidc-groups-unreadable": "The groups of an OIDC user cannot be read",
-  "oidc-unreachable": "The OIDC provider is unavailable",
-  "registration-open": "Visitors can create accounts",
-  "replication-collision": "Repositories are replicated to the same name",
-  "replication-failed": "A scheduled replication failed",
-  "replication-stuck": "Replication is stuck",
-  "password-without-code": "A client lacks a second factor",
-  "robot-expiry": "Expiry of a robot",
-  "scanner-unreachable": "A scanner is unavailable",
-  "schedule-failed": "A scheduled job failed",
-  "requests-failing": "Requests fail with server errors",
-  "store-not-ready": "The metadata store is not ready",
-  "content-unreadable": "Content cannot be read",
-  "backup-key-missing": "The newest backup's master key is missing",
-  "kv-store-not-ready": "A store is not ready",
-  "scrub-overdue": "The scrub is overdue",
-  "signatures-deny-all": "No signature can be trusted",
-  "signatures-without-signer": "Any key can sign images",
-  "swarm-ca-expiry": "Expiry of the P2P cluster's CA",
-  "swarm-ca-rotation": "The rotation of the P2P cluster's CA is stuck",
-  "swarm-cache-full": "A P2P cache has no space",
-  "swarm-clock-skew": "The clocks of P2P nodes differ",
-  "swarm-node-bypassing": "A node bypasses the P2P network",
-  "swarm-node-gone": "A P2P node is gone",
-  "swarm-private-network-open": "P2P nodes can read the private network",
-  "swarm-source-refused": "A supernode refuses a private source",
-  "swarm-old-version": "A P2P node runs an old version",
-  "swarm-supernode-unreachable": "A supernode is unreachable",
-  "tls-certificate-expiry": "Expiry of the TLS certificate",
-  "trash-unprotected": "A full disk can empty the recycle bin",
-  "upload-refused": "An upload did not fit on the disk",
-  "upstream-unreachable": "A remote registry is unavailable",
-  "webhook-dropped": "A webhook lost events",
-  "webhook-stuck": "A webhook is stuck",
-};
-
-const { useText } = defineMessages("health-checks", english, {
+const chinese: Readonly<Record<string, string>> = {
   "advisories-age": "安全公告已过时",
   "advisories-update": "安全公告更新失败",
   "audit-forwarding-stuck": "审计日志转发停滞",
@@ -156,6 +60,7 @@ const { useText } = defineMessages("health-checks", english, {
   "kv-store-space": "存储节点空间不足",
   "lazy-tag-outdated": "按需拉取的 Tag 已过时",
   "ldap-unreachable": "LDAP 目录不可用",
+  "loop-failing": "后台任务持续失败",
   "memory-budget-spent": "内存不足，传输正在等待",
   "mirror-answers-any-host": "项目会响应任意主机的拉取",
   "mirror-shares-name": "项目与镜像源同名",
@@ -194,10 +99,10 @@ const { useText } = defineMessages("health-checks", english, {
   "upstream-unreachable": "远程仓库不可用",
   "webhook-dropped": "Webhook 丢失了事件",
   "webhook-stuck": "Webhook 投递停滞",
-});
+};
 
-/** A check without a title, such as one from a registry of a later release, is shown by its name. */
-export function useCheckTitle(): (check: string) => string {
-  const t = useText();
-  return (check) => (Object.hasOwn(english, check) ? t(check as keyof typeof english) : check);
+/** A check without a title, such as one from a registry of another release, is shown by its name. */
+export function useCheckTitle({ titles = {} }: ApiHealthReport): (check: string) => string {
+  const all = { ...titles, ...(useLanguage() === "zh-CN" && chinese) };
+  return (check) => (Object.hasOwn(all, check) && all[check]) || check;
 }

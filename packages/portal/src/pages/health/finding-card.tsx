@@ -7,20 +7,19 @@ import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { useFormats } from "../../components/values.tsx";
 import { returnPath } from "../account/return-path.ts";
-import { useCheckTitle } from "./check-titles.ts";
 import { useText } from "./messages.ts";
 import { Remedy } from "./remedy.tsx";
 import { StatusIcon } from "./status.tsx";
 
 interface FindingCardProps {
   readonly finding: ApiHealthFinding;
+  readonly title: string;
   readonly onMute: (finding: ApiHealthFinding) => void;
 }
 
-export function FindingCard({ finding, onMute }: FindingCardProps): ReactNode {
+export function FindingCard({ finding, title, onMute }: FindingCardProps): ReactNode {
   const t = useText();
   const { check, severity, object, message, remedy, page, since, registry, mute } = finding;
-  const title = useCheckTitle()(check);
   const time = useFormats().dateTime(new Date(since));
   const facts = [check, t("since", { time }), ...(registry ? [t("registry", { registry })] : [])];
   return (

@@ -21,7 +21,7 @@ export function useBannerReport(): ApiHealthReport | null {
 
 export function HealthBanner({ report }: { readonly report: ApiHealthReport }): ReactNode {
   const t = useText();
-  const titleOf = useCheckTitle();
+  const titleOf = useCheckTitle(report);
   const { status } = report;
   const findings = unmutedFindings(report, status);
   const titles = new Set(findings.map(({ check }) => titleOf(check)));

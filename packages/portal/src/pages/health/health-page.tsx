@@ -4,21 +4,22 @@ import { Button, Paper, Stack, Text } from "@mantine/core";
 import type { ApiHealthFinding, ApiHealthReport } from "@sampan/registry/schema";
 import { BellOff, CircleCheck, RefreshCw } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { getJson } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { PageHeader, Section } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
+import { useCheckTitle } from "./check-titles.ts";
 import { FindingCard } from "./finding-card.tsx";
 import { useText } from "./messages.ts";
 import { MuteDialog } from "./mute-dialog.tsx";
 import { MutesTable } from "./mutes-table.tsx";
 import { Remedy } from "./remedy.tsx";
-import { reportPath, unmutedFindings, useHealthReport } from "./report.ts";
+import { unmutedFindings, useHealthReport } from "./report.ts";
 
 export function HealthPage(): ReactNode {
   const t = useText();
   const report = useHealthReport();
-  const check = useAction(() => getJson(reportPath, { query: { refresh: true } }), {
+  const check = useAction(() => send("GET /system/health", { query: { refresh: true } }), {
     success: t("checked"),
   });
   const checkNow = (
@@ -46,9 +47,11 @@ export function HealthPage(): ReactNode {
 function Report({ report }: { readonly report: ApiHealthReport }): ReactNode {
   const t = useText();
   const [muting, setMuting] = useState<ApiHealthFinding | null>(null);
+  const titleOf = useCheckTitle(report);
   const muted = report.findings.filter(({ mute }) => mute !== undefined);
   const card = (finding: ApiHealthFinding): ReactNode => (
     <FindingCard
+      title={titleOf(finding.check)}
       key={[finding.check, finding.object, finding.registry, finding.since].join("\n")}
       finding={finding}
       onMute={setMuting}
@@ -82,7 +85,7 @@ function Report({ report }: { readonly report: ApiHealthReport }): ReactNode {
       {report.mutes.length > 0 && (
         <Section title={t("muted")} description={t("mutedHint")} bare>
           <Stack gap="sm">
-            <MutesTable mutes={report.mutes} />
+            <MutesTable report={report} />
             {muted.map(card)}
           </Stack>
         </Section>

@@ -1,26 +1,25 @@
 // Lists the mutes, including those that match no finding at the moment.
 
 import { Button, Text } from "@mantine/core";
-import type { ApiHealthMute } from "@sampan/registry/schema";
+import type { ApiHealthMute, ApiHealthReport } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { LocalTable } from "../../components/data-table.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useCheckTitle } from "./check-titles.ts";
 import { useText } from "./messages.ts";
-import { mutesPath } from "./report.ts";
 
-export function MutesTable({ mutes }: { readonly mutes: readonly ApiHealthMute[] }): ReactNode {
+export function MutesTable({ report }: { readonly report: ApiHealthReport }): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const titleOf = useCheckTitle();
+  const titleOf = useCheckTitle(report);
   const { dateTime } = useFormats();
   return (
     <LocalTable
       label={t("muted")}
-      rows={mutes}
+      rows={report.mutes}
       rowKey={({ check, object = "" }) => `${check} ${object}`}
       empty={null}
       columns={[
@@ -52,7 +51,7 @@ function twoLines(text: string, detail: string): ReactNode {
 
 function Unmute({ check, object }: ApiHealthMute): ReactNode {
   const t = useText();
-  const unmute = useAction(() => request("DELETE", mutesPath, { query: { check, object } }));
+  const unmute = useAction(() => send("DELETE /system/health/mutes", { query: { check, object } }));
   return (
     <Button variant="default" size="xs" loading={unmute.isPending} onClick={() => unmute.mutate()}>
       {t("unmute")}

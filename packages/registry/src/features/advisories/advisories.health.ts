@@ -23,6 +23,7 @@ const updateCommand = (name: string): string => `\`sampan advisories update ${sh
 
 export const advisoriesAge: HealthCheck<Deps> = {
   name: "advisories-age",
+  title: "Advisories are out of date",
   severity: "error",
   description:
     "The advisories' data is older than a quarter of `advisoryMaxAge`. Past all of it, " +
@@ -60,6 +61,7 @@ export const advisoriesAge: HealthCheck<Deps> = {
 
 export const advisoriesUpdate: HealthCheck<Deps> = {
   name: "advisories-update",
+  title: "Advisory updates fail",
   severity: "warning",
   description:
     "The first load of an ecosystem fails, or its updates fail and none succeeded for a day.",

@@ -2,13 +2,14 @@
 
 import type { HealthCheck } from "@sampan/env/health";
 import { readHead } from "../../events/log.ts";
+import { eventTermRange } from "../../events/tables.ts";
 import type { CheckDeps } from "../../meta/health.ts";
-import { eventTermRange } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readPullRetention } from "./pull-retention.ts";
 
 export const auditPullsUnlimited: HealthCheck<CheckDeps> = {
   name: "audit-pulls-unlimited",
+  title: "Pulls are never purged from the audit log",
   severity: "warning",
   description: "The audit log has pulls, and no setting or schedule says how long they stay.",
   remedy: "Run `sampan config set audit_pull_retention 90d`, or set it to `forever`.",

@@ -32,6 +32,7 @@ type Deps = Pick<BackupDeps, "store" | "host"> & { readonly clock: Clock };
 export const backupChecks: readonly HealthCheck<Deps>[] = [
   {
     name: "backup-age",
+    title: "No recent backup",
     severity: "warning",
     description:
       "The last good backup is over 8 days old and not on schedule, or content of that age has had none.",
@@ -61,6 +62,7 @@ export const backupChecks: readonly HealthCheck<Deps>[] = [
   },
   {
     name: "backup-failing",
+    title: "A backup had a problem",
     severity: "error",
     description:
       "The last backup failed or had a warning. An error after 3 scheduled attempts in a row.",
@@ -76,6 +78,7 @@ export const backupChecks: readonly HealthCheck<Deps>[] = [
   },
   {
     name: "backup-key-missing",
+    title: "The newest backup's master key is missing",
     severity: "error",
     description: "The newest backup needs a master key that the master key file lacks.",
     remedy: keyRemedy,

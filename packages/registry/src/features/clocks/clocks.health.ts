@@ -14,6 +14,7 @@ const remedy = "Synchronize the clocks of both hosts, for example with `timedate
 
 export const clockSkew: HealthCheck<{ others(): readonly OtherClock[] }> = {
   name: "clock-skew",
+  title: "Clocks disagree",
   severity: "warning",
   description: "The clock of another registry, PostgreSQL or S3 differs by over a minute.",
   remedy,

@@ -17,6 +17,7 @@ const overdueMsMax = 6 * 3_600_000;
 export const gcChecks: readonly HealthCheck<{ store: Store; graceMs: number }>[] = [
   {
     name: "gc-paused",
+    title: "Garbage collection is paused",
     severity: "warning",
     description:
       "Garbage collection is stopped by its paused queue, read-only mode, " +
@@ -26,6 +27,7 @@ export const gcChecks: readonly HealthCheck<{ store: Store; graceMs: number }>[]
   },
   {
     name: "gc-stalled",
+    title: "Garbage collection is overdue",
     severity: "warning",
     description: "Garbage collection is not paused, but is over 6 hours behind.",
     remedy: "Fix the cause in the server's log.",

@@ -11,6 +11,7 @@ const namedMax = 5;
 
 export const groupsOfOtherIssuer: HealthCheck<Store> = {
   name: "groups-of-other-issuer",
+  title: "Groups belong to an earlier issuer",
   severity: "warning",
   description:
     "Groups belong to an earlier OIDC issuer or LDAP directory, so their roles reach no user.",

@@ -67,6 +67,7 @@ const idOf = ({ instance, check }: CheckRecord): string => `${instance} ${check}
 
 export class RegistryHealth {
   readonly checkNames: readonly string[];
+  readonly titles: Readonly<Record<string, string>>;
   readonly #env: Env;
   readonly #deps: HealthDeps;
   readonly #options: HealthOptions;
@@ -83,7 +84,9 @@ export class RegistryHealth {
     this.#options = options;
     this.#monitor = createHealthMonitor(env.clock, deps.checks);
     this.#publish = createHealthReporter(env);
-    this.checkNames = [...deps.checks, checkFailed].map(({ name }) => name).sort();
+    const checks = [...deps.checks, checkFailed];
+    this.checkNames = checks.map(({ name }) => name).sort();
+    this.titles = Object.fromEntries(checks.map(({ name, title = name }) => [name, title]));
   }
 
   /** Never rejects, and responds in time even if the store does not. */

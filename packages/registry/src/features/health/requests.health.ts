@@ -38,6 +38,7 @@ const missedFailuresMin = 5;
 
 export const requestsFailing: HealthCheck<RequestsDeps> = {
   name: "requests-failing",
+  title: "Requests fail with server errors",
   severity: "error",
   description:
     "For 15 s or more, 5% of the requests in one step of pulls, pushes or logins have had server " +

@@ -3,8 +3,8 @@
 import { type Env, errorMessage } from "@sampan/env";
 import type { HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
+import { formatRecord } from "../../meta/format.ts";
 import { probe } from "../../meta/health.ts";
-import { formatKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 
 interface Deps {
@@ -16,6 +16,7 @@ interface Deps {
 
 export const storeNotReady: HealthCheck<Deps> = {
   name: "store-not-ready",
+  title: "The metadata store is not ready",
   severity: "error",
   description:
     "The database responds, but for 10 s or more the registry has been unable to use it.",
@@ -27,7 +28,10 @@ export const storeNotReady: HealthCheck<Deps> = {
   async run({ env, store, database }) {
     const read = (from: Store) =>
       probe(env, () =>
-        withSnapshot(from, (reader) => reader.get(formatKey())).then(() => null, errorMessage),
+        withSnapshot(from, (reader) => reader.get(formatRecord.key(null))).then(
+          () => null,
+          errorMessage,
+        ),
       );
     const [fault, outage] = await Promise.all([read(store), read(database)]);
     // The check `database-unreachable` reports an outage.

@@ -30,6 +30,7 @@ const unreportedVersion = "0.4 or older";
 
 const nodeGone: SwarmCheck = {
   name: "swarm-node-gone",
+  title: "A P2P node is gone",
   severity: "warning",
   description:
     "An agent has been disconnected for 5 minutes. It is listed for a day, or an hour if it shut down.",
@@ -59,6 +60,7 @@ const nodeGone: SwarmCheck = {
 
 const nodeBypassing: SwarmCheck = {
   name: "swarm-node-bypassing",
+  title: "A node bypasses the P2P network",
   severity: "warning",
   description:
     "In the last hour, an agent read at least 32 MiB, and 80% of its bytes, directly from registries.",
@@ -79,6 +81,7 @@ const nodeBypassing: SwarmCheck = {
 
 const oldVersion: SwarmCheck = {
   name: "swarm-old-version",
+  title: "A P2P node runs an old version",
   severity: "warning",
   description: "An agent or supernode runs an older release than the registry or a supernode.",
   remedy: "Upgrade and restart it.",
@@ -118,6 +121,7 @@ const oldVersion: SwarmCheck = {
 
 const cacheFull: SwarmCheck = {
   name: "swarm-cache-full",
+  title: "A P2P cache has no space",
   severity: "warning",
   description: "The disk of an agent or supernode leaves less than 64 MiB for its whole cache.",
   remedy: "Free disk space, or lower `--disk-reserve`.",
@@ -138,6 +142,7 @@ const cacheFull: SwarmCheck = {
 
 const clockSkew: SwarmCheck = {
   name: "swarm-clock-skew",
+  title: "The clocks of P2P nodes differ",
   severity: "warning",
   description: "The clocks of an agent and a supernode differ by more than a minute.",
   remedy: "Run `timedatectl set-ntp true` on the machine whose clock is wrong.",
@@ -159,6 +164,7 @@ const clockSkew: SwarmCheck = {
 
 const caExpiry: SwarmCheck = {
   name: "swarm-ca-expiry",
+  title: "Expiry of the P2P cluster's CA",
   severity: "error",
   description: "The P2P cluster's CA expires within 180 days (warning) or 14 days (error).",
   remedy: "Run `sampan keys rotate swarm-ca`.",
@@ -180,6 +186,7 @@ const rotationMsMax = 15 * 60_000;
 
 const caRotation: SwarmCheck = {
   name: "swarm-ca-rotation",
+  title: "The rotation of the P2P cluster's CA is stuck",
   severity: "warning",
   description: "A rotation of the P2P cluster's CA is unfinished after 15 minutes.",
   remedy:
@@ -197,6 +204,7 @@ const caRotation: SwarmCheck = {
 
 const supernodeUnreachable: SwarmCheck = {
   name: "swarm-supernode-unreachable",
+  title: "A supernode is unreachable",
   severity: "warning",
   description: "A supernode does not respond to a registry, an agent or another supernode.",
   remedy: "Start it, or correct its address or token.",
@@ -215,6 +223,7 @@ const supernodeUnreachable: SwarmCheck = {
 
 const privateNetworkOpen: SwarmCheck = {
   name: "swarm-private-network-open",
+  title: "P2P nodes can read the private network",
   severity: "warning",
   description: "A supernode of a cluster from before 0.5.0 reads any private host for its nodes.",
   remedy: "List the hosts that nodes need in `--private-sources`.",
@@ -234,6 +243,7 @@ const privateNetworkOpen: SwarmCheck = {
 
 const sourceRefused: SwarmCheck = {
   name: "swarm-source-refused",
+  title: "A supernode refuses a private source",
   severity: "warning",
   description: "In the last hour, a supernode refused to read a private host that is not listed.",
   remedy: "If nodes may read that host, add it to `--private-sources`.",

@@ -2,15 +2,15 @@
 
 import { type HealthCheck, type Problem, roughDuration } from "@sampan/env/health";
 import type { Snapshot } from "@sampan/kv/txn";
-import {
-  momentsRange,
-  readWaitingKey,
-  vendorOfMomentKey,
-  waitingRange,
-} from "../../jobs/job-keys.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import { isPaused, schedulerQueue } from "../../jobs/queues.ts";
-import { findSchedule } from "../../jobs/records.ts";
+import {
+  jobSchedules,
+  momentsRange,
+  scheduleMoments,
+  waitingRange,
+  waitingTasks,
+} from "../../jobs/records.store.ts";
 import { listLeases } from "../../jobs/runs.ts";
 import { type CheckDeps, type FindStalls, stuckMs } from "../../meta/health.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -45,15 +45,16 @@ async function findFirst(reader: Snapshot, name: string, nowMs: number): Promise
   const [entry] = await reader.scan(range, { limit: 1, keysOnly: true });
   if (entry === undefined) return null;
   if (name === schedulerQueue) {
-    const schedule = await findSchedule(reader, vendorOfMomentKey(entry.key));
+    const schedule = await jobSchedules.get(reader, scheduleMoments.idOf(entry.key).vendor);
     return schedule && { id: schedule.id, dueMs: schedule.nextMs };
   }
-  const { task, dueMs } = readWaitingKey(entry.key);
+  const { task, dueMs } = waitingTasks.idOf(entry.key);
   return { id: task, dueMs };
 }
 
 export const jobQueueStuck: HealthCheck<Deps & { readonly findStalls: FindStalls }> = {
   name: "job-queue-stuck",
+  title: "A job queue is stuck",
   severity: "error",
   description: "A queue has started none of its due jobs for 5 minutes, although there is room.",
   remedy: "Fix the cause in the registry's log, or restart the registry.",
@@ -84,6 +85,7 @@ export const jobQueueStuck: HealthCheck<Deps & { readonly findStalls: FindStalls
 
 export const jobQueuePaused: HealthCheck<Deps> = {
   name: "job-queue-paused",
+  title: "Jobs wait in a paused queue",
   severity: "warning",
   description: "Work has waited for 5 minutes in a paused queue other than garbage collection's.",
   remedy: "`sampan job resume KIND`",
@@ -107,6 +109,7 @@ export const jobQueuePaused: HealthCheck<Deps> = {
 
 export const jobHung: HealthCheck<Deps> = {
   name: "job-hung",
+  title: "A job makes no progress",
   severity: "warning",
   description:
     "A running job has shown no progress for 5 minutes, or for an hour if it has long steps, as a scan does.",

@@ -4,7 +4,7 @@ import { forEachConcurrently } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import type { Reader } from "@sampan/kv/txn";
 import { listExecutions } from "../../jobs/executions.ts";
-import { type Execution, findExecution, type Schedule } from "../../jobs/records.ts";
+import { type Execution, jobExecutions, type Schedule } from "../../jobs/records.store.ts";
 import { listSchedules } from "../../jobs/schedules.ts";
 import { type CheckDeps, withoutSecrets } from "../../meta/health.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -24,6 +24,7 @@ const commands: Readonly<Record<string, string>> = {
 
 export const scheduleFailed: HealthCheck<CheckDeps> = {
   name: "schedule-failed",
+  title: "A scheduled job failed",
   severity: "warning",
   description: "The last run of a scheduled job failed.",
   remedy: "Fix the cause in `sampan job logs ID`, and run the job again.",
@@ -33,7 +34,7 @@ export const scheduleFailed: HealthCheck<CheckDeps> = {
       const failed: Schedule[] = [];
       const undecided: Schedule[] = [];
       await forEachConcurrently(await listSchedules(reader), readTogetherMax, async (schedule) => {
-        const last = await findExecution(reader, schedule.lastExecution);
+        const last = await jobExecutions.get(reader, schedule.lastExecution);
         if (last === null || last.status === "Success") return;
         (last.status === "Error" ? failed : undecided).push(schedule);
       });
@@ -49,7 +50,7 @@ function isDecisive({ status, trigger, attributes }: Execution): boolean {
 }
 
 async function problemsOf(reader: Reader, { vendor }: Schedule): Promise<Problem[]> {
-  const last = (await listExecutions(reader, vendor, executionsMax)).find(isDecisive);
+  const last = (await listExecutions(reader, vendor, { limit: executionsMax })).find(isDecisive);
   if (last?.status !== "Error") return [];
   const policy = vendor.type === retentionJob ? await findPolicy(reader, vendor.id) : null;
   const command = policy ? `sampan retention run ${policy.project}` : commands[vendor.type];

@@ -17,6 +17,7 @@ const remedy =
 
 export const journalBehind: HealthCheck<Deps> = {
   name: "journal-behind",
+  title: "The journal of the blob store is behind",
   severity: "warning",
   description: "The journal beside the blobs has lacked a change for 5 minutes.",
   remedy,

@@ -5,7 +5,7 @@ import type { HealthCheck } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { masterKeysOf } from "../../meta/master-keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { type RingKind, readRequest, readRing, ringKinds } from "./rings.store.ts";
+import { type RingKind, readRing, ringKinds, rotationRequests } from "./rings.store.ts";
 import { describeBlockers, readMasterId } from "./rotation.ts";
 
 interface CheckDeps {
@@ -24,6 +24,7 @@ const remedies = {
 
 export const keyRotationStuck: HealthCheck<CheckDeps> = {
   name: "key-rotation-stuck",
+  title: "A key rotation is stuck",
   severity: "warning",
   description: "A rotation of the sealing or token key is an hour overdue.",
   remedy: remedies.stuck,
@@ -44,7 +45,7 @@ async function findNextStep(
 ): Promise<{ readonly object: string; readonly message: string; readonly sinceMs: number } | null> {
   const [ring, request] = await Promise.all([
     readRing(reader, object),
-    readRequest(reader, object),
+    rotationRequests.get(reader, object),
   ]);
   if (request !== null) {
     const message = "The rotation waits for registries of an older release to stop.";
@@ -61,6 +62,7 @@ async function findNextStep(
 
 export const masterKeyMissing: HealthCheck<CheckDeps> = {
   name: "master-key-missing",
+  title: "The master key is missing",
   severity: "error",
   description: "The master key file lacks the key in use, so the registry could not start again.",
   remedy: remedies.missing,
@@ -84,6 +86,7 @@ export const masterKeyMissing: HealthCheck<CheckDeps> = {
 
 export const masterKeyUnused: HealthCheck<CheckDeps> = {
   name: "master-key-unused",
+  title: "A master key is not in use yet",
   severity: "warning",
   description: "The first key of the master key file does not protect the stored keys.",
   remedy: remedies.unused,

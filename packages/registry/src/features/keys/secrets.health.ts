@@ -27,6 +27,7 @@ interface Holder {
 
 export const secretUnreadable: HealthCheck<{ readonly store: Store }> = {
   name: "secret-unreadable",
+  title: "A stored secret cannot be decrypted",
   severity: "error",
   description: "A stored secret was encrypted with a key that is lost.",
   remedy: "Enter the secret again, or reset the second factor.",

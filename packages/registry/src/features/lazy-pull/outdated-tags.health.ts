@@ -38,6 +38,7 @@ export function withOutdatedTagNotes(consumer: EventConsumer): EventConsumer {
 
 export const lazyTagOutdated: HealthCheck<{ readonly clock: Clock; readonly store: Store }> = {
   name: "lazy-tag-outdated",
+  title: "A lazy-pull tag is out of date",
   severity: "warning",
   description:
     "In a project with lazy pulls, a pushed `TAG-esgz` has the earlier image an hour after `TAG` moved.",

@@ -21,6 +21,7 @@ interface Deps extends CheckDeps {
 
 export const ldapUnreachable: HealthCheck<Deps> = {
   name: "ldap-unreachable",
+  title: "The LDAP directory is unavailable",
   severity: "error",
   description:
     "No server of the directory in use is reachable and accepts the search account. " +

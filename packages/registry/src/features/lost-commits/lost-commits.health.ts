@@ -13,6 +13,7 @@ const remedy =
 
 export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   name: "store-lost-commits",
+  title: "The metadata store has lost commits",
   severity: "error",
   description: "The metadata store went back in time, and no administrator has decided what to do.",
   remedy,
@@ -30,6 +31,7 @@ const unstableRemedy =
 
 export const unstableStore: HealthCheck<{ isAtLimit(): boolean }> = {
   name: "store-unstable",
+  title: "The metadata store keeps going back in time",
   severity: "error",
   description: "The metadata store seems to go back in time again and again.",
   remedy: unstableRemedy,

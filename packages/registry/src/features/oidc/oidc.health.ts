@@ -15,6 +15,7 @@ type Deps = CheckDeps & { provider(): Promise<OidcProvider> };
 
 export const oidcUnreachable: HealthCheck<Deps> = {
   name: "oidc-unreachable",
+  title: "The OIDC provider is unavailable",
   severity: "error",
   description:
     "The OIDC provider in use serves no usable discovery document. No response within 3 s is a warning.",
@@ -44,6 +45,7 @@ export const oidcUnreachable: HealthCheck<Deps> = {
 
 export const oidcGroupsUnreadable: HealthCheck<Deps> = {
   name: "oidc-groups-unreadable",
+  title: "The groups of an OIDC user cannot be read",
   severity: "warning",
   description:
     "In the last day, the provider refused to list the groups that did not fit into a token.",
@@ -73,6 +75,7 @@ export const oidcGroupsUnreadable: HealthCheck<Deps> = {
 // so a user could take another group's roles.
 export const oidcGroupsByName: HealthCheck<Deps> = {
   name: "oidc-groups-by-name",
+  title: "The groups of an OIDC user cannot be matched by name",
   severity: "warning",
   description:
     "A group has a role under its name, but in the last day Entra ID gave only IDs for a user's groups.",

@@ -10,6 +10,7 @@ import { listRemoteRegistries } from "./remote-registries.store.ts";
 
 export const upstreamUnreachable: HealthCheck<CheckDeps> = {
   name: "upstream-unreachable",
+  title: "A remote registry is unavailable",
   severity: "warning",
   description:
     "The endpoint of a proxy cache or an enabled replication policy fails its ping, " +

@@ -6,18 +6,17 @@ import type { Snapshot, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { type CheckDeps, checkedTogetherMax, stuckMs, withoutSecrets } from "../../meta/health.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanValues } from "../../meta/table-scans.ts";
 import { skippedText } from "./executions/execution.core.ts";
 import { listExecutions, listTasks } from "./executions/executions.store.ts";
-import { changesRange, type Queue } from "./keys.store.ts";
 import { findCollisions, flattens } from "./policies/collisions.core.ts";
 import { whyStopped } from "./policies/filter-problems.store.ts";
 import { compileFilters } from "./policies/filters.core.ts";
 import { listPolicies } from "./policies/policies.store.ts";
 import { hasEvents, type Policy } from "./policies/policy.core.ts";
-import { scanRecords } from "./records.store.ts";
 import { nameOf } from "./transfer/item.core.ts";
 import { listLocalRepositories } from "./transfer/local-source.store.ts";
-import { type Change, findComparison } from "./workers/changes.store.ts";
+import { type Change, changeQueues, findComparison, type Queue } from "./workers/changes.store.ts";
 import { findLease } from "./workers/lease.ts";
 import { isQueuePaused } from "./workers/queue.ts";
 
@@ -29,6 +28,7 @@ type Fault = Omit<Problem, "object" | "page">;
 
 export const replicationStuck: HealthCheck<CheckDeps> = {
   name: "replication-stuck",
+  title: "Replication is stuck",
   severity: "error",
   description:
     "The backlog of an event-based policy has not moved for 5 minutes. " +
@@ -57,6 +57,7 @@ export const replicationStuck: HealthCheck<CheckDeps> = {
 
 export const replicationFailed: HealthCheck<CheckDeps> = {
   name: "replication-failed",
+  title: "A scheduled replication failed",
   severity: "warning",
   description: "The last run of a scheduled replication policy failed.",
   remedy: "Fix the cause, then `sampan replication run POLICY`.",
@@ -82,6 +83,7 @@ export const replicationFailed: HealthCheck<CheckDeps> = {
 
 export const replicationCollision: HealthCheck<CheckDeps> = {
   name: "replication-collision",
+  title: "Repositories are replicated to the same name",
   severity: "warning",
   description: "A replication policy flattens several repositories to one name.",
   remedy: "`sampan replication update POLICY --flatten none`, or narrow its name filter.",
@@ -180,7 +182,11 @@ async function hasCopiedRecently(
 async function findOldest(reader: Snapshot, policy: Policy, queue: Queue): Promise<Change | null> {
   let oldest: Change | null = null;
   let count = 0;
-  for await (const change of scanRecords<Change>(reader, changesRange(policy.id, queue))) {
+  for await (const change of scanValues(
+    reader,
+    changeQueues[queue],
+    changeQueues[queue].range({ policy: policy.id }),
+  )) {
     if (oldest === null || change.sinceMs < oldest.sinceMs) oldest = change;
     if (++count === changesMax) break;
   }

@@ -9,6 +9,7 @@ const noticeDays = 7;
 
 export const robotExpiry: HealthCheck<CheckDeps> = {
   name: "robot-expiry",
+  title: "Expiry of a robot",
   severity: "warning",
   description:
     "An enabled robot with a lifetime of over 7 days expires within 7 days, or expired in the last 7.",

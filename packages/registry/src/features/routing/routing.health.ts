@@ -7,7 +7,7 @@ import type { Project } from "../projects/projects.store.ts";
 import { sendsPrivateNames } from "./contested-names.ts";
 import { dockerHub } from "./hosts.core.ts";
 import { sharedProject } from "./local-names.store.ts";
-import { findMirror, whoAnswersAnyHost } from "./names.store.ts";
+import { mirrors, whoAnswersAnyHost } from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
 import { allProjects, isDecidedLocal, isOrdinary, repositoriesOf } from "./sources.store.ts";
 
@@ -16,6 +16,7 @@ const projectsTogether = 250;
 
 export const mirrorAnswersAnyHost: HealthCheck<Store> = {
   name: "mirror-answers-any-host",
+  title: "Projects answer for any host",
   severity: "warning",
   description: "An upgraded registry has a mirror, and its projects answer for undeclared hosts.",
   remedy: "Set or change `host_aliases`.",
@@ -41,6 +42,7 @@ async function hasMirror(reader: Reader): Promise<boolean> {
 
 export const mirrorSharesName: HealthCheck<Store> = {
   name: "mirror-shares-name",
+  title: "A project shares a mirror's name",
   severity: "warning",
   description:
     "A project that is private or has images shares its name with the mirror of Docker Hub.",
@@ -48,7 +50,7 @@ export const mirrorSharesName: HealthCheck<Store> = {
   intervalMs,
   run: (store) =>
     withSnapshot(store, async (reader): Promise<Problem[]> => {
-      if ((await findMirror(reader, dockerHub)) === null) return [];
+      if ((await mirrors.get(reader, dockerHub)) === null) return [];
       const sendsNames = await sendsPrivateNames(reader);
       const problems: Problem[] = [];
       for await (const { name, public: isPublic } of projectsAtRisk(reader)) {

@@ -11,6 +11,7 @@ import { listExternalInUse } from "./registrations.store.ts";
 
 export const scannerUnreachable: HealthCheck<CheckDeps> = {
   name: "scanner-unreachable",
+  title: "A scanner is unavailable",
   severity: "warning",
   description: "An external scanner that is the default, or a project's, fails or takes over 3 s.",
   remedy: "Start the adapter, or correct it with `sampan scanner update NAME`.",

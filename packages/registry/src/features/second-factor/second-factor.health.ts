@@ -11,6 +11,7 @@ const shownMs = 26 * 60 * 60_000;
 
 export const passwordWithoutCode: HealthCheck<CheckDeps> = {
   name: "password-without-code",
+  title: "A client lacks a second factor",
   severity: "warning",
   description: "In the last 26 hours, a correct password was refused for lack of a second factor.",
   remedy: "`sampan login` or `sampan token create NAME` as that user",

@@ -71,6 +71,7 @@ async function findProblems(store: Store, acceptsAny: boolean): Promise<Problem[
 export const signerChecks: readonly HealthCheck<Store>[] = [
   {
     name: "signatures-without-signer",
+    title: "Any key can sign images",
     severity: "warning",
     description: "Signatures are required, but no signer is trusted, so any key passes.",
     remedy: "Add a signer with `sampan trust add`.",
@@ -79,6 +80,7 @@ export const signerChecks: readonly HealthCheck<Store>[] = [
   },
   {
     name: "signatures-deny-all",
+    title: "No signature can be trusted",
     severity: "warning",
     description:
       "No image has a trusted signature, because the required format's last signer was removed " +

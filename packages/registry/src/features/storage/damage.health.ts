@@ -40,6 +40,7 @@ const phrases: Readonly<Record<Damage, string>> = {
 
 export const contentDamaged: HealthCheck<Deps> = {
   name: "content-damaged",
+  title: "Content is damaged",
   severity: "error",
   description: "Stored content is missing or damaged, or a record is unreadable.",
   remedy: "Run `sampan store check`, then push the affected images again.",
@@ -67,6 +68,7 @@ export const contentDamaged: HealthCheck<Deps> = {
 
 export const blobStoreEmpty: HealthCheck<Deps> = {
   name: "blob-store-empty",
+  title: "The blob store is empty",
   severity: "error",
   description: "A reader missed a blob, and the blob store also lacks a sample of the others.",
   remedy:
@@ -90,6 +92,7 @@ export const blobStoreEmpty: HealthCheck<Deps> = {
 
 export const contentUnreadable: HealthCheck<Deps> = {
   name: "content-unreadable",
+  title: "Content cannot be read",
   severity: "error",
   description:
     "The blob store refuses to read content, as for its permissions, key or storage class.",

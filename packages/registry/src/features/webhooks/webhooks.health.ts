@@ -25,6 +25,7 @@ interface Queue extends QueueRef {
 
 export const webhookStuck: HealthCheck<CheckDeps> = {
   name: "webhook-stuck",
+  title: "A webhook is stuck",
   severity: "warning",
   description: "Deliveries are waiting, and the target has accepted none for 5 minutes.",
   remedy: "Repair the receiver, or correct its address with `sampan webhook update`.",
@@ -57,6 +58,7 @@ export const webhookStuck: HealthCheck<CheckDeps> = {
 
 export const webhookDropped: HealthCheck<CheckDeps> = {
   name: "webhook-dropped",
+  title: "A webhook lost events",
   severity: "warning",
   description:
     "The last delivery to a target was given up, or its full queue dropped an event in the last 24 hours.",

@@ -6,6 +6,7 @@ import { readScrub, type ScrubRecordDeps } from "./scrub.store.ts";
 
 export const scrubOverdue: HealthCheck<ScrubRecordDeps> = {
   name: "scrub-overdue",
+  title: "The scrub is overdue",
   severity: "warning",
   description:
     "A scrub has run for longer than `scrub_interval` and a day, or has skipped content.",

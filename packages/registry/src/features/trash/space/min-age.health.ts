@@ -7,6 +7,7 @@ import type { SpaceDeps } from "./eviction.ts";
 
 export const trashUnprotected: HealthCheck<Pick<SpaceDeps, "store" | "blobs">> = {
   name: "trash-unprotected",
+  title: "A full disk can empty the recycle bin",
   severity: "warning",
   description: "`trash_min_age` is 0, and the blobs are on a disk that can fill up.",
   remedy: "Run `sampan config set trash_min_age 1d`.",

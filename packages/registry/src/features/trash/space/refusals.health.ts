@@ -9,6 +9,7 @@ const shownMs = 24 * 3_600_000;
 
 export const uploadRefused: HealthCheck<{ readonly env: Env; readonly guard: DiskGuard }> = {
   name: "upload-refused",
+  title: "An upload did not fit on the disk",
   severity: "warning",
   description: "An upload was refused in the last 24 hours, and the disk still has no room for it.",
   remedy: "Enlarge the disk, or run `sampan trash purge PROJECT`. Then push again.",
