@@ -30,7 +30,14 @@ import { openApiRoute } from "./management/openapi.ts";
 import { normalizePaging } from "./management/paging.ts";
 import { normalizeQuery, parseBoolean } from "./management/query.ts";
 import { ResponseLimitError, ResponseLimits } from "./management/response-limits.ts";
-import type { Admitted, ApiReply, ApiRequest, Context, Route } from "./management/route.ts";
+import type {
+  Admitted,
+  AnyReply,
+  ApiReply,
+  ApiRequest,
+  Context,
+  Route,
+} from "./management/route.ts";
 import { validationText } from "./management/validation.ts";
 import { apiBase } from "./schema/index.ts";
 
@@ -228,7 +235,7 @@ function addRoute(app: FastifyInstance, context: Context, route: Route, limits: 
 }
 
 /** Waits for a turn or refuses, before a password is checked, the store is read or a token is signed. */
-async function asNewPush(writes: WriteAdmission, run: () => Promise<ApiReply>): Promise<ApiReply> {
+async function asNewPush(writes: WriteAdmission, run: () => Promise<AnyReply>): Promise<AnyReply> {
   const write = { method: "POST", waitsForClient: false };
   const turn = writes.enter(write);
   if (turn === null) return failed("unavailable", overloadMessage, { "Retry-After": "1" });
@@ -258,7 +265,7 @@ async function serve(
   route: Route,
   { request, raw: response }: FastifyReply,
   allLimits: Limits,
-): Promise<ApiReply> {
+): Promise<AnyReply> {
   const admitted = await admit(context, route, { request, isRevalidation: false });
   if (!admitted.ok) return admitted.error;
   const changes = isChange(route);
@@ -311,7 +318,7 @@ function isSearch(query: unknown): boolean {
 }
 
 /** Encodes the body and reserves its memory until the client has received it. */
-function reserved(answer: ApiReply, { reserve }: ApiRequest): ApiReply {
+function reserved(answer: AnyReply, { reserve }: ApiRequest): AnyReply {
   const { body } = answer;
   if (body === null || body instanceof Readable) return answer;
   const encoded = encode(body);
@@ -366,7 +373,7 @@ async function admit(
   return ok({ identity, project, repositories });
 }
 
-function send(reply: FastifyReply, answer: ApiReply): FastifyReply {
+function send(reply: FastifyReply, answer: AnyReply): FastifyReply {
   reply.code(answer.status).header("X-Request-Id", reply.request.id);
   reply.header("X-Content-Type-Options", "nosniff");
   if (answer.reason)

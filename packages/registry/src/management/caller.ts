@@ -69,7 +69,7 @@ const unguarded = failed(
  */
 export function headersFor(
   request: FastifyRequest,
-  { status, headers }: ApiReply,
+  { status, headers }: Pick<ApiReply, "status" | "headers">,
 ): Readonly<Record<string, string>> {
   const secret = sessionOf(request);
   const { "sec-fetch-site": site, "sec-fetch-mode": mode } = request.headers;

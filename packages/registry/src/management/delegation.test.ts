@@ -6,7 +6,7 @@ import { basic } from "../auth/testing/auth-world.ts";
 import type { ProjectName } from "../core/project-name.ts";
 import { permissionsOfRole } from "../core/rbac.ts";
 import { projectCatalogue, systemCatalogue } from "../core/robot-permissions.ts";
-import { projectKey } from "../features/projects/project-keys.store.ts";
+import { projectRecords } from "../features/projects/tables.store.ts";
 import { type Api, check, type Given } from "./testing/api-world.ts";
 
 const robots = "/api/v2.0/robots";
@@ -158,7 +158,7 @@ check("a robot cannot set the password of a user with more permissions", async (
   equal((await api.call(`GET ${users}/current`, owner)).status, 200);
   equal(await setPassword(await api.addUser("guest", "guest")), 200);
   equal(await setPassword(await api.addUser("newcomer")), 200);
-  const damaged = projectKey("other" as ProjectName);
+  const damaged = projectRecords.key("other" as ProjectName);
   await api.store.transact(async (transaction) => transaction.put(damaged, Buffer.of(1)));
   equal(await setPassword(owner), 403);
 });

@@ -45,6 +45,12 @@ export function unauthorized(message: string, challenge = basicChallenge): ApiRe
   return { status, headers, body: errorsOf("unauthorized", message) };
 }
 
+/** An error whose body is prescribed by another specification, and is not in the usual format. */
+export function foreignError(status: number, body: object): ApiReply {
+  const headers = { "Content-Type": "application/json; charset=utf-8" };
+  return { status, headers, body: JSON.stringify(body) };
+}
+
 function errorsOf(failure: ApiFailure, message: string): ApiErrors {
   return { errors: [{ code: apiFailures[failure].code, message }] };
 }

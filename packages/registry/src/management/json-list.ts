@@ -1,16 +1,16 @@
 // Builds the body of a list a few items at a time, so that large items never exist as objects all at
 // once, and a list that is too large is rejected before it has been built.
 
-import type { ApiRequest } from "./route.ts";
+import type { ApiRequest, Encoded } from "./route.ts";
 
 const batchItems = 25;
 
 /** Returns a JSON array. `render` returns the JSON text of each item of a batch. */
-export async function jsonList<Item>(
+export async function jsonList<Item, Shown>(
   { reserve }: Pick<ApiRequest, "reserve">,
   items: readonly Item[],
-  render: (batch: readonly Item[]) => Promise<readonly string[]>,
-): Promise<Buffer> {
+  render: (batch: readonly Item[]) => Promise<readonly Encoded<Shown, string>[]>,
+): Promise<Encoded<readonly Shown[]>> {
   const parts: Buffer[] = [];
   let bytes = 0;
   for (let start = 0; start < items.length; start += batchItems) {
@@ -20,8 +20,8 @@ export async function jsonList<Item>(
     reserve(bytes);
     parts.push(Buffer.from(text));
   }
-  return Buffer.concat([Buffer.from("["), ...parts, Buffer.from("]")]);
+  return Buffer.concat([Buffer.from("["), ...parts, Buffer.from("]")]) as Encoded<Shown[]>;
 }
 
-export const jsonTexts = (items: readonly object[]): string[] =>
-  items.map((item) => JSON.stringify(item));
+export const jsonTexts = <Value>(items: readonly Value[]) =>
+  items.map((item) => JSON.stringify(item) as Encoded<Value, string>);

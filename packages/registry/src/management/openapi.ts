@@ -2,27 +2,26 @@
 // version 3.1, whose schemas are plain JSON Schema like those of the routes.
 
 import { apiBase, errorsSchema } from "../schema/index.ts";
-import type { Access, Route } from "./route.ts";
-import { reply } from "./route.ts";
+import { type Access, type Route, reply, route } from "./route.ts";
 
 /** The route that serves the document. `routes` returns all routes, including this one. */
-export function openApiRoute(routes: () => readonly Route[]): Route {
-  return {
+export function openApiRoute(routes: () => readonly Route[]) {
+  return route({
     operation: "sampanGetOpenApi",
     method: "GET",
     path: `${apiBase}/openapi.json`,
     access: "open",
     schema: { reply: { type: "object" } },
     handle: async ({ version }) => reply(200, openApiOf(routes(), version)),
-  };
+  });
 }
 
 /** `version` is the product version. */
 function openApiOf(routes: readonly Route[], version: string): object {
   const paths: Record<string, Record<string, object>> = {};
-  for (const route of routes) {
-    const path = route.path.replace(/:(\w+)/g, "{$1}").replace("*", "{file}");
-    paths[path] = { ...paths[path], [route.method.toLowerCase()]: operationOf(route) };
+  for (const each of routes) {
+    const path = each.path.replace(/:(\w+)/g, "{$1}").replace("*", "{file}");
+    paths[path] = { ...paths[path], [each.method.toLowerCase()]: operationOf(each) };
   }
   return {
     openapi: "3.1.0",

@@ -2,7 +2,7 @@
 // response.
 
 import type { XStatic } from "typebox/schema";
-import type { ApiReply } from "./route.ts";
+import type { Encoded, ListReply } from "./route.ts";
 
 /** The page size of a request for all items. If there are more, Link points to the next page. */
 const wholeMax = 1_000;
@@ -43,17 +43,17 @@ export function pageOf<Item>(items: readonly Item[], query: PageQuery): readonly
 }
 
 /** `body` is the page of a list that is `total` long. */
-export function pagedReply(
+export function pagedReply<Item = never>(
   url: string,
   query: PageQuery,
   list: {
     readonly total: number;
     /** The items, or their JSON array. */
-    readonly body: readonly object[] | Buffer;
+    readonly body: NoInfer<readonly Item[] | Encoded<readonly Item[]>>;
     /** The event before which the next page starts, so that a search continues there. */
     readonly next?: number;
   },
-): ApiReply {
+): ListReply<Item> {
   const isMore = query.page * query.page_size < list.total;
   const links = [
     ...(query.page > 1 ? [linkTo(url, { page: query.page - 1 }, "prev")] : []),

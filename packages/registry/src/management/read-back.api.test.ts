@@ -4,9 +4,9 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { rootCertificates } from "node:tls";
 import { readGroupFilter } from "../features/configuration/configuration.store.ts";
+import { baseItems } from "../features/configuration/tables.store.ts";
 import { changeDraft, newDraft } from "../features/registries/registry-draft.api.ts";
 import { runTransaction } from "../meta/outcome.ts";
-import { putSetting } from "../meta/settings.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { check } from "./testing/api-world.ts";
 
@@ -52,7 +52,7 @@ check(
       ["team-a", "A", "a]"].filter(await withSnapshot(store, readGroupFilter));
     const stored = "^(?!b)[[:alpha:]]$";
     await runTransaction(store, async (transaction) => {
-      putSetting(transaction, "configuration", { oidc_group_filter: stored });
+      baseItems.put(transaction, null, { oidc_group_filter: stored });
       return { ok: true, value: null };
     });
     deepEqual([await put(stored), await selected()], [200, ["a]"]]);

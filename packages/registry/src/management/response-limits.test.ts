@@ -12,7 +12,7 @@ import { memoryBudget } from "@sampan/env/memory";
 import { computeDigest } from "@sampan/oci/model";
 import { pack } from "tar-stream";
 import { locateBlobs } from "../content/manifests/batch-lookups.ts";
-import { jsonList } from "./json-list.ts";
+import { jsonList, jsonTexts } from "./json-list.ts";
 import { ResponseLimitError, ResponseLimits, responseBytesMax } from "./response-limits.ts";
 import { reply } from "./route.ts";
 import { check, codeOf } from "./testing/api-world.ts";
@@ -92,11 +92,11 @@ test("a list that grows too large is rejected before it is complete", async () =
   const limits = new ResponseLimits(memoryBudget({ clock: createNodeClock() }));
   const response = newResponse();
   const request = { reserve: (bytes: number) => limits.reserve(response, bytes) };
-  const item = JSON.stringify("x".repeat(responseBytesMax / 100));
+  const item = "x".repeat(responseBytesMax / 100);
   let rendered = 0;
   const list = jsonList(request, Array.from({ length: 1_000 }), async (batch) => {
     rendered += batch.length;
-    return batch.map(() => item);
+    return jsonTexts(batch.map(() => item));
   });
   await assert.rejects(list, (it) => it instanceof ResponseLimitError && it.reply.status === 400);
   assert.equal(rendered, 100);

@@ -53,11 +53,11 @@ export class ResponseLimits {
   }
 
   /** Runs the handler of a read when there is capacity, unless the client has disconnected by then. */
-  async run(
+  async run<Body = never>(
     kind: keyof typeof concurrency,
     response: ServerResponse,
-    handle: () => Promise<ApiReply>,
-  ): Promise<ApiReply> {
+    handle: () => Promise<ApiReply<Body>>,
+  ): Promise<ApiReply<Body>> {
     const running = this.#running[kind];
     if (running.waiting >= waitingMax) return retryLater("too many requests are waiting");
     return running.run(1, async () => (isClosed(response) ? disconnected() : handle()));

@@ -1,10 +1,11 @@
-// The types of management API routes. A route is a table row that the router, the tests and the
-// reference page all use. Its handler is a plain function from a context and a request to a reply.
+// Declares the routes of the management API. A route is a table row that the router, the audit log, the
+// clients and the reference page all use. Its handler is a plain function from a request to a reply.
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Readable } from "node:stream";
 import { assert, type Env } from "@sampan/env";
-import type { Snapshot, Store } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
+import type { XStatic } from "typebox/schema";
 import type { Auth, Identity } from "../auth/auth.ts";
 import type { ReachableProject } from "../auth/permissions/visible-projects.ts";
 import type { ProjectPermission, SystemPermission } from "../core/permission.ts";
@@ -14,6 +15,7 @@ import type { NoteUser } from "../http/access-log.ts";
 import type { OriginOf } from "../http/origin.ts";
 import type { JobWorker } from "../jobs/worker.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
+import type { ApiErrors, AuditResourceType, Sent } from "../schema/index.ts";
 
 export type Access =
   /** No authentication; credentials are ignored. */
@@ -78,7 +80,8 @@ export interface ApiRequest<Params = unknown, Query = unknown, Body = unknown> e
   reserve(bytes: number): void;
 }
 
-export interface ApiReply {
+/** Without `Body`, it is a failure, a text or a response without a body. */
+export interface ApiReply<Body = never> {
   readonly status: number;
   /** Appended to the status line, for a client that shows no body. */
   readonly reason?: string | undefined;
@@ -87,17 +90,55 @@ export interface ApiReply {
    * An object or a boolean is sent as JSON; a string, a stream or a Buffer is sent as it is. A Buffer
    * holds JSON unless the headers give another type. Null sends no body.
    */
-  readonly body: object | boolean | string | Readable | null;
+  readonly body: Body | Encoded<Body> | ApiErrors | string | Readable | null;
 }
 
-export interface Route<Deps = void> {
+export type ListReply<Item> = ApiReply<readonly Item[]>;
+
+/** The reply of any route. */
+export type AnyReply = ApiReply<object | boolean>;
+
+/** The JSON of a `Value`. The field exists only for the compiler. */
+export type Encoded<Value, As = Buffer> = As & { readonly encodes: Value };
+
+/** What the audit log records about a request. */
+export type Audit =
+  /** The type of object that the route acts on. The log has the request's fields as the new values. */
+  | AuditResourceType
+  /** The log has the object's values from before and after the change. */
+  | { readonly resource: AuditResourceType; readonly state: ReadState }
+  /** Only the events that the handler writes are logged, if any. */
+  | null;
+
+/** Reads an object in the form that the API shows. Returns null if it does not exist. */
+export type ReadState = (reader: Reader, call: RouteCall) => Promise<unknown>;
+
+export interface RouteCall {
+  readonly context: Context;
+  readonly request: ApiRequest;
+  readonly route: Route;
+  readonly routes: readonly Route[];
+}
+
+type Method = "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
+
+/** JSON Schemas. */
+interface Schemas {
+  readonly params?: object;
+  readonly query?: object;
+  readonly body?: object;
+  /** The schema of a successful response. Absent if the body is empty or not JSON. */
+  readonly reply?: object;
+}
+
+interface Row {
   /**
    * Harbor's operationId, or a name that starts with `sampan` for an operation that Harbor lacks.
    */
   readonly operation: string;
-  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
-  readonly path: string;
   readonly access: Access;
+  /** A GET route has it only if it changes something, as when a browser signs in or out. */
+  readonly audit?: Audit;
   /**
    * Also accepts a form body. Set it only where the browser's stored credentials are not used
    * (cross-site.ts).
@@ -105,28 +146,103 @@ export interface Route<Deps = void> {
   readonly takesForm?: true;
   /** The route is allowed while the registry is read-only. */
   readonly evenReadOnly?: true;
+}
+
+/** A route as the router sees it. Make one with `route`. */
+export interface Route<Deps = void> extends Row {
+  readonly method: Method;
+  readonly path: string;
+  readonly schema: Schemas;
+  readonly startsPush?: (request: Pick<ApiRequest, "query" | "body">) => boolean;
+  readonly handle: (context: Context, request: ApiRequest, deps: Deps) => Promise<AnyReply>;
+}
+
+/** A route with the types that public/api.ts gives to clients. */
+export interface Typed<M extends Method, Path extends string, Shape, Deps> extends Route<Deps> {
+  readonly method: M;
+  readonly path: Path;
+  /** It is never set. */
+  readonly shape?: Shape;
+}
+
+type Part<S, Name extends keyof Schemas> = Name extends keyof S
+  ? XStatic<S[Name]> | NullIn<S[Name]>
+  : unknown;
+
+/** Such a body may be left out. XStatic drops the null of an object that has properties. */
+type NullIn<Schema> = Schema extends { readonly type: readonly ["object", "null"] } ? null : never;
+
+type RequestFor<S> = ApiRequest<Part<S, "params">, Part<S, "query">, Part<S, "body">>;
+
+interface Declaration<M, Path, S, Deps> extends Row {
+  readonly method: M;
+  readonly path: Path;
+  readonly schema: S;
   /** Returns true if the request is the first of a push, which gives way to pulls (write-admission.ts). */
-  startsPush?(request: Pick<ApiRequest, "query" | "body">): boolean;
-  /** JSON Schemas. The handler's request types are derived from the same schemas. */
-  readonly schema: {
-    readonly params?: object;
-    readonly query?: object;
-    readonly body?: object;
-    /** The schema of a successful response. Absent if the body is empty or plain text. */
-    readonly reply?: object;
-  };
-  handle(context: Context, request: ApiRequest, deps: Deps): Promise<ApiReply>;
+  readonly startsPush?: (request: Pick<RequestFor<NoInfer<S>>, "query" | "body">) => boolean;
+  readonly handle: (
+    context: Context,
+    request: NoInfer<RequestFor<S>>,
+    deps: Deps,
+  ) => Promise<NoInfer<ApiReply<"reply" extends keyof S ? Sent<XStatic<S["reply"]>> : Buffer>>>;
+}
+
+/** A route that can change something must say how it is audited. */
+type Audited<M> = M extends "GET" | "HEAD" ? unknown : { readonly audit: Audit };
+
+/**
+ * The types of a route's query, body and reply. They are spelled out, because declaration files would
+ * otherwise repeat the schemas, which are several times longer.
+ */
+type ShapeOf<S> = S extends unknown
+  ? {
+      -readonly [Name in Exclude<keyof S, "params">]: Name extends "reply"
+        ? XStatic<S[Name]>
+        : WithOptional<XStatic<S[Name]>, Defaulted<S[Name]>> | NullIn<S[Name]>;
+    }
+  : never;
+
+type Defaulted<Schema> = Schema extends { readonly properties: infer Fields }
+  ? {
+      [Name in keyof Fields]: Fields[Name] extends { default: unknown } ? Name : never;
+    }[keyof Fields]
+  : never;
+
+type WithOptional<Value, Names> = [Names] extends [never]
+  ? Value
+  : Omit<Value, Names & string> & Partial<Pick<Value, Names & keyof Value>> extends infer Both
+    ? { [Name in keyof Both]: Both[Name] }
+    : never;
+
+/** Declares a route. The handler's request and reply get their types from `schema`. */
+export function route<
+  M extends Method,
+  Path extends string,
+  const S extends Schemas,
+  Deps = unknown,
+>(
+  declaration: Declaration<M, Path, S, Deps> & NoInfer<Audited<M>>,
+): Typed<M, Path, ShapeOf<S>, Deps> {
+  // The router validates each request against the schemas before it calls the handler.
+  return declaration as unknown as Typed<M, Path, ShapeOf<S>, Deps>;
 }
 
 /** Passes a feature's own dependencies to the handlers of its routes. */
 export function withDeps<Deps>(deps: Deps, routes: readonly Route<Deps>[]): Route[] {
-  return routes.map((route) => ({
-    ...route,
-    handle: (context, request) => route.handle(context, request, deps),
+  return routes.map((each) => ({
+    ...each,
+    handle: (context, request) => each.handle(context, request, deps),
   }));
 }
 
-export function reply(status: number, body: object | boolean | string | null): ApiReply {
+/**
+ * `Body` comes from the handler's return type, so that a field which the schema lacks is an error. Where the
+ * compiler does not know that type, as in a handler without parameters, write `reply<ApiLabel>(…)`.
+ */
+export function reply<Body = never>(
+  status: number,
+  body: NoInfer<Body> | string | null,
+): ApiReply<Body> {
   return { status, body };
 }
 

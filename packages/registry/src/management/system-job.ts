@@ -5,17 +5,16 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../auth/auth.ts";
-import type { Action } from "../core/permission.ts";
 import type { Actor } from "../jobs/actor.ts";
 import { listExecutions, listTasks, startExecution, stopExecution } from "../jobs/executions.ts";
 import { queueStatus } from "../jobs/queues.ts";
 import {
   type Attributes,
   type Execution,
-  findExecution,
-  findSchedule,
+  jobExecutions,
+  jobSchedules,
   type Schedule,
-} from "../jobs/records.ts";
+} from "../jobs/records.store.ts";
 import { readLog } from "../jobs/runs.ts";
 import { removeSchedule, setSchedule } from "../jobs/schedules.ts";
 import type { ApiJobExecution, ApiScheduleRequest } from "../schema/index.ts";
@@ -25,11 +24,12 @@ import {
   scheduleRequestSchema,
   scheduleTypes,
 } from "../schema/index.ts";
+import { scheduleState } from "./audit-state.ts";
 import { commitFailed, failed } from "./failure.ts";
 import { comparatorOf, matches, parseFilter } from "./filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "./paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "./route.ts";
-import { read, reply } from "./route.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "./route.ts";
+import { read, reply, route } from "./route.ts";
 import { isoTime, timeOrZero } from "./time.ts";
 
 export interface SystemJob {
@@ -59,43 +59,88 @@ const listQuery = {
 
 type ByJob = ApiRequest<{ readonly id: number }>;
 
-export function systemJobRoutes(job: SystemJob): readonly Route[] {
-  const { path, resource, operations } = job;
-  const byId = `${path}/:id`;
-  const schedule = `${path}/schedule`;
-  const params = { params: jobParams };
-  const one = { reply: jobExecutionSchema };
-  const list = { query: listQuery, reply: arrayOf(jobExecutionSchema) };
-  const body = { body: scheduleRequestSchema };
-  const route = (
-    name: keyof SystemJob["operations"],
-    action: Action,
-    rest: Omit<Route, "operation" | "access" | "handle"> & Handler,
-  ): Route => ({
-    ...rest,
-    operation: operations[name],
-    access: { system: `${resource}:${action}` },
-    handle: (context, request) => rest.handle(context, job, request),
-  });
+export function systemJobRoutes<Path extends string>(job: SystemJob & { readonly path: Path }) {
+  const { resource, operations } = job;
+  const path: Path = job.path;
+  const audit: Audit = { resource: "schedule", state: scheduleState(operations.schedule) };
   return [
-    route("schedule", "read", { method: "GET", path: schedule, schema: one, handle: getSchedule }),
-    route("create", "create", { method: "POST", path: schedule, schema: body, handle: create }),
-    route("update", "update", { method: "PUT", path: schedule, schema: body, handle: update }),
-    route("history", "list", { method: "GET", path, schema: list, handle: history }),
-    route("get", "read", { method: "GET", path: byId, schema: { ...params, ...one }, handle: get }),
-    route("stop", "stop", { method: "PUT", path: byId, schema: params, handle: stop }),
-    route("log", "read", { method: "GET", path: `${byId}/log`, schema: params, handle: getLog }),
+    route({
+      operation: operations.schedule,
+      method: "GET",
+      path: `${path}/schedule`,
+      access: { system: `${resource}:read` },
+      schema: { reply: jobExecutionSchema },
+      handle: (context) => getSchedule(context, job),
+    }),
+    route({
+      operation: operations.create,
+      method: "POST",
+      path: `${path}/schedule`,
+      access: { system: `${resource}:create` },
+      audit,
+      schema: { body: scheduleRequestSchema },
+      async handle(context, request) {
+        const set = await setOrBegin(context, job, request);
+        if (!set.ok) return set.error;
+        // It is the execution that was started, or else the schedule.
+        const Location = `${path}/${set.value ?? "schedule"}`;
+        return { status: 201, headers: { Location }, body: null };
+      },
+    }),
+    route({
+      operation: operations.update,
+      method: "PUT",
+      path: `${path}/schedule`,
+      access: { system: `${resource}:update` },
+      audit,
+      schema: { body: scheduleRequestSchema },
+      async handle(context, request) {
+        const set = await setOrBegin(context, job, request);
+        return set.ok ? reply(200, null) : set.error;
+      },
+    }),
+    route({
+      operation: operations.history,
+      method: "GET",
+      path,
+      access: { system: `${resource}:list` },
+      schema: { query: listQuery, reply: arrayOf(jobExecutionSchema) },
+      handle: (context, request) => history(context, job, request),
+    }),
+    route({
+      operation: operations.get,
+      method: "GET",
+      path: `${path}/:id`,
+      access: { system: `${resource}:read` },
+      schema: { params: jobParams, reply: jobExecutionSchema },
+      async handle(context, { params }) {
+        const execution = await read(context, (reader) => findOwn(reader, job, params.id));
+        return execution === null ? unknown(job, params.id) : reply(200, apiExecution(execution));
+      },
+    }),
+    route({
+      operation: operations.stop,
+      method: "PUT",
+      path: `${path}/:id`,
+      access: { system: `${resource}:stop` },
+      audit: "job",
+      schema: { params: jobParams },
+      handle: (context, request) => stop(context, job, request),
+    }),
+    route({
+      operation: operations.log,
+      method: "GET",
+      path: `${path}/:id/log`,
+      access: { system: `${resource}:read` },
+      schema: { params: jobParams },
+      handle: (context, request) => getLog(context, job, request),
+    }),
   ];
 }
 
-interface Handler {
-  /** The request has been validated by the route's schemas. */
-  handle(context: Context, job: SystemJob, request: ApiRequest): Promise<ApiReply>;
-}
-
 /** The body is empty if there is no schedule, as in Harbor. */
-async function getSchedule(context: Context, job: SystemJob): Promise<ApiReply> {
-  const schedule = await read(context, (reader) => findSchedule(reader, vendorOf(job)));
+async function getSchedule(context: Context, job: SystemJob): Promise<ApiReply<ApiJobExecution>> {
+  const schedule = await read(context, (reader) => jobSchedules.get(reader, vendorOf(job)));
   if (schedule !== null) return reply(200, apiSchedule(schedule));
   return { status: 200, headers: { "Content-Type": "application/json" }, body: null };
 }
@@ -127,30 +172,6 @@ type ScheduleSetting = ApiRequest<unknown, unknown, ApiScheduleRequest>;
 
 export function requestActor({ env }: Context, identity: Identity): Actor {
   return { actor: actorOf(identity), nowMs: env.clock.now() };
-}
-
-/** The response's `Location` is the execution that was started, or else the schedule. */
-async function create(
-  context: Context,
-  job: SystemJob,
-  request: ScheduleSetting,
-): Promise<ApiReply> {
-  const set = await setOrBegin(context, job, request);
-  if (!set.ok) return set.error;
-  return {
-    status: 201,
-    headers: { Location: `${job.path}/${set.value ?? "schedule"}` },
-    body: null,
-  };
-}
-
-async function update(
-  context: Context,
-  job: SystemJob,
-  request: ScheduleSetting,
-): Promise<ApiReply> {
-  const set = await setOrBegin(context, job, request);
-  return set.ok ? reply(200, null) : set.error;
 }
 
 /** Returns the id of the execution that was started, or null if none was. */
@@ -217,7 +238,7 @@ async function history(
   context: Context,
   job: SystemJob,
   { query, url }: ApiRequest<unknown, PageQuery>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiJobExecution>> {
   const filter = parseFilter(query.q, ["id", "status", "job_status", "trigger"]);
   if (!filter.ok) return failed("bad-request", filter.error);
   const all = await read(context, (reader) => listExecutions(reader, vendorOf(job)));
@@ -248,17 +269,12 @@ function apiExecution(execution: Execution): ApiJobExecution {
 
 /** Returns null if the execution does not exist or belongs to another job type. */
 async function findOwn(reader: Reader, job: SystemJob, id: number): Promise<Execution | null> {
-  const execution = await findExecution(reader, id);
+  const execution = await jobExecutions.get(reader, id);
   return execution?.vendor.type === job.kind ? execution : null;
 }
 
 const unknown = ({ kind }: SystemJob, id: number) =>
   failed("not-found", `${kind} job ${id} not found`);
-
-async function get(context: Context, job: SystemJob, { params }: ByJob): Promise<ApiReply> {
-  const execution = await read(context, (reader) => findOwn(reader, job, params.id));
-  return execution === null ? unknown(job, params.id) : reply(200, apiExecution(execution));
-}
 
 async function stop(
   context: Context,

@@ -6,11 +6,11 @@ import type { ApiReply } from "./route.ts";
 const warningsMax = 8;
 const warningCharsMax = 200;
 
-export function withWarnings(
-  reply: ApiReply,
+export function withWarnings<Body = never>(
+  reply: ApiReply<NoInfer<Body>>,
   texts: readonly (string | false)[],
   prefix = "not applied",
-): ApiReply {
+): ApiReply<Body> {
   const added = texts
     .filter((text) => text !== false)
     .slice(0, warningsMax)

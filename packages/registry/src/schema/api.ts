@@ -24,4 +24,16 @@ export const errorsSchema = {
 export type ApiErrors = XStatic<typeof errorsSchema>;
 
 /** Returns the schema of a list response. */
-export const arrayOf = (items: object) => ({ type: "array", items });
+export const arrayOf = <const Items extends object>(items: Items) =>
+  ({ type: "array", items }) as const;
+
+/** What a sender may give for a value of this type. JSON leaves out a field that is undefined. */
+export type Sent<Value> = Value extends readonly (infer Item)[]
+  ? readonly Sent<Item>[]
+  : Value extends object
+    ? {
+        readonly [Key in keyof Value]:
+          | Sent<Value[Key]>
+          | (undefined extends Value[Key] ? undefined : never);
+      }
+    : Value;

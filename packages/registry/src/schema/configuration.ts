@@ -7,6 +7,8 @@ const itemSchema = {
   properties: {
     value: { type: ["string", "number", "boolean"] },
     editable: { type: "boolean" },
+    /** Only `scan_all_policy` has it. */
+    type: { type: "string" },
   },
 } as const;
 
@@ -15,5 +17,9 @@ export const configurationSchema = { type: "object", additionalProperties: itemS
 export type ApiConfiguration = XStatic<typeof configurationSchema>;
 
 /** The new values by item name. Omitted items are unchanged. */
-export const configurationChangeSchema = { type: "object", maxProperties: 200 } as const;
-export type ApiConfigurationChange = Readonly<Record<string, unknown>>;
+export const configurationChangeSchema = {
+  type: "object",
+  maxProperties: 200,
+  additionalProperties: true,
+} as const;
+export type ApiConfigurationChange = XStatic<typeof configurationChangeSchema>;

@@ -53,6 +53,8 @@ export const healthReportSchema = {
     mutes: { type: "array", items: muteSchema },
     /** The names of the checks that the responding registry runs. */
     checks: { type: "array", items: text },
+    /** The English titles of those checks, by name. Release 0.5.0 sends none. */
+    titles: { type: "object", additionalProperties: text },
   },
 } as const;
 export type ApiHealthReport = XStatic<typeof healthReportSchema>;

@@ -110,11 +110,16 @@ export type ApiRetentionPolicy = XStatic<typeof retentionPolicySchema>;
 /** With this request header, the reply to a saved policy has a body. Harbor's has none. */
 export const preferEmptied = { prefer: "emptied-repositories" } as const;
 
-export interface ApiSavedRetention {
-  /** Without the project's name. */
-  readonly emptied_repositories: readonly string[];
-  readonly complete: boolean;
-}
+export const savedRetentionSchema = {
+  type: "object",
+  required: ["emptied_repositories", "complete"],
+  properties: {
+    /** Without the project's name. */
+    emptied_repositories: { type: "array", items: { type: "string" } },
+    complete: { type: "boolean" },
+  },
+} as const;
+export type ApiSavedRetention = XStatic<typeof savedRetentionSchema>;
 
 export const startRetentionSchema = {
   type: "object",

@@ -51,13 +51,18 @@ export const tagHistoryEntrySchema = {
     previous_digest: textOrNull,
     user: textOrNull,
     cause: {
-      type: ["object", "null"],
-      required: ["type"],
-      properties: {
-        type: { type: "string" },
-        execution_id: { type: "integer" },
-        remote: { type: "boolean" },
-      },
+      anyOf: [
+        {
+          type: "object",
+          required: ["type"],
+          properties: {
+            type: { type: "string" },
+            execution_id: { type: "integer" },
+            remote: { type: "boolean" },
+          },
+        },
+        { type: "null" },
+      ],
     },
     artifact: { ...textOrNull, enum: ["present", "trash", "gone", null] },
   },

@@ -48,6 +48,7 @@ export const workloadRuleSchema = {
   properties: {
     name: { type: "string" },
     ...workloadRuleRequestSchema.properties,
+    jwks: { anyOf: [{ ...jwks, type: "object" }, { type: "null" }] },
     /** A system administrator saved the rule, so its issuer may have a private address. */
     private_addresses: { type: "boolean" },
     update_time: time,

@@ -2,12 +2,12 @@
 // a record's key, so adding or deleting an account between two pages hides no other account.
 
 import type { Range } from "@sampan/kv/txn";
-import { keyPrefixes, under } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import type { Table } from "../../meta/table.ts";
 import type { ApiAccessRow } from "../../schema/index.ts";
-import { decodeProject } from "../projects/projects.store.ts";
-import { decodeRobot } from "../robots/robots.store.ts";
-import { decodeUser } from "../users/users.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
+import { robotRecords } from "../robots/tables.store.ts";
+import { userRecords } from "../users/tables.store.ts";
 import {
   projectRows,
   type Rows,
@@ -26,24 +26,23 @@ interface Section {
 }
 
 /** An unreadable project or account has no rows, because requests that need it fail. */
-function sectionOf<Item>(
-  prefix: string,
-  decode: (value: Uint8Array) => Item,
+function sectionOf<Id, Item>(
+  records: Table<Id, Item>,
   rowsOf: (source: Source, item: Item) => Rows,
 ): Section {
   return {
-    range: under(prefix),
+    range: records.range(),
     rows(source, value) {
-      const item = readable(value, decode);
+      const item = readable(value, records.decode);
       return item === null ? [] : rowsOf(source, item);
     },
   };
 }
 
 const sections = [
-  sectionOf(keyPrefixes.project, decodeProject, projectRows),
-  sectionOf(keyPrefixes.user, decodeUser, userRows),
-  sectionOf(keyPrefixes.robot, decodeRobot, robotRows),
+  sectionOf(projectRecords, projectRows),
+  sectionOf(userRecords, userRows),
+  sectionOf(robotRecords, robotRows),
 ];
 
 export interface Cursor {

@@ -3,9 +3,9 @@
 import type { XStatic } from "typebox/schema";
 import { findAsked } from "../../management/authorization.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read } from "../../management/route.ts";
-import { accessRowSchema, arrayOf } from "../../schema/index.ts";
+import type { ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, route } from "../../management/route.ts";
+import { type ApiAccessRow, accessRowSchema, arrayOf } from "../../schema/index.ts";
 
 const path = "/api/v2.0/access-report";
 
@@ -19,21 +19,21 @@ const reportQuery = {
   },
 } as const;
 
-export const reportRoutes: readonly Route[] = [
-  {
+export const reportRoutes = [
+  route({
     operation: "sampanGetAccessReport",
     method: "GET",
     path,
     access: { system: "configuration:read" },
     schema: { query: reportQuery, reply: arrayOf(accessRowSchema) },
     handle: report,
-  },
+  }),
 ];
 
 async function report(
   context: Context,
   { query }: ApiRequest<unknown, XStatic<typeof reportQuery>>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiAccessRow>> {
   const { auth, env } = context;
   const { project, page_size: limit } = query;
   const { parseCursor, readPage } = await import("./pages.api.ts");

@@ -7,9 +7,9 @@ import { newNameProblem } from "../../auth/external/external-logins.ts";
 import { iterationsMax, parseImportedHash } from "../../auth/passwords/imported-hashes.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
-import type { ApiRobotImport, ApiUserImport } from "../../schema/index.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
+import type { ApiImportedAccount, ApiUserImport } from "../../schema/index.ts";
 import { importedAccountSchema, robotImportSchema, userImportSchema } from "../../schema/index.ts";
 import { ldapSource } from "../ldap/provider.ts";
 import { issuerName } from "../oidc/issuer-url.core.ts";
@@ -19,23 +19,36 @@ import { type ExternalId, findUser } from "../users/users.store.ts";
 import { importRobot } from "./robot-import.ts";
 import { importUser } from "./user-import.ts";
 
-export const accountImportRoutes: readonly Route[] = [
-  {
+export const accountImportRoutes = [
+  route({
     operation: "sampanImportUser",
     method: "PUT",
     path: "/api/v2.0/imports/users",
     access: { system: "user:update" },
+    audit: "user",
     schema: { body: userImportSchema, reply: importedAccountSchema },
     handle: putUser,
-  },
-  {
+  }),
+  route({
     operation: "sampanImportRobot",
     method: "PUT",
     path: "/api/v2.0/imports/robots",
     access: { system: "robot:update" },
+    audit: "robot",
     schema: { body: robotImportSchema, reply: importedAccountSchema },
-    handle: putRobot,
-  },
+    async handle(context, request) {
+      const caller = admit(request, request.body.secret_hash);
+      if (!caller.ok) return caller.error;
+      const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
+      const imported = await importRobot(context.store, request.body, by);
+      if (!imported.ok) {
+        if (imported.error.code !== "robot-unknown") return commitFailed(imported.error);
+        return failed("not-found", "robot not found; create it first");
+      }
+      context.auth.forgetWrong();
+      return reply(200, imported.value);
+    },
+  }),
 ];
 
 /** Checks the caller and the hash, and returns the caller's user ID. */
@@ -55,7 +68,7 @@ function admit({ identity }: ApiRequest, hash: string | undefined): Result<numbe
 async function putUser(
   context: Context,
   request: ApiRequest<unknown, unknown, ApiUserImport>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiImportedAccount>> {
   const given = { ...request.body, username: request.body.username.normalize("NFC") };
   const caller = admit(request, given.password_hash);
   if (!caller.ok) return caller.error;
@@ -102,20 +115,4 @@ async function externalIdOf(
   if (found === undefined && isDryRun) return ok({ ...ldapSource, subject: "" });
   const reason = found?.reason ?? "auth_mode is not ldap_auth";
   return err(failed("precondition", `cannot search the LDAP directory: ${reason}`));
-}
-
-async function putRobot(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiRobotImport>,
-): Promise<ApiReply> {
-  const caller = admit(request, request.body.secret_hash);
-  if (!caller.ok) return caller.error;
-  const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
-  const imported = await importRobot(context.store, request.body, by);
-  if (!imported.ok) {
-    if (imported.error.code !== "robot-unknown") return commitFailed(imported.error);
-    return failed("not-found", "robot not found; create it first");
-  }
-  context.auth.forgetWrong();
-  return reply(200, imported.value);
 }

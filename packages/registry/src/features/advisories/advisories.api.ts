@@ -2,8 +2,8 @@
 // which also changes the reports of all projects.
 
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import {
   type ApiAdvisoryEcosystem,
@@ -15,36 +15,37 @@ import {
   advisoryUpdateSchema,
 } from "../../schema/advisory.ts";
 import { type Advisories, feedOffReason } from "./advisories.job.ts";
-import { listContents, readFeedRevision, readStaleDates } from "./advisories.store.ts";
-import type { Contents } from "./advisory-keys.store.ts";
+import { readFeedRevision, readStaleDates } from "./advisories.store.ts";
 import { dataTimesOf } from "./age.core.ts";
 import { isRunning, requestUpdate, type UpdateState } from "./schedule.core.ts";
+import { type Contents, listContents } from "./tables.store.ts";
 import { changeUpdateState, listUpdateStates } from "./update-state.store.ts";
 
-export const advisoryRoutes: readonly Route<Advisories>[] = [
-  {
+export const advisoryRoutes = [
+  route({
     operation: "sampanAdvisoryStatus",
     method: "GET",
     path: "/api/v2.0/system/advisories",
     access: { system: "scan-all:read" },
     schema: { reply: advisoryStatusSchema },
     handle: getStatus,
-  },
-  {
+  }),
+  route({
     operation: "sampanUpdateAdvisories",
     method: "POST",
     path: "/api/v2.0/system/advisories/update",
     access: { system: "scan-all:create" },
+    audit: "job",
     schema: { body: advisoryUpdateSchema, reply: advisoryUpdateQueuedSchema },
     handle: update,
-  },
+  }),
 ];
 
 async function getStatus(
   context: Context,
   _request: ApiRequest,
   advisories: Advisories,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiAdvisoryStatus>> {
   const body = await read(context, async (reader): Promise<ApiAdvisoryStatus> => {
     const states = await listUpdateStates(reader);
     const [contents, stale] = await Promise.all([listContents(reader), readStaleDates(reader)]);
@@ -104,7 +105,7 @@ async function update(
   context: Context,
   { body }: ApiRequest<unknown, unknown, ApiAdvisoryUpdate>,
   advisories: Advisories,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiAdvisoryUpdateQueued>> {
   const { supportedEcosystems } = await import("@sampan/scanner/advisories");
   const names = new Set<string>();
   for (const given of body.ecosystems ?? []) {

@@ -8,9 +8,9 @@ import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import { listTimedTags, type TimedTag } from "../../content/tags/tags.ts";
 import type { ModelFormat } from "../../core/model-format.ts";
 import { numberOf } from "../../management/number.ts";
+import type { Encoded } from "../../management/route.ts";
 import { isoTime, timeOrZero } from "../../management/time.ts";
-import type { ApiArtifact, ApiTag } from "../../schema/index.ts";
-import { apiBase, modelType } from "../../schema/index.ts";
+import { type ApiArtifact, type ApiTag, apiBase, modelType } from "../../schema/index.ts";
 import { readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
 import { apiLabel } from "../labels/labels.api.ts";
@@ -77,7 +77,7 @@ export async function artifactsJson(
   { reader, details: detailsReader, verdicts, view, reportType, nowMs }: ArtifactReadContext,
   sources: readonly ApiArtifactSource[],
   options: ArtifactOptions,
-): Promise<string[]> {
+): Promise<Encoded<ApiArtifact, string>[]> {
   const [first] = sources;
   if (first === undefined) return [];
   const { repository } = first;
@@ -128,7 +128,8 @@ export async function artifactsJson(
       ...(sbom === null ? {} : { sbom_overview: sbom }),
       ...(lazyPull === undefined || lazyPull.status === "None" ? {} : { lazy_pull: lazyPull }),
     };
-    return `${JSON.stringify(artifact).slice(0, -1)}${details[index] ?? ""}}`;
+    const text = `${JSON.stringify(artifact).slice(0, -1)}${details[index] ?? ""}}`;
+    return text as Encoded<ApiArtifact, string>;
   });
 }
 

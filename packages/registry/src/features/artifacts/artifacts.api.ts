@@ -16,10 +16,10 @@ import { parseFilter } from "../../management/filter.ts";
 import { jsonList } from "../../management/json-list.ts";
 import { type Listing, listed, scanMatching } from "../../management/listing.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, Encoded, ListReply } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { type Page, sortedPage } from "../../management/sorted-page.ts";
-import { arrayOf, artifactSchema } from "../../schema/index.ts";
+import { type ApiArtifact, type ApiPurged, arrayOf, artifactSchema } from "../../schema/index.ts";
 import { purgedSchema } from "../../schema/trash.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { storesNothing } from "../routing/virtual.core.ts";
@@ -68,39 +68,52 @@ export interface ArtifactDeps {
   readonly formats: FormatCache;
 }
 
-export const artifactRoutes: readonly Route<ArtifactDeps>[] = [
-  {
+export const artifactRoutes = [
+  route({
     operation: "listArtifacts",
     method: "GET",
     path: artifactsPath,
     access: { project: "artifact:list" },
     schema: { params: repositoryParams, query: listQuery, reply: arrayOf(artifactSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "listArtifactsOfProject",
     method: "GET",
     path: "/api/v2.0/projects/:project/artifacts",
     access: { project: "artifact:list", filtered: true },
     schema: { params: projectParams, query: projectQuery, reply: arrayOf(artifactSchema) },
     handle: listOfProject,
-  },
-  {
+  }),
+  route({
     operation: "getArtifact",
     method: "GET",
     path: artifactPath,
     access: { project: "artifact:read" },
     schema: { params: artifactParams, query: oneQuery, reply: artifactSchema },
-    handle: get,
-  },
-  {
+    handle: async (context, request, deps: ArtifactDeps) =>
+      read(context, async (reader) => {
+        const source = await artifactAt(reader, request, { explains: true });
+        if (!source.ok) return source.error;
+        const reportType = reportTypeOf(request.headers);
+        const nowMs = context.env.clock.now();
+        const readContext = { ...deps, reader, view: "single", reportType, nowMs } as const;
+        const [json = ""] = await artifactsJson(readContext, [source.value], request.query);
+        return {
+          status: 200,
+          body: Buffer.from(json) as Encoded<ApiArtifact, Buffer<ArrayBuffer>>,
+        };
+      }),
+  }),
+  route({
     operation: "deleteArtifact",
     method: "DELETE",
     path: artifactPath,
     access: { project: "artifact:delete" },
+    audit: "artifact",
     schema: { params: artifactParams, query: permanentQuery, reply: purgedSchema },
     handle: remove,
-  },
+  }),
 ];
 
 type ListRequest = ApiRequest<unknown, PageQuery & ArtifactOptions>;
@@ -109,7 +122,7 @@ async function list(
   context: Context,
   request: ApiRequest<RepositoryParams, PageQuery & ArtifactOptions>,
   deps: ArtifactDeps,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiArtifact>> {
   return read(context, async (reader) => {
     const project = projectIn(request);
     const resolved = await resolveRepository(reader, request);
@@ -130,7 +143,7 @@ async function listOfProject(
   context: Context,
   request: ApiRequest<unknown, XStatic<typeof projectQuery>>,
   deps: ArtifactDeps,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiArtifact>> {
   const { query, identity, repositories } = request;
   // Harbor requires a login for this list, even in a public project.
   if (identity.type === "anonymous") return unauthorized("authentication required");
@@ -189,7 +202,7 @@ async function pageReply(
   deps: ArtifactDeps & { readonly reader: Snapshot },
   { items, total }: Page<Artifact>,
   request: ListRequest,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiArtifact>> {
   const reportType = reportTypeOf(request.headers);
   const nowMs = context.env.clock.now();
   const readContext = { ...deps, view: "list", reportType, nowMs } as const;
@@ -202,9 +215,9 @@ async function batchJson(
   readContext: ArtifactReadContext,
   artifacts: readonly Artifact[],
   request: ListRequest,
-): Promise<string[]> {
+): Promise<Encoded<ApiArtifact, string>[]> {
   const projectId = projectIn(request).id;
-  const texts = new Map<Artifact, string | undefined>();
+  const texts = new Map<Artifact, Encoded<ApiArtifact, string> | undefined>();
   const repositories = [...new Set(artifacts.map(({ repository }) => repository))];
   const groups = repositories.map(async (name) => {
     const group = artifacts.filter(({ repository }) => repository === name);
@@ -216,26 +229,10 @@ async function batchJson(
   return artifacts.flatMap((artifact) => texts.get(artifact) ?? []);
 }
 
-async function get(
-  context: Context,
-  request: ApiRequest<ArtifactParams, ArtifactOptions>,
-  deps: ArtifactDeps,
-): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const source = await artifactAt(reader, request, { explains: true });
-    if (!source.ok) return source.error;
-    const reportType = reportTypeOf(request.headers);
-    const nowMs = context.env.clock.now();
-    const readContext = { ...deps, reader, view: "single", reportType, nowMs } as const;
-    const [json = ""] = await artifactsJson(readContext, [source.value], request.query);
-    return reply(200, Buffer.from(json));
-  });
-}
-
 async function remove(
   context: Context,
   request: ApiRequest<ArtifactParams, PermanentQuery>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiPurged>> {
   const denied = await denyPermanent(context, request);
   if (denied !== null) return denied;
   const isPermanent = request.query.permanent === true;

@@ -7,8 +7,8 @@ import { createManifestKinds, type ManifestKinds } from "../../content/manifests
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { type Violation, violationsOf } from "../../distribution/pull-policy.ts";
 import type { Feature } from "../../management/feature.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, read, reply, withDeps } from "../../management/route.ts";
+import type { ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { projectIn, read, reply, route, withDeps } from "../../management/route.ts";
 import { type ApiPolicyViolation, arrayOf, policyViolationSchema } from "../../schema/index.ts";
 import { effectiveProject } from "../system-policy/policy.store.ts";
 import type { ArtifactParams } from "./path-params.api.ts";
@@ -19,14 +19,14 @@ interface Deps {
   readonly kinds: ManifestKinds;
 }
 
-const route: Route<Deps> = {
+export const violationsRoute = route({
   operation: "sampanListPolicyViolations",
   method: "GET",
   path: `${artifactPath}/policy-violations`,
   access: { project: "repository:pull" },
   schema: { params: artifactParams, reply: arrayOf(policyViolationSchema) },
   handle: list,
-};
+});
 
 /** `features` supply the pull checks. */
 export function createPolicyViolationsFeature(
@@ -34,14 +34,14 @@ export function createPolicyViolationsFeature(
   features: readonly Feature[],
 ): Feature {
   const checks = features.flatMap((feature) => feature.pullChecks ?? []);
-  return { routes: withDeps({ checks, kinds: createManifestKinds(deps) }, [route]) };
+  return { routes: withDeps({ checks, kinds: createManifestKinds(deps) }, [violationsRoute]) };
 }
 
 async function list(
   context: Context,
   request: ApiRequest<ArtifactParams>,
   { checks, kinds }: Deps,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiPolicyViolation>> {
   const { identity } = request;
   return read(context, async (reader) => {
     const source = await artifactAt(reader, request);

@@ -22,7 +22,7 @@ import { auditTermsOf } from "../../events/audit-terms.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { firstSeqsOf, projectOfEvent } from "../../events/event-index.ts";
 import { isExcluded } from "../../events/exclusions.ts";
-import { chainStart, readLink, verifyEvents } from "../../events/log.ts";
+import { readLink, verifyEvents } from "../../events/log.ts";
 import {
   comparedMax,
   type EventSearch,
@@ -30,6 +30,7 @@ import {
   searchEvents,
   walkEvents,
 } from "../../events/search.ts";
+import { chainStart, type EventTerm } from "../../events/tables.ts";
 import { failed } from "../../management/failure.ts";
 import {
   type Condition,
@@ -41,9 +42,8 @@ import {
   parseSortKeys,
 } from "../../management/filter.ts";
 import { pagedReply, pageQuery } from "../../management/paging.ts";
-import type { Admitted, ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectParams, read, reply } from "../../management/route.ts";
-import type { EventTerm } from "../../meta/keys.ts";
+import type { Admitted, ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { projectParams, read, reply, route } from "../../management/route.ts";
 import type { ApiAuditCheck, ApiEvent } from "../../schema/index.ts";
 import { arrayOf, auditCheckSchema, eventSchema, eventTypeSchema } from "../../schema/index.ts";
 import { findProjectNames, findProjects } from "../projects/projects.store.ts";
@@ -90,87 +90,91 @@ export interface AuditDeps {
   readonly files: Exports;
 }
 
-export const auditRoutes: readonly Route<AuditDeps>[] = [
-  {
+export const auditRoutes = [
+  route({
     operation: "listAuditLogExts",
     method: "GET",
     path: `${api}/auditlog-exts`,
     access: "user",
     schema: { query: listQuery, reply: arrayOf(eventSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "listAuditLogs",
     method: "GET",
     path: `${api}/audit-logs`,
     access: "user",
     schema: { query: listQuery, reply: arrayOf(eventSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "getLogExts",
     method: "GET",
     path: `${api}/projects/:project/auditlog-exts`,
     access: ofProject,
     schema: { params, query: listQuery, reply: arrayOf(eventSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "getLogs",
     method: "GET",
     path: `${api}/projects/:project/logs`,
     access: ofProject,
     schema: { params, query: listQuery, reply: arrayOf(eventSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "listAuditLogEventTypes",
     method: "GET",
     path: `${api}/auditlog-exts/events`,
     access: { system: "audit-log:list" },
     schema: { reply: arrayOf(eventTypeSchema) },
-    handle: listTypes,
-  },
-  {
+    handle: async () =>
+      reply<XStatic<typeof eventTypeSchema>[]>(
+        200,
+        eventTypes.map((type) => ({ event_type: type })),
+      ),
+  }),
+  route({
     operation: "sampanStreamAuditLog",
     method: "GET",
     path: `${api}/auditlog-exts/stream`,
     access: "user",
     schema: { query: streamQuery },
     handle: stream,
-  },
-  {
+  }),
+  route({
     operation: "sampanStreamProjectLog",
     method: "GET",
     path: `${api}/projects/:project/auditlog-exts/stream`,
     access: ofProject,
     schema: { params, query: streamQuery },
     handle: stream,
-  },
-  {
+  }),
+  route({
     operation: "sampanExportAuditLog",
     method: "GET",
     path: `${api}/auditlog-exts/export`,
     access: "user",
     schema: { query: exportQuery },
     handle: exportLog,
-  },
-  {
+  }),
+  route({
     operation: "sampanExportProjectLog",
     method: "GET",
     path: `${api}/projects/:project/auditlog-exts/export`,
     access: ofProject,
     schema: { params, query: exportQuery },
     handle: exportLog,
-  },
-  {
+  }),
+  route({
     operation: "sampanVerifyAuditLog",
     method: "GET",
     path: `${api}/audit/verify`,
     access: { system: "audit-log:list" },
     schema: { query: streamQuery, reply: auditCheckSchema },
     handle: verify,
-  },
+  }),
 ];
 
 /**
@@ -260,7 +264,10 @@ async function parseSearch(reader: Reader, caller: Admitted, q: string | undefin
   return ok({ projects, filter: { ...span.value, ...wantedOf(conditions.value, projects) } });
 }
 
-async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
+async function list(
+  context: Context,
+  request: ApiRequest<unknown, ListQuery>,
+): Promise<ListReply<ApiEvent>> {
   const { query } = request;
   const before = query.before ?? null;
   return read(context, async (reader) => {
@@ -491,13 +498,6 @@ const eventTypes = [
   "update_configuration",
 ] as const;
 
-async function listTypes(): Promise<ApiReply> {
-  return reply(
-    200,
-    eventTypes.map((type) => ({ event_type: type })),
-  );
-}
-
 async function stream(
   context: Context,
   request: ApiRequest<unknown, StreamQuery>,
@@ -560,7 +560,7 @@ const verifiedMax = 2_000;
 async function verify(
   context: Context,
   request: ApiRequest<unknown, StreamQuery>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiAuditCheck>> {
   const after = request.query.after ?? 0;
   const body = await read(context, async (reader): Promise<ApiAuditCheck | null> => {
     const from = after === 0 ? chainStart : await readLink(reader, after);

@@ -7,7 +7,7 @@ import { actorOf } from "../../auth/auth.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { reply } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiBackupHold } from "../../schema/index.ts";
 import { backupHoldSchema, backupOriginHeader, backupsPath } from "../../schema/index.ts";
@@ -72,43 +72,63 @@ const smallBlobsBody = {
 
 type HoldRequest = ApiRequest<{ readonly backup: string }>;
 
-const routes: readonly Route<BackupRouteDeps>[] = [
-  {
+export const backupRoutes = [
+  route({
     operation: "sampanStartBackup",
     method: "POST",
     path: backupsPath,
     access,
+    audit: "backup",
     evenReadOnly: true,
     schema: { reply: backupHoldSchema },
-    handle: start,
-  },
-  {
+    async handle({ env, store }, { identity }, deps: BackupDeps) {
+      const id = env.random.uuid();
+      const created = await createHold(env, store, { id, actor: actorOf(identity) });
+      if (created.ok) return reply(201, apiHold(id, deps));
+      if (created.error.code === "too-many") return failed("conflict", tooManyMessage);
+      return commitFailed(created.error);
+    },
+  }),
+  route({
     operation: "sampanRenewBackup",
     method: "PUT",
     path: `${backupsPath}/:backup`,
     access,
+    // It only records the progress of a backup, whose effects have their own entries.
+    audit: null,
     evenReadOnly: true,
     schema: { params: holdParams, reply: backupHoldSchema },
-    handle: renew,
-  },
-  {
+    async handle(context, request, deps: BackupDeps) {
+      const id = request.params.backup;
+      const renewed = await renewHold(context.store, id);
+      if (renewed.ok) return reply(200, apiHold(id, deps));
+      if (renewed.error.code === "lapsed") return failed("precondition", lapsedMessage(id));
+      return commitFailed(renewed.error);
+    },
+  }),
+  route({
     operation: "sampanEndBackup",
     method: "DELETE",
     path: `${backupsPath}/:backup`,
     access,
+    // It only records the progress of a backup, whose effects have their own entries.
+    audit: null,
     evenReadOnly: true,
     schema: { params: holdParams },
-    handle: end,
-  },
-  {
+    async handle(context, request) {
+      const deleted = await deleteHold(context.store, request.params.backup);
+      return deleted.ok ? reply(200, null) : commitFailed(deleted.error);
+    },
+  }),
+  route({
     operation: "sampanGetBackupItems",
     method: "GET",
     path: `${backupsPath}/:backup/items`,
     access,
     schema: { params: holdParams },
     handle: getItems,
-  },
-  {
+  }),
+  route({
     operation: "sampanGetBackupBlob",
     method: "GET",
     path: `${backupsPath}/:backup/blobs/:digest`,
@@ -117,49 +137,41 @@ const routes: readonly Route<BackupRouteDeps>[] = [
       params: blobParams,
       query: { ...blobQuery, properties: { ...blobQuery.properties, verify: { type: "boolean" } } },
     },
-    handle: getBlob,
-  },
-  {
+    async handle(context, request, deps: BackupDeps) {
+      const { readHeldBlob } = await import("./reading.ts");
+      const { location, bytes, verify = false } = request.query;
+      const { backup: id, digest } = request.params;
+      try {
+        const chunks = await readHeldBlob(context.env, deps, id, {
+          digest,
+          location,
+          bytes,
+          verify,
+        });
+        const headers = { ...binary, "Content-Length": String(bytes) };
+        return { status: 200, headers, body: Readable.from(chunks, { objectMode: false }) };
+      } catch (error) {
+        return readFailed(error);
+      }
+    },
+  }),
+  route({
     operation: "sampanReadBackupBlobs",
     method: "POST",
     path: `${backupsPath}/:backup/blobs`,
     access,
+    audit: null,
     evenReadOnly: true,
     schema: { params: holdParams, body: smallBlobsBody },
     handle: readBlobs,
-  },
-];
+  }),
+].map(withoutExpiring);
 
 /** The keys in a backup never expire, so a token that does cannot read them. */
-export const backupRoutes: readonly Route<BackupRouteDeps>[] = routes.map((route) => ({
-  ...route,
-  handle: async (context, request, deps) =>
-    denyIfExpiring(request.identity, "make a backup") ?? route.handle(context, request, deps),
-}));
-
-async function start(
-  { env, store }: Context,
-  { identity }: ApiRequest,
-  deps: BackupDeps,
-): Promise<ApiReply> {
-  const id = env.random.uuid();
-  const created = await createHold(env, store, { id, actor: actorOf(identity) });
-  if (created.ok) return reply(201, apiHold(id, deps));
-  if (created.error.code === "too-many") return failed("conflict", tooManyMessage);
-  return commitFailed(created.error);
-}
-
-async function renew(context: Context, request: HoldRequest, deps: BackupDeps): Promise<ApiReply> {
-  const id = request.params.backup;
-  const renewed = await renewHold(context.store, id);
-  if (renewed.ok) return reply(200, apiHold(id, deps));
-  if (renewed.error.code === "lapsed") return failed("precondition", lapsedMessage(id));
-  return commitFailed(renewed.error);
-}
-
-async function end(context: Context, request: HoldRequest): Promise<ApiReply> {
-  const deleted = await deleteHold(context.store, request.params.backup);
-  return deleted.ok ? reply(200, null) : commitFailed(deleted.error);
+function withoutExpiring<Each extends Route<BackupRouteDeps>>(each: Each): Each {
+  const handle: Route<BackupRouteDeps>["handle"] = async (context, request, deps) =>
+    denyIfExpiring(request.identity, "make a backup") ?? each.handle(context, request, deps);
+  return { ...each, handle };
 }
 
 function apiHold(id: string, { host }: BackupDeps): ApiBackupHold {
@@ -212,26 +224,6 @@ async function* encode(env: Env, reading: Reading): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function getBlob(
-  context: Context,
-  request: ApiRequest<
-    { readonly backup: string; readonly digest: string },
-    { readonly location: string; readonly bytes: number; readonly verify?: boolean }
-  >,
-  deps: BackupDeps,
-): Promise<ApiReply> {
-  const { readHeldBlob } = await import("./reading.ts");
-  const { location, bytes, verify = false } = request.query;
-  const { backup: id, digest } = request.params;
-  try {
-    const chunks = await readHeldBlob(context.env, deps, id, { digest, location, bytes, verify });
-    const headers = { ...binary, "Content-Length": String(bytes) };
-    return { status: 200, headers, body: Readable.from(chunks, { objectMode: false }) };
-  } catch (error) {
-    return readFailed(error);
-  }
-}
-
 async function readBlobs(
   { store }: Context,
   request: ApiRequest<
@@ -240,7 +232,7 @@ async function readBlobs(
     { readonly blobs: Parameters<ReadSmallBlobs>[0] }
   >,
   deps: BackupRouteDeps,
-): Promise<ApiReply> {
+): Promise<ApiReply<Buffer>> {
   const id = request.params.backup;
   if (!(await withSnapshot(store, (reader) => hasHold(reader, id)))) {
     return failed("precondition", lapsedMessage(id));

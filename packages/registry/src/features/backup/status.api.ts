@@ -1,27 +1,22 @@
 // The state of backups, for the portal and `sampan backup status`.
 
 import { commitFailed } from "../../management/failure.ts";
-import { type ApiRequest, type Route, read, reply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
-import {
-  type ApiBackupResult,
-  backupResultSchema,
-  backupStatusSchema,
-  backupsPath,
-} from "../../schema/index.ts";
+import { backupResultSchema, backupStatusSchema, backupsPath } from "../../schema/index.ts";
 import { listHolds } from "./holds.store.ts";
 import { millisecondsOf } from "./origin.store.ts";
 import type { BackupDeps } from "./reading.ts";
 import { readManualBackups, recordManualBackup } from "./status.store.ts";
 
-export const backupStatusRoutes: readonly Route<BackupDeps>[] = [
-  {
+export const backupStatusRoutes = [
+  route({
     operation: "sampanGetBackupStatus",
     method: "GET",
     path: backupsPath,
     access: { system: "configuration:read" },
     schema: { reply: backupStatusSchema },
-    async handle(context, _request, { host }) {
+    async handle(context, _request, { host }: BackupDeps) {
       const schedule = await host?.readSchedule?.();
       return read(context, async (reader) => {
         const running = (await listHolds(reader))
@@ -34,15 +29,17 @@ export const backupStatusRoutes: readonly Route<BackupDeps>[] = [
         });
       });
     },
-  },
-  {
+  }),
+  route({
     operation: "sampanReportBackup",
     method: "POST",
     path: `${backupsPath}/results`,
     access: { system: "configuration:update" },
+    // It only records the progress of a backup, whose effects have their own entries.
+    audit: null,
     evenReadOnly: true,
     schema: { body: backupResultSchema },
-    async handle({ env, store }, { body }: ApiRequest<unknown, unknown, ApiBackupResult>) {
+    async handle({ env, store }, { body }) {
       const { destination, error, warning, master_key } = body;
       const outcome = {
         time: isoTime(env.clock.now()),
@@ -54,5 +51,5 @@ export const backupStatusRoutes: readonly Route<BackupDeps>[] = [
       const stored = await recordManualBackup(store, outcome);
       return stored.ok ? reply(200, null) : commitFailed(stored.error);
     },
-  },
+  }),
 ];

@@ -23,6 +23,11 @@ import type { ListIndex } from "../artifacts/list-index/list-index.job.ts";
 import { type ChartFile, chartBlobsOf, parseChartFile } from "./chart.core.ts";
 import { createChartIndex } from "./chart-index.api.ts";
 
+export interface ChartParams {
+  readonly project: string;
+  readonly "*"?: string;
+}
+
 export interface ChartDeps {
   readonly store: Store;
   readonly blobs: BlobStore;
@@ -42,11 +47,8 @@ const noFile = failed(
 
 export function createChartHandler(env: Env, deps: ChartDeps) {
   const index = createChartIndex(env, deps);
-  return async (context: Context, request: ApiRequest): Promise<ApiReply> => {
-    const { project, "*": path = "index.yaml" } = request.params as {
-      project: string;
-      "*"?: string;
-    };
+  return async (context: Context, request: ApiRequest<ChartParams>): Promise<ApiReply<Buffer>> => {
+    const { project, "*": path = "index.yaml" } = request.params;
     const { identity } = request;
     const file = parseChartFile(path);
     const repository = file ? `${project}/${file.path}` : undefined;

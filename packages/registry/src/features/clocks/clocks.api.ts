@@ -4,15 +4,16 @@
 import { earliestTimeMs, timesAgree, trustedTime } from "@sampan/env";
 import { actorOf } from "../../auth/identity.ts";
 import { failed } from "../../management/failure.ts";
-import { type ApiRequest, type Route, reply } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 
-export const clocksRoutes: readonly Route[] = [
-  {
+export const clocksRoutes = [
+  route({
     operation: "sampanConfirmClock",
     method: "POST",
     path: "/api/v2.0/system/clock/confirm",
     access: { system: "configuration:update" },
+    audit: "configuration",
     evenReadOnly: true,
     schema: {
       // A load balancer may pick the registry whose clock is wrong, so the caller states the time.
@@ -22,10 +23,7 @@ export const clocksRoutes: readonly Route[] = [
         properties: { time: { type: "string", maxLength: 64 } },
       },
     },
-    async handle(
-      { env },
-      { body, identity }: ApiRequest<unknown, unknown, { readonly time: string }>,
-    ) {
+    async handle({ env }, { body, identity }) {
       const givenMs = Date.parse(body.time);
       if (Number.isNaN(givenMs))
         return failed("bad-request", "time must have the form 2027-01-31T12:00:00Z");
@@ -40,5 +38,5 @@ export const clocksRoutes: readonly Route[] = [
       env.log.info("the clock was confirmed", { actor: actorOf(identity) });
       return reply(200, null);
     },
-  },
+  }),
 ];

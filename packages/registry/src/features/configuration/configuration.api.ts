@@ -3,8 +3,8 @@
 import { actorOf } from "../../auth/auth.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import {
   type ApiConfiguration,
@@ -36,38 +36,37 @@ import { loginItems } from "./login-items.core.ts";
 
 const path = "/api/v2.0/configurations";
 
-export const configurationRoutes: readonly Route[] = [
-  {
+export const configurationRoutes = [
+  route({
     operation: "getConfigurations",
     method: "GET",
     path,
     access: { system: "configuration:read" },
     schema: { reply: configurationSchema },
-    handle: get,
-  },
-  {
+    async handle(context) {
+      // harbor-cli fails if one of Harbor's items is missing. This is the only item without a `value`.
+      return reply(200, { ...(await readItems(context)), scan_all_policy: { type: "none" } });
+    },
+  }),
+  route({
     operation: "getInternalconfig",
     method: "GET",
     path: "/api/v2.0/internalconfig",
     access: { system: "configuration:read" },
     schema: { reply: configurationSchema },
     handle: async (context) => reply(200, await readItems(context)),
-  },
-  {
+  }),
+  route({
     operation: "updateConfigurations",
     method: "PUT",
     path,
     access: { system: "configuration:update" },
+    audit: { resource: "configuration", state: (reader) => readFullConfiguration(reader) },
     evenReadOnly: true,
     schema: { body: configurationChangeSchema },
     handle: update,
-  },
+  }),
 ];
-
-async function get(context: Context): Promise<ApiReply> {
-  // harbor-cli fails if one of Harbor's items is missing. This is the only item without a `value`.
-  return reply(200, { ...(await readItems(context)), scan_all_policy: { type: "none" } });
-}
 
 async function readItems(context: Context): Promise<ApiConfiguration> {
   const configuration = await read(context, async (reader) => {

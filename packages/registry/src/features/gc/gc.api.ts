@@ -1,7 +1,7 @@
 // Harbor's garbage collection API, which runs garbage-collection.job.ts.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { Attributes } from "../../jobs/records.ts";
+import type { Attributes } from "../../jobs/records.store.ts";
 import { systemJobRoutes } from "../../management/system-job.ts";
 import { garbageCollection } from "./collect.job.ts";
 

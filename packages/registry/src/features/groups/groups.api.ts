@@ -4,11 +4,12 @@ import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { administers, denyIfExpiring } from "../../management/delegation.ts";
 import { failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import type { ApiFoundGroup, ApiGroup, ApiGroupRequest } from "../../schema/index.ts";
 import { arrayOf, foundGroupSchema, groupRequestSchema, groupSchema } from "../../schema/index.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
@@ -51,86 +52,90 @@ const searchQuery = {
   },
 } as const;
 
-export const groupRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "user-group", state: viaRoute("getUserGroup") };
+
+export const groupRoutes = [
+  route({
     operation: "listUserGroups",
     method: "GET",
     path: all,
     access: { system: "user-group:list" },
     schema: { query: listQuery, reply: arrayOf(groupSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const { group_name: part = "", ldap_group_dn: dn = "" } = request.query;
+      const matches = nameContains(part);
+      if (dn === "") {
+        return pageReply(
+          request,
+          await read(context, (reader) => listGroups(reader, matches)),
+          apiGroup,
+        );
+      }
+      const fields = parseGroup({ type: "ldap", dn });
+      const group = fields.ok
+        ? await read(context, (reader) => findGroup(reader, fields.value))
+        : null;
+      return pageReply(request, group !== null && matches(group) ? [group] : [], apiGroup);
+    },
+  }),
+  route({
     operation: "createUserGroup",
     method: "POST",
     path: all,
     access: { system: "user-group:create" },
+    audit: "user-group",
     schema: { body: groupRequestSchema },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "searchUserGroups",
     method: "GET",
     path: `${all}/search`,
     access: "user",
     schema: { query: searchQuery, reply: arrayOf(foundGroupSchema) },
-    handle: search,
-  },
-  {
+    async handle(context, request) {
+      const matches = nameContains(request.query.groupname);
+      return pageReply(
+        request,
+        await read(context, (reader) => listGroups(reader, matches)),
+        foundGroup,
+      );
+    },
+  }),
+  route({
     operation: "getUserGroup",
     method: "GET",
     path: one,
     access: { system: "user-group:read" },
     schema: { params, reply: groupSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const group = await read(context, (reader) => findGroupById(reader, request.params.group));
+      return group === null ? groupFailed({ code: "group-unknown" }) : reply(200, apiGroup(group));
+    },
+  }),
+  route({
     operation: "updateUserGroup",
     method: "PUT",
     path: one,
     access: { system: "user-group:update" },
+    audit,
     schema: { params, body: groupRequestSchema },
     handle: update,
-  },
-  {
+  }),
+  route({
     operation: "deleteUserGroup",
     method: "DELETE",
     path: one,
     access: { system: "user-group:delete" },
+    audit,
     schema: { params },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const id = request.params.group;
+      const removed = await deleteGroup(context.store, { id, ...changeBy(context, request) });
+      return removed.ok ? reply(200, null) : groupFailed(removed.error);
+    },
+  }),
 ];
-
-async function list(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof listQuery>>,
-): Promise<ApiReply> {
-  const { group_name: part = "", ldap_group_dn: dn = "" } = request.query;
-  const matches = nameContains(part);
-  if (dn === "") {
-    return pageReply(
-      request,
-      await read(context, (reader) => listGroups(reader, matches)),
-      apiGroup,
-    );
-  }
-  const fields = parseGroup({ type: "ldap", dn });
-  const group = fields.ok ? await read(context, (reader) => findGroup(reader, fields.value)) : null;
-  return pageReply(request, group !== null && matches(group) ? [group] : [], apiGroup);
-}
-
-async function search(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof searchQuery>>,
-): Promise<ApiReply> {
-  const matches = nameContains(request.query.groupname);
-  return pageReply(
-    request,
-    await read(context, (reader) => listGroups(reader, matches)),
-    foundGroup,
-  );
-}
 
 function nameContains(part: string): (group: Group) => boolean {
   const wanted = part.toLowerCase();
@@ -138,11 +143,11 @@ function nameContains(part: string): (group: Group) => boolean {
 }
 
 /** Orders by name, and groups of the same name by id. */
-function pageReply(
+function pageReply<Shown>(
   { url, query }: ApiRequest<unknown, PageQuery>,
   groups: readonly Group[],
-  show: (group: Group) => object,
-): ApiReply {
+  show: (group: Group) => Shown,
+): ListReply<Shown> {
   const sorted = groups.toSorted((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
   return pagedReply(url, query, { total: groups.length, body: pageOf(sorted, query).map(show) });
 }
@@ -177,11 +182,6 @@ async function create(
   );
   if (!created.ok) return groupFailed(created.error);
   return { status: 201, headers: { Location: `${all}/${created.value}` }, body: null };
-}
-
-async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const group = await read(context, (reader) => findGroupById(reader, request.params.group));
-  return group === null ? groupFailed({ code: "group-unknown" }) : reply(200, apiGroup(group));
 }
 
 async function update(
@@ -249,12 +249,6 @@ async function denyHandover(
   return grants.some(administers)
     ? denyIfExpiring(identity, "rename an OIDC group that administers a project")
     : null;
-}
-
-async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const id = request.params.group;
-  const removed = await deleteGroup(context.store, { id, ...changeBy(context, request) });
-  return removed.ok ? reply(200, null) : groupFailed(removed.error);
 }
 
 function changeBy(context: Context, { identity }: ApiRequest) {

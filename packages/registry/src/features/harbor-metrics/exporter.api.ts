@@ -1,10 +1,9 @@
 // Computes the gauges of Harbor's exporter in the background, so that a scrape never waits for the
 // store. Each page has its own snapshot.
 
-import { type Env, errorMessage } from "@sampan/env";
-import { sleepUnlessAborted } from "@sampan/env/async";
+import { type Env } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
-import { describeManifest } from "../../content/manifests/manifest-records.ts";
+import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import {
   createFormatCache,
   type FormatCache,
@@ -14,12 +13,10 @@ import { listRepositoryNames } from "../../content/repositories/repositories.ts"
 import { listLeases } from "../../jobs/runs.ts";
 import { listSchedules } from "../../jobs/schedules.ts";
 import type { Context } from "../../management/route.ts";
-import { projectManifestsRange, readKey } from "../../meta/keys.ts";
-import { isStoreFailure } from "../../meta/outcome.ts";
+import { inProject } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { typeOf } from "../artifacts/artifact.api.ts";
-import { manifestIn } from "../artifacts/artifact-scan.store.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { listMembers } from "../members/members.store.ts";
 import { listProjects, type Project } from "../projects/projects.store.ts";
@@ -32,13 +29,10 @@ import { gauges, type Sample } from "./gauges.core.ts";
 export type ExporterDeps = Pick<Context, "store" | "jobs" | "version">;
 
 export interface Exporter {
+  /** If it fails, the gauges keep their values, and those of the health show a failure. */
   refresh(signal: AbortSignal): Promise<void>;
-  run(signal: AbortSignal): Promise<void>;
 }
 
-/** The pause after a refresh is this long, or `pauseTimes` its duration if that is longer. */
-const pauseMsMin = 30_000;
-const pauseTimes = 20;
 const limit = 500;
 
 export function createExporter(env: Env, deps: ExporterDeps): Exporter {
@@ -88,25 +82,15 @@ export function createExporter(env: Env, deps: ExporterDeps): Exporter {
     publish([...sums.values()]);
   }
 
-  async function run(signal: AbortSignal): Promise<void> {
-    const health = declared.filter(({ name }) => name === "health" || name === "up");
-    publish(healthSamples(1), health);
-    while (!signal.aborted) {
-      const startMs = env.clock.monotonic();
-      let pauseMs = pauseMsMin;
-      try {
-        await refresh(signal);
-        pauseMs = Math.max(pauseMs, (env.clock.monotonic() - startMs) * pauseTimes);
-      } catch (error) {
-        if (!isStoreFailure(error)) throw error;
-        env.log.warn("cannot compute the harbor_* metrics", { error: errorMessage(error) });
+  const health = declared.filter(({ name }) => name === "health" || name === "up");
+  publish(healthSamples(1), health);
+  return {
+    refresh: (signal) =>
+      refresh(signal).catch((error: unknown) => {
         publish(healthSamples(0), health);
-      }
-      await sleepUnlessAborted(env.clock, pauseMs, signal);
-    }
-  }
-
-  return { refresh, run };
+        throw error;
+      }),
+  };
 }
 
 function healthSamples(store: 0 | 1): Sample[] {
@@ -178,10 +162,10 @@ async function* artifactSamples(
   cache: FormatCache,
 ): AsyncGenerator<Sample[]> {
   const types = new Set<string>();
-  const range = projectManifestsRange(project.name, null);
+  const range = inProject(manifestLinks, project.name);
   for await (const entries of scanPages(snapshotPerRead(store), range, { limit })) {
     const manifests = entries.map(({ key, value }) => ({
-      ...manifestIn(readKey(key)),
+      ...manifestLinks.idOf(key),
       ...describeManifest(value),
     }));
     const formats = await withSnapshot(store, (reader) =>

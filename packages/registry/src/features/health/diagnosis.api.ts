@@ -1,7 +1,7 @@
 // The routes that `sampan doctor` needs besides the findings.
 
 import { redact } from "@sampan/env/health";
-import { type Route, read, reply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { connectionSchema, healthPath } from "../../schema/index.ts";
 import { readFullConfiguration } from "../configuration/configuration.store.ts";
 
@@ -15,14 +15,14 @@ export interface DiagnosisRouteDeps extends DiagnosisDeps {
   readonly listFailing: () => string[];
 }
 
-export const diagnosisRoutes: readonly Route<DiagnosisRouteDeps>[] = [
-  {
+export const diagnosisRoutes = [
+  route({
     operation: "sampanGetConnection",
     method: "GET",
     path: "/api/v2.0/system/connection",
     access: "open",
     schema: { reply: connectionSchema },
-    async handle({ originOf }, { headers }, { listFailing }) {
+    async handle({ originOf }, { headers }, { listFailing }: DiagnosisRouteDeps) {
       const body = {
         origin: originOf(headers),
         // Without headers, only a configured URL gives an origin.
@@ -32,14 +32,14 @@ export const diagnosisRoutes: readonly Route<DiagnosisRouteDeps>[] = [
       };
       return { status: 200, headers: { "Cache-Control": "no-store" }, body };
     },
-  },
-  {
+  }),
+  route({
     operation: "sampanGetSupportBundle",
     method: "GET",
     path: `${healthPath}/bundle`,
     access: { system: "configuration:read" },
     schema: { reply: { type: "object" } },
-    async handle(context, _request, { describeServer }) {
+    async handle(context, _request, { describeServer }: DiagnosisRouteDeps) {
       // The secret items are stored apart from the configuration.
       const [settings, server] = await Promise.all([
         read(context, readFullConfiguration),
@@ -50,5 +50,5 @@ export const diagnosisRoutes: readonly Route<DiagnosisRouteDeps>[] = [
         redact({ version: context.version, system_settings: settings, ...server }) as object,
       );
     },
-  },
+  }),
 ];

@@ -3,20 +3,13 @@
 import { type Mute, severityToMute, statusOf } from "@sampan/env/health";
 import { actorOf } from "../../auth/identity.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  reply,
-} from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import {
   type ApiHealthFinding,
   type ApiHealthMute,
   type ApiHealthReport,
-  type ApiMuteRequest,
-  type ApiMuteTarget,
   clientCheckNames,
   healthPath,
   healthReportSchema,
@@ -27,8 +20,8 @@ import type { RegistryHealth, ReportedFinding } from "./health.job.ts";
 import { changeMute, type MuteChange, mutesMax } from "./mutes.store.ts";
 
 /** Only administrators have these permissions; they cannot be granted to robots. */
-export const healthRoutes: readonly Route<RegistryHealth>[] = [
-  {
+export const healthRoutes = [
+  route({
     operation: "sampanGetHealthReport",
     method: "GET",
     path: healthPath,
@@ -37,64 +30,58 @@ export const healthRoutes: readonly Route<RegistryHealth>[] = [
       query: { type: "object", properties: { refresh: { type: "boolean" } } },
       reply: healthReportSchema,
     },
-    handle: getReport,
-  },
-  {
+    async handle(_context, { query }, health: RegistryHealth) {
+      const { findings, mutes } = await health.report(query.refresh === true ? "all" : "due");
+      const body: ApiHealthReport = {
+        status: statusOf(findings.filter((finding) => finding.mute === null)),
+        findings: findings.map(apiFinding),
+        mutes: mutes.map(apiMute),
+        checks: [...health.checkNames],
+        titles: health.titles,
+      };
+      return reply(200, body);
+    },
+  }),
+  route({
     operation: "sampanMuteFinding",
     method: "POST",
     path: `${healthPath}/mutes`,
     access: { system: "configuration:update" },
+    audit: "health-mute",
     evenReadOnly: true,
     schema: { body: muteRequestSchema },
-    handle: mute,
-  },
-  {
+    async handle(context, request, health: RegistryHealth) {
+      const { check, object = null, seconds } = request.body;
+      const reason = request.body.reason.replace(/\p{Cc}+/gu, " ").trim();
+      if (reason === "") return failed("bad-request", "a mute needs a reason");
+      const { findings } = await health.report("due");
+      const known = [...health.checkNames, ...clientCheckNames].sort();
+      if (!known.includes(check) && !findings.some((each) => each.check === check)) {
+        const names = known.join(", ");
+        return failed(
+          "not-found",
+          `unknown check ${JSON.stringify(check)}; the checks are ${names}`,
+        );
+      }
+      const severity = severityToMute({ check, object }, findings);
+      const untilMs = context.env.clock.now() + seconds * 1_000;
+      return applyChange(context, request, { check, object, mute: { severity, untilMs, reason } });
+    },
+  }),
+  route({
     operation: "sampanUnmuteFinding",
     method: "DELETE",
     path: `${healthPath}/mutes`,
     access: { system: "configuration:update" },
+    audit: "health-mute",
     evenReadOnly: true,
     schema: { query: muteTargetSchema },
-    handle(context, request: ApiRequest<unknown, ApiMuteTarget>) {
+    handle(context, request) {
       const { check, object = null } = request.query;
       return applyChange(context, request, { check, object, mute: null });
     },
-  },
+  }),
 ];
-
-async function getReport(
-  _context: Context,
-  { query }: ApiRequest<unknown, { readonly refresh?: boolean }>,
-  health: RegistryHealth,
-): Promise<ApiReply> {
-  const { findings, mutes } = await health.report(query.refresh === true ? "all" : "due");
-  const body: ApiHealthReport = {
-    status: statusOf(findings.filter((finding) => finding.mute === null)),
-    findings: findings.map(apiFinding),
-    mutes: mutes.map(apiMute),
-    checks: [...health.checkNames],
-  };
-  return reply(200, body);
-}
-
-async function mute(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiMuteRequest>,
-  health: RegistryHealth,
-): Promise<ApiReply> {
-  const { check, object = null, seconds } = request.body;
-  const reason = request.body.reason.replace(/\p{Cc}+/gu, " ").trim();
-  if (reason === "") return failed("bad-request", "a mute needs a reason");
-  const { findings } = await health.report("due");
-  const known = [...health.checkNames, ...clientCheckNames].sort();
-  if (!known.includes(check) && !findings.some((each) => each.check === check)) {
-    const names = known.join(", ");
-    return failed("not-found", `unknown check ${JSON.stringify(check)}; the checks are ${names}`);
-  }
-  const severity = severityToMute({ check, object }, findings);
-  const untilMs = context.env.clock.now() + seconds * 1_000;
-  return applyChange(context, request, { check, object, mute: { severity, untilMs, reason } });
-}
 
 async function applyChange(
   { env, store }: Context,

@@ -2,14 +2,14 @@
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
-import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
 import type { Selector } from "../../core/doublestar.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiImmutableRule, ApiSelector } from "../../schema/index.ts";
 import { arrayOf, immutableRuleSchema } from "../../schema/index.ts";
@@ -32,7 +32,6 @@ const ruleParams = {
   required: ["project", "rule"],
   properties: { ...projectParams.properties, rule: { type: "integer" } },
 } as const;
-type RuleParams = XStatic<typeof ruleParams>;
 
 const listQuery = {
   type: "object",
@@ -40,53 +39,77 @@ const listQuery = {
   properties: pageQuery,
 } as const;
 
-export const immutableRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "immutable-tag", state: viaRoute("ListImmuRules") };
+
+export const immutableRoutes = [
+  route({
     operation: "ListImmuRules",
     method: "GET",
     path: all,
     access: { project: "immutable-tag:list" },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(immutableRuleSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const { name } = projectIn(request);
+      return read(context, async (reader) => {
+        const rules = await listImmutableRules(reader, name);
+        const body: ApiImmutableRule[] = [];
+        for (const rule of pageOf(rules, request.query)) {
+          const problem = await findRuleProblem(reader, name, selectorsOf(rule));
+          body.push({ ...apiRule(rule), ...(problem === null ? {} : { problem }) });
+        }
+        return pagedReply(request.url, request.query, { total: rules.length, body });
+      });
+    },
+  }),
+  route({
     operation: "CreateImmuRule",
     method: "POST",
     path: all,
     access: { project: "immutable-tag:create" },
+    audit,
     schema: { params: projectParams, body: immutableRuleSchema },
-    handle: create,
-  },
-  {
+    async handle(context, request) {
+      const rule = await checkedRule(context, request, null);
+      if (!rule.ok) return failed("bad-request", rule.error);
+      const what = { ...byOf(context, request), rule: rule.value };
+      const made = await createImmutableRule(context.store, what);
+      if (!made.ok) return ruleFailed(made.error);
+      const [path] = request.url.split("?", 1);
+      return { status: 201, headers: { Location: `${path}/${made.value}` }, body: null };
+    },
+  }),
+  route({
     operation: "UpdateImmuRule",
     method: "PUT",
     path: one,
     access: { project: "immutable-tag:update" },
+    audit,
     schema: { params: ruleParams, body: immutableRuleSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const id = request.params.rule;
+      if (request.body.id !== id)
+        return failed("bad-request", "the rule ID in the body does not match the ID in the path");
+      const rule = await checkedRule(context, request, id);
+      if (!rule.ok) return failed("bad-request", rule.error);
+      const what = { ...byOf(context, request), rule: { ...rule.value, id } };
+      const changed = await changeImmutableRule(context.store, what);
+      return changed.ok ? reply(200, null) : ruleFailed(changed.error);
+    },
+  }),
+  route({
     operation: "DeleteImmuRule",
     method: "DELETE",
     path: one,
     access: { project: "immutable-tag:delete" },
+    audit,
     schema: { params: ruleParams },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const what = { ...byOf(context, request), id: request.params.rule };
+      const removed = await deleteImmutableRule(context.store, what);
+      return removed.ok ? reply(200, null) : ruleFailed(removed.error);
+    },
+  }),
 ];
-
-async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
-  const { name } = projectIn(request);
-  return read(context, async (reader) => {
-    const rules = await listImmutableRules(reader, name);
-    const body: ApiImmutableRule[] = [];
-    for (const rule of pageOf(rules, request.query)) {
-      const problem = await findRuleProblem(reader, name, selectorsOf(rule));
-      body.push({ ...apiRule(rule), ...(problem === null ? {} : { problem }) });
-    }
-    return pagedReply(request.url, request.query, { total: rules.length, body });
-  });
-}
 
 /** Harbor has one action and one template, and its clients expect both fields. */
 export function apiRule({ id, disabled, repositories, tags }: ImmutableRule): ApiImmutableRule {
@@ -113,39 +136,6 @@ interface Decorations {
 
 const tagDecorations: Decorations = { matches: "matches", excludes: "excludes" };
 const repositoryDecorations: Decorations = { matches: "repoMatches", excludes: "repoExcludes" };
-
-async function create(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiImmutableRule>,
-): Promise<ApiReply> {
-  const rule = await checkedRule(context, request, null);
-  if (!rule.ok) return failed("bad-request", rule.error);
-  const what = { ...byOf(context, request), rule: rule.value };
-  const made = await createImmutableRule(context.store, what);
-  if (!made.ok) return ruleFailed(made.error);
-  const [path] = request.url.split("?", 1);
-  return { status: 201, headers: { Location: `${path}/${made.value}` }, body: null };
-}
-
-async function update(
-  context: Context,
-  request: ApiRequest<RuleParams, unknown, ApiImmutableRule>,
-): Promise<ApiReply> {
-  const id = request.params.rule;
-  if (request.body.id !== id)
-    return failed("bad-request", "the rule ID in the body does not match the ID in the path");
-  const rule = await checkedRule(context, request, id);
-  if (!rule.ok) return failed("bad-request", rule.error);
-  const what = { ...byOf(context, request), rule: { ...rule.value, id } };
-  const changed = await changeImmutableRule(context.store, what);
-  return changed.ok ? reply(200, null) : ruleFailed(changed.error);
-}
-
-async function remove(context: Context, request: ApiRequest<RuleParams>): Promise<ApiReply> {
-  const what = { ...byOf(context, request), id: request.params.rule };
-  const removed = await deleteImmutableRule(context.store, what);
-  return removed.ok ? reply(200, null) : ruleFailed(removed.error);
-}
 
 function byOf(context: Context, request: ApiRequest) {
   const project = projectIn(request).name;

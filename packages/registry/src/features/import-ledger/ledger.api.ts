@@ -1,19 +1,15 @@
 // The routes of the import ledger.
 
 import { commitFailed } from "../../management/failure.ts";
-import { type ApiRequest, type Route, read, reply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { currentTimestamp } from "../../meta/snapshot.ts";
-import {
-  type ApiImportLedger,
-  importBacklogSchema,
-  importLedgerSchema,
-} from "../../schema/index.ts";
+import { importBacklogSchema, importLedgerSchema } from "../../schema/index.ts";
 import { hasUnloggedEvents, listEntries, writeEntries } from "./ledger.store.ts";
 
 const path = "/api/v2.0/system/import-ledger";
 
-export const ledgerRoutes: readonly Route[] = [
-  {
+export const ledgerRoutes = [
+  route({
     operation: "sampanGetImportLedger",
     method: "GET",
     path,
@@ -22,23 +18,25 @@ export const ledgerRoutes: readonly Route[] = [
       query: { type: "object", properties: { after: { type: "string", maxLength: 512 } } },
       reply: importLedgerSchema,
     },
-    async handle(context, { query }: ApiRequest<unknown, { readonly after?: string }>) {
+    async handle(context, { query }) {
       const entries = await read(context, (reader) => listEntries(reader, query.after || null));
       return reply(200, { entries });
     },
-  },
-  {
+  }),
+  route({
     operation: "sampanUpdateImportLedger",
     method: "PUT",
     path,
     access: { system: "configuration:update" },
+    // It only records the progress of an import, whose effects have their own entries.
+    audit: null,
     schema: { body: importLedgerSchema },
-    async handle({ store }, { body }: ApiRequest<unknown, unknown, ApiImportLedger>) {
+    async handle({ store }, { body }) {
       const written = await writeEntries(store, body.entries);
       return written.ok ? reply(200, null) : commitFailed(written.error);
     },
-  },
-  {
+  }),
+  route({
     operation: "sampanGetImportBacklog",
     method: "GET",
     path: `${path}/backlog`,
@@ -47,10 +45,10 @@ export const ledgerRoutes: readonly Route[] = [
       query: { type: "object", properties: { before: importBacklogSchema.properties.before } },
       reply: importBacklogSchema,
     },
-    async handle(context, { query }: ApiRequest<unknown, { readonly before?: string }>) {
+    async handle(context, { query }) {
       const before = BigInt(query.before ?? (await currentTimestamp(context.store)));
       const pending = await read(context, (snapshot) => hasUnloggedEvents(snapshot, before));
       return reply(200, { before: String(before), pending });
     },
-  },
+  }),
 ];

@@ -7,20 +7,17 @@ import { parseDigest, parseRepositoryName, parseTag, type RepositoryName } from 
 import { actorOf } from "../../auth/auth.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
+import type {
+  ApiImportedArtifact,
+  ApiImportedContent,
+  ApiImportedDeletion,
+  ApiImportedDeletionRequest,
+  ApiImportState,
+  ApiImportStates,
+} from "../../schema/index.ts";
 import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  read,
-  reply,
-} from "../../management/route.ts";
-import {
-  type ApiImportedArtifact,
-  type ApiImportedContent,
-  type ApiImportedDeletionRequest,
-  type ApiImportedReferencesQuery,
-  type ApiImportState,
   importedContentSchema,
   importedDeletionRequestSchema,
   importedDeletionSchema,
@@ -39,38 +36,51 @@ import { applyUpdate, planArtifact, planRepository, type SourceArtifact } from "
 
 const path = "/api/v2.0/system/imported-content";
 
-export const importedContentRoutes: readonly Route[] = [
-  {
+export const importedContentRoutes = [
+  route({
     operation: "sampanUpdateImportedContent",
     method: "PUT",
     path,
     access: { system: "configuration:update" },
+    audit: "artifact",
     schema: { body: importedContentSchema, reply: importStatesSchema },
     handle: update,
-  },
-  {
+  }),
+  route({
     operation: "sampanListImportedContent",
     method: "GET",
     path,
     access: { system: "configuration:read" },
     schema: { query: importedReferencesQuerySchema, reply: importedReferencesSchema },
-    handle: list,
-  },
-  {
+    async handle(context, { query }) {
+      const repository = parseRepository(query.repository);
+      if (!repository.ok) return repository.error;
+      const { type, after = null } = query;
+      return read(context, async (reader) => {
+        if (type === "tag")
+          return reply(200, await listImportedTags(reader, repository.value, after));
+        const digest = after === null ? ok(null) : parseDigest(after);
+        if (!digest.ok) return failed("bad-request", `invalid digest ${after}`);
+        return reply(200, await listImportedDigests(reader, repository.value, digest.value));
+      });
+    },
+  }),
+  route({
     operation: "sampanDeleteImportedContent",
     method: "PUT",
     path: `${path}/deletions`,
     access: { system: "configuration:update" },
+    audit: "artifact",
     schema: { body: importedDeletionRequestSchema, reply: importedDeletionSchema },
     handle: remove,
-  },
+  }),
 ];
 
 /** Each artifact has its own transaction. A request that is repeated changes nothing more. */
 async function update(
   context: Context,
   { body, identity }: ApiRequest<unknown, unknown, ApiImportedContent>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiImportStates>> {
   const repository = parseRepository(body.repository);
   if (!repository.ok) return repository.error;
   const sources = parseArtifacts(body.artifacts ?? []);
@@ -87,7 +97,7 @@ async function update(
   const tags = await read(context, (reader) =>
     Promise.all(sources.value.map((source) => readTagStates(reader, run, source))),
   );
-  const artifacts = states.map((state, index) => ({ state, tags: tags[index] }));
+  const artifacts = states.map((state, index) => ({ state, tags: tags[index] ?? [] }));
   if (body.details === undefined) return reply(200, { artifacts });
   const { description, pull_count: pullCount, created_ms: createdMs } = body.details;
   const source = { description, pullCount, createdMs };
@@ -95,25 +105,10 @@ async function update(
   return state.ok ? reply(200, { artifacts, details: state.value }) : commitFailed(state.error);
 }
 
-async function list(
-  context: Context,
-  { query }: ApiRequest<unknown, ApiImportedReferencesQuery>,
-): Promise<ApiReply> {
-  const repository = parseRepository(query.repository);
-  if (!repository.ok) return repository.error;
-  const { type, after = null } = query;
-  return read(context, async (reader) => {
-    if (type === "tag") return reply(200, await listImportedTags(reader, repository.value, after));
-    const digest = after === null ? ok(null) : parseDigest(after);
-    if (!digest.ok) return failed("bad-request", `invalid digest ${after}`);
-    return reply(200, await listImportedDigests(reader, repository.value, digest.value));
-  });
-}
-
 async function remove(
   { store, env }: Context,
   { body, identity }: ApiRequest<unknown, unknown, ApiImportedDeletionRequest>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiImportedDeletion>> {
   const repository = parseRepository(body.repository);
   if (!repository.ok) return repository.error;
   const what = {

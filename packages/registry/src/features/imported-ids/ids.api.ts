@@ -2,26 +2,24 @@
 
 import { actorOf } from "../../auth/auth.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import { type ApiRequest, type Route, reply } from "../../management/route.ts";
-import {
-  type ApiImportedIds,
-  importedIdStatesSchema,
-  importedIdsSchema,
-} from "../../schema/index.ts";
+import { reply, route } from "../../management/route.ts";
+import { importedIdStatesSchema, importedIdsSchema } from "../../schema/index.ts";
 import { reserveIds } from "./ids.store.ts";
 
-export const importedIdRoutes: readonly Route[] = [
-  {
+export const importedIdRoutes = [
+  route({
     operation: "sampanReserveImportedIds",
     method: "PUT",
     path: "/api/v2.0/imports/ids",
     access: { system: "configuration:update" },
+    // It only records the progress of an import, whose effects have their own entries.
+    audit: null,
     schema: { body: importedIdsSchema, reply: importedIdStatesSchema },
-    async handle({ store }, { body, identity }: ApiRequest<unknown, unknown, ApiImportedIds>) {
+    async handle({ store }, { body, identity }) {
       if ([body.source, ...body.objects.map(({ id }) => id)].some((text) => /[^ -~]/.test(text)))
         return failed("bad-request", "the source and the IDs must be printable ASCII");
       const reserved = await reserveIds(store, body, actorOf(identity));
       return reserved.ok ? reply(200, reserved.value) : commitFailed(reserved.error);
     },
-  },
+  }),
 ];

@@ -9,7 +9,8 @@ import {
   type SortFields,
 } from "../../management/filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import { type ApiReply, type ApiRequest, type Route, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, ListReply } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
 import {
   type ApiKvStore,
   type ApiP2pDownload,
@@ -34,58 +35,59 @@ type ListRequest = ApiRequest<unknown, PageQuery>;
 
 /** Only administrators have this permission; it cannot be granted to robots. */
 const access = { system: "configuration:read" } as const;
-const query = { type: "object", properties: pageQuery } as const;
+const query = { type: "object", required: ["page", "page_size"], properties: pageQuery } as const;
 
-export const infrastructureRoutes: readonly Route<InfrastructureDeps>[] = [
-  {
+export const infrastructureRoutes = [
+  route({
     operation: "sampanGetP2pStatus",
     method: "GET",
     path: "/api/v2.0/system/p2p",
     access,
     schema: { reply: p2pStatusSchema },
-    handle: async (_context, _request, { readP2p }) => reply(200, (await readP2p()).status),
-  },
-  {
+    handle: async (_context, _request, { readP2p }: InfrastructureDeps) =>
+      reply(200, (await readP2p()).status),
+  }),
+  route({
     operation: "sampanListP2pNodes",
     method: "GET",
     path: "/api/v2.0/system/p2p/nodes",
     access,
     schema: { query, reply: arrayOf(p2pNodeSchema) },
-    handle: async (_context, request: ListRequest, { readP2p }) =>
+    handle: async (_context, request, { readP2p }: InfrastructureDeps) =>
       listReply(request, (await readP2p()).nodes, nodeList),
-  },
-  {
+  }),
+  route({
     operation: "sampanListP2pDownloads",
     method: "GET",
     path: "/api/v2.0/system/p2p/downloads",
     access,
     schema: { query, reply: arrayOf(p2pDownloadSchema) },
-    handle: async (_context, request: ListRequest, { readP2p }) =>
+    handle: async (_context, request, { readP2p }: InfrastructureDeps) =>
       listReply(request, (await readP2p()).downloads, downloadList),
-  },
-  {
+  }),
+  route({
     operation: "sampanGetKvStatus",
     method: "GET",
     path: "/api/v2.0/system/kv",
     access,
     schema: { reply: kvStatusSchema },
-    async handle(_context, _request, { readKv }) {
+    async handle(_context, _request, { readKv }: InfrastructureDeps) {
       const report = await readKv();
       return report.ok ? reply(200, report.value.status) : kvFailed(report.error);
     },
-  },
-  {
+  }),
+  route({
     operation: "sampanListKvStores",
     method: "GET",
     path: "/api/v2.0/system/kv/stores",
     access,
     schema: { query, reply: arrayOf(kvStoreSchema) },
-    async handle(_context, request: ListRequest, { readKv }) {
+    async handle(_context, request, { readKv }: InfrastructureDeps) {
       const report = await readKv();
       if (!report.ok) return kvFailed(report.error);
       return listReply(request, report.value.stores, storeList);
     },
-  },
+  }),
 ];
 
 interface ListRules<Item> {
@@ -145,7 +147,7 @@ function listReply<Item extends object>(
   { query, url }: ListRequest,
   items: readonly Item[],
   { filters, sorts, order }: ListRules<Item>,
-): ApiReply {
+): ListReply<Item> {
   const conditions = parseFilter(query.q, Object.keys(filters));
   if (!conditions.ok) return failed("bad-request", conditions.error);
   const isMatch = matcherOf(conditions.value);

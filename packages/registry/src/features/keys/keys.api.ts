@@ -4,26 +4,21 @@ import { ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { actorOf } from "../../auth/identity.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  reply,
-} from "../../management/route.ts";
+import type { ApiReply, Context, ListReply } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { type MasterKey, masterKeysOf } from "../../meta/master-keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import {
-  type ApiKey,
-  type ApiKeyRotation,
-  type KeyKind,
-  keyRotationSchema,
-  keySchema,
-} from "../../schema/keys.ts";
+import { type ApiKey, type KeyKind, keyRotationSchema, keySchema } from "../../schema/keys.ts";
 import { rollCall } from "../pulls/roll-call.ts";
-import { type RingKind, readRequest, readRing, ringKinds, type StoredKey } from "./rings.store.ts";
+import {
+  type RingKind,
+  readRing,
+  ringKinds,
+  rotationRequests,
+  type StoredKey,
+} from "./rings.store.ts";
 import {
   auditKey,
   blocks,
@@ -34,26 +29,25 @@ import {
 } from "./rotation.ts";
 import type { SwarmKeys } from "./swarm-keys.ts";
 
-type RotationRequest = ApiRequest<{ readonly kind: KeyKind }, unknown, ApiKeyRotation>;
-
 /** The last time that RFC 3339 can express. `token_expiration` has no upper limit. */
 const latestMs = Date.UTC(9999, 11, 31);
 
-export function createKeyRoutes(swarm: SwarmKeys | undefined): Route[] {
+export function createKeyRoutes(swarm: SwarmKeys | undefined) {
   return [
-    {
+    route({
       operation: "sampanListKeys",
       method: "GET",
       path: "/api/v2.0/system/keys",
       access: { system: "configuration:read" },
       schema: { reply: { type: "array", items: keySchema } },
       handle: (context) => list(context, swarm),
-    },
-    {
+    }),
+    route({
       operation: "sampanRotateKey",
       method: "POST",
       path: "/api/v2.0/system/keys/:kind/rotate",
       access: { system: "configuration:update" },
+      audit: "key",
       evenReadOnly: true,
       schema: {
         params: {
@@ -63,17 +57,17 @@ export function createKeyRoutes(swarm: SwarmKeys | undefined): Route[] {
         },
         body: keyRotationSchema,
       },
-      handle(context, { params: { kind }, body, identity }: RotationRequest) {
+      handle(context, { params: { kind }, body, identity }) {
         const order = { revoke: body.revoke === true, actor: actorOf(identity) };
         return kind === "swarm-ca"
           ? rotateSwarm(context, swarm, order)
           : rotateStored(context, kind, order);
       },
-    },
+    }),
   ];
 }
 
-async function list({ store }: Context, swarm: SwarmKeys | undefined): Promise<ApiReply> {
+async function list({ store }: Context, swarm: SwarmKeys | undefined): Promise<ListReply<ApiKey>> {
   const [first] = await masterKeysOf(store).list();
   const stored = await withSnapshot(store, (reader) =>
     Promise.all([listMasters(reader, first), ...ringKinds.map((kind) => listRing(reader, kind))]),
@@ -90,7 +84,10 @@ async function listMasters(reader: Reader, first: MasterKey | undefined): Promis
 }
 
 async function listRing(reader: Reader, kind: RingKind): Promise<ApiKey[]> {
-  const [ring, request] = await Promise.all([readRing(reader, kind), readRequest(reader, kind)]);
+  const [ring, request] = await Promise.all([
+    readRing(reader, kind),
+    rotationRequests.get(reader, kind),
+  ]);
   const keys = ring.keys.map((key) => apiKey(kind, key));
   if (request === null) return keys;
   const waiting_for = (await describeBlockers(reader, kind)) ?? "the background job";

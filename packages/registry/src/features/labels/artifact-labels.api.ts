@@ -1,12 +1,10 @@
 // The routes that add a label to an artifact and remove it.
 
-import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import type { ApiLabelRequest } from "../../schema/index.ts";
 import { labelRequestSchema } from "../../schema/index.ts";
 import type { ArtifactParams } from "../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../artifacts/path-params.api.ts";
@@ -25,39 +23,29 @@ const artifactLabelParams = {
   properties: { ...artifactParams.properties, label: { type: "integer" } },
 } as const;
 
-export const artifactLabelRoutes: readonly Route[] = [
-  {
+export const artifactLabelRoutes = [
+  route({
     operation: "addLabel",
     method: "POST",
     path: labels,
     access: { project: "artifact-label:create" },
+    audit: "artifact",
     schema: { params: artifactParams, body: labelRequestSchema },
-    handle: add,
-  },
-  {
+    /** Only the id of the label in the body is used, as in Harbor. */
+    handle: async (context, request) =>
+      change(context, request, { labelId: request.body.id ?? 0, apply: addArtifactLabel }),
+  }),
+  route({
     operation: "removeLabel",
     method: "DELETE",
     path: `${labels}/:label`,
     access: { project: "artifact-label:delete" },
+    audit: "artifact",
     schema: { params: artifactLabelParams },
-    handle: remove,
-  },
+    handle: async (context, request) =>
+      change(context, request, { labelId: request.params.label, apply: removeArtifactLabel }),
+  }),
 ];
-
-/** Only the id of the label in the body is used, as in Harbor. */
-async function add(
-  context: Context,
-  request: ApiRequest<ArtifactParams, unknown, ApiLabelRequest>,
-): Promise<ApiReply> {
-  return change(context, request, { labelId: request.body.id ?? 0, apply: addArtifactLabel });
-}
-
-async function remove(
-  context: Context,
-  request: ApiRequest<XStatic<typeof artifactLabelParams>>,
-): Promise<ApiReply> {
-  return change(context, request, { labelId: request.params.label, apply: removeArtifactLabel });
-}
 
 async function change(
   context: Context,

@@ -6,6 +6,7 @@ import { err, ok } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import type { Action } from "../../core/permission.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { authorize } from "../../management/authorization.ts";
 import { commitFailed, failed, unauthorized } from "../../management/failure.ts";
 import {
@@ -15,8 +16,8 @@ import {
   parseFilter,
 } from "../../management/filter.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiLabel, ApiLabelRequest } from "../../schema/index.ts";
@@ -55,47 +56,74 @@ const listQuery = {
 } as const;
 type ListQuery = XStatic<typeof listQuery>;
 
-export const labelRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "label", state: viaRoute("GetLabelByID") };
+
+export const labelRoutes = [
+  route({
     operation: "ListLabels",
     method: "GET",
     path: base,
     access: "anyone",
     schema: { query: listQuery, reply: arrayOf(labelSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "CreateLabel",
     method: "POST",
     path: base,
     access: "user",
+    audit: "label",
     schema: { body: labelRequestSchema },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "GetLabelByID",
     method: "GET",
     path: one,
     access: "anyone",
     schema: { params: labelParams, reply: labelSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const label = await labelAt(context, request, "read");
+      return label.ok ? reply(200, apiLabel(label.value)) : label.error;
+    },
+  }),
+  route({
     operation: "UpdateLabel",
     method: "PUT",
     path: one,
     access: "user",
+    audit,
     schema: { params: labelParams, body: labelRequestSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const label = await labelAt(context, request, "update");
+      if (!label.ok) return label.error;
+      const fields = fieldsOf(request.body);
+      if (!fields.ok) return failed("bad-request", fields.error);
+      const isRenamed = fields.value.name !== label.value.name;
+      const denied = isRenamed ? await denyIfExcluded(context, label.value, "rename") : null;
+      if (denied !== null) return denied;
+      const change = { id: label.value.id, ...fields.value, ...byOf(context, request) };
+      const changed = await changeLabel(context.store, change);
+      return changed.ok ? reply(200, null) : labelFailed(changed.error, fields.value.name);
+    },
+  }),
+  route({
     operation: "DeleteLabel",
     method: "DELETE",
     path: one,
     access: "user",
+    audit,
     schema: { params: labelParams },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const label = await labelAt(context, request, "delete");
+      if (!label.ok) return label.error;
+      const denied = await denyIfExcluded(context, label.value, "delete");
+      if (denied !== null) return denied;
+      const { id, name } = label.value;
+      const removed = await deleteLabel(context.store, { id, ...byOf(context, request) });
+      return removed.ok ? reply(200, null) : labelFailed(removed.error, name);
+    },
+  }),
 ];
 
 /** Authorizes the action on a project's labels. Returns the project, or null for global labels. */
@@ -125,7 +153,10 @@ const sortFields = {
 
 const filterFields = [...Object.keys(sortFields), "color", "description", "label_id", "owner_id"];
 
-async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
+async function list(
+  context: Context,
+  request: ApiRequest<unknown, ListQuery>,
+): Promise<ListReply<ApiLabel>> {
   const { query } = request;
   const filter = parseFilter(query.q, filterFields);
   if (!filter.ok) return failed("bad-request", filter.error);
@@ -224,37 +255,6 @@ async function labelAt(
   }
   const scope = await scopeOf(context, request, { projectId: label.project?.id ?? 0, action });
   return scope.ok ? ok(label) : scope;
-}
-
-async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const label = await labelAt(context, request, "read");
-  return label.ok ? reply(200, apiLabel(label.value)) : label.error;
-}
-
-async function update(
-  context: Context,
-  request: ApiRequest<Params, unknown, ApiLabelRequest>,
-): Promise<ApiReply> {
-  const label = await labelAt(context, request, "update");
-  if (!label.ok) return label.error;
-  const fields = fieldsOf(request.body);
-  if (!fields.ok) return failed("bad-request", fields.error);
-  const isRenamed = fields.value.name !== label.value.name;
-  const denied = isRenamed ? await denyIfExcluded(context, label.value, "rename") : null;
-  if (denied !== null) return denied;
-  const change = { id: label.value.id, ...fields.value, ...byOf(context, request) };
-  const changed = await changeLabel(context.store, change);
-  return changed.ok ? reply(200, null) : labelFailed(changed.error, fields.value.name);
-}
-
-async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const label = await labelAt(context, request, "delete");
-  if (!label.ok) return label.error;
-  const denied = await denyIfExcluded(context, label.value, "delete");
-  if (denied !== null) return denied;
-  const { id, name } = label.value;
-  const removed = await deleteLabel(context.store, { id, ...byOf(context, request) });
-  return removed.ok ? reply(200, null) : labelFailed(removed.error, name);
 }
 
 async function denyIfExcluded(

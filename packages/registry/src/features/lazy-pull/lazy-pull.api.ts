@@ -7,14 +7,15 @@ import { parseDigest, parseRepositoryName, type RepositoryName, type Tag } from 
 import type { XStatic } from "typebox/schema";
 import { findOrigin } from "../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
-import { manifestKey, manifestsRange, projectManifestsRange, readKey } from "../../meta/keys.ts";
+import { inProject } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { type ApiLazyPullBatch, lazyPullBatchSchema, lazyPullSchema } from "../../schema/index.ts";
 import {
@@ -50,63 +51,74 @@ interface Selection {
   readonly next?: string | undefined;
 }
 
-type Select = (reader: Reader, request: never) => Promise<Result<Selection, ApiReply>>;
+type Select<Given> = (reader: Reader, request: Given) => Promise<Result<Selection, ApiReply>>;
 
-const scopes: readonly { name: string; path: string; schema: object; select: Select }[] = [
-  { name: "Artifact", path: artifactPath, schema: { params: artifactParams }, select: selectOne },
-  {
-    name: "Repository",
-    path: repositoryPath,
-    schema: { params: repositoryParams, query: pageQuery },
-    select: selectInRepository,
-  },
-  {
-    name: "Project",
-    path: "/api/v2.0/projects/:project",
-    schema: { params: projectParams, query: pageQuery },
-    select: (reader, request) => selectPage(reader, request, null),
-  },
-];
+const projectPath = "/api/v2.0/projects/:project";
+const forArtifact = { params: artifactParams, reply: lazyPullBatchSchema };
+const forRepository = { params: repositoryParams, query: pageQuery, reply: lazyPullBatchSchema };
+const forProject = { params: projectParams, query: pageQuery, reply: lazyPullBatchSchema };
+const converts = { method: "POST", access: { project: "repository:push" }, audit: "job" } as const;
+const removes = { method: "DELETE", access: { project: "artifact:delete" }, audit: "job" } as const;
 
-export const lazyPullRoutes: readonly Route[] = [
-  {
+export const lazyPullRoutes = [
+  route({
     operation: "sampanGetLazyPull",
     method: "GET",
     path: `${artifactPath}/lazy-pull`,
     // A caller that may push may also wait for the result.
     access: { project: "repository:pull" },
     schema: { params: artifactParams, reply: lazyPullSchema },
-    handle: getState,
-  },
-  ...scopes.flatMap(({ name, path, schema, select }): Route[] => {
-    const shared = { path: `${path}/lazy-pull`, schema: { ...schema, reply: lazyPullBatchSchema } };
-    return [
-      {
-        ...shared,
-        operation: `sampanConvert${name}`,
-        method: "POST",
-        access: { project: "repository:push" },
-        handle: (context, request) => convert(context, request, select),
-      },
-      {
-        ...shared,
-        operation: `sampanRemove${name}Copies`,
-        method: "DELETE",
-        access: { project: "artifact:delete" },
-        handle: (context, request) => remove(context, request, select),
-      },
-    ];
+    handle: (context, request) =>
+      read(context, async (reader) => {
+        const source = await artifactAt(reader, request, { explains: true });
+        if (!source.ok) return source.error;
+        const { repository, digest } = source.value;
+        return reply(200, (await lazyPullStates(reader, repository, [digest]))[0] ?? null);
+      }),
+  }),
+  route({
+    ...converts,
+    operation: "sampanConvertArtifact",
+    path: `${artifactPath}/lazy-pull`,
+    schema: forArtifact,
+    handle: (context, request) => convert(context, request, selectOne),
+  }),
+  route({
+    ...removes,
+    operation: "sampanRemoveArtifactCopies",
+    path: `${artifactPath}/lazy-pull`,
+    schema: forArtifact,
+    handle: (context, request) => remove(context, request, selectOne),
+  }),
+  route({
+    ...converts,
+    operation: "sampanConvertRepository",
+    path: `${repositoryPath}/lazy-pull`,
+    schema: forRepository,
+    handle: (context, request) => convert(context, request, selectInRepository),
+  }),
+  route({
+    ...removes,
+    operation: "sampanRemoveRepositoryCopies",
+    path: `${repositoryPath}/lazy-pull`,
+    schema: forRepository,
+    handle: (context, request) => remove(context, request, selectInRepository),
+  }),
+  route({
+    ...converts,
+    operation: "sampanConvertProject",
+    path: `${projectPath}/lazy-pull`,
+    schema: forProject,
+    handle: (context, request) => convert(context, request, selectPage),
+  }),
+  route({
+    ...removes,
+    operation: "sampanRemoveProjectCopies",
+    path: `${projectPath}/lazy-pull`,
+    schema: forProject,
+    handle: (context, request) => remove(context, request, selectPage),
   }),
 ];
-
-function getState(context: Context, request: ApiRequest<ArtifactParams>): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const source = await artifactAt(reader, request, { explains: true });
-    if (!source.ok) return source.error;
-    const { repository, digest } = source.value;
-    return reply(200, (await lazyPullStates(reader, repository, [digest]))[0] ?? null);
-  });
-}
 
 async function selectOne(
   reader: Reader,
@@ -129,7 +141,7 @@ async function selectInRepository(
 async function selectPage(
   reader: Reader,
   request: Request<unknown>,
-  only: RepositoryName | null,
+  only: RepositoryName | null = null,
 ): Promise<Result<Selection, ApiReply>> {
   const project = projectIn(request).name;
   const { after: cursor } = request.query;
@@ -140,13 +152,10 @@ async function selectPage(
   }
   const range =
     only === null
-      ? projectManifestsRange(project, after && manifestKey(after.repository, after.digest))
-      : manifestsRange(only, after?.digest ?? null);
+      ? inProject(manifestLinks, project, after)
+      : manifestLinks.range({ repository: only }, after);
   const rows = await reader.scan(range, { limit: pageManifests, keysOnly: true });
-  const manifests = rows.map(({ key }): ManifestOf => {
-    const segments = readKey(key);
-    return { repository: segments.text() as RepositoryName, digest: segments.digest() };
-  });
+  const manifests = rows.map(({ key }) => manifestLinks.idOf(key));
   const last = manifests[pageManifests - 1];
   return ok({ manifests, isPage: true, next: last && `${last.repository}@${last.digest}` });
 }
@@ -163,16 +172,23 @@ async function imageTagOf(reader: Reader, of: ManifestOf): Promise<{ tag?: Tag }
   return tag === undefined ? {} : { tag };
 }
 
-function batchReply(artifacts: ApiLazyPullBatch["artifacts"], { next }: Selection): ApiReply {
+function batchReply(
+  artifacts: ApiLazyPullBatch["artifacts"],
+  { next }: Selection,
+): ApiReply<ApiLazyPullBatch> {
   return reply(200, next === undefined ? { artifacts } : { artifacts, next });
 }
 
-async function convert(context: Context, request: ApiRequest, select: Select): Promise<ApiReply> {
+async function convert<Given extends ApiRequest>(
+  context: Context,
+  request: Given,
+  select: Select<NoInfer<Given>>,
+): Promise<ApiReply<ApiLazyPullBatch>> {
   const project = projectIn(request);
   const why = whyNoCopiesIn(project);
   if (why !== null)
     return failed("bad-request", `cannot convert images in ${project.name}: ${why}`);
-  const selected = await read(context, (reader) => select(reader, request as never));
+  const selected = await read(context, (reader) => select(reader, request));
   if (!selected.ok) return selected.error;
   const { manifests, isPage } = selected.value;
   const by = requestActor(context, request.identity);
@@ -219,8 +235,12 @@ async function convert(context: Context, request: ApiRequest, select: Select): P
   return batchReply(artifacts, selected.value);
 }
 
-async function remove(context: Context, request: ApiRequest, select: Select): Promise<ApiReply> {
-  const selected = await read(context, (reader) => select(reader, request as never));
+async function remove<Given extends ApiRequest>(
+  context: Context,
+  request: Given,
+  select: Select<NoInfer<Given>>,
+): Promise<ApiReply<ApiLazyPullBatch>> {
+  const selected = await read(context, (reader) => select(reader, request));
   if (!selected.ok) return selected.error;
   const { manifests, isPage } = selected.value;
   const by = requestActor(context, request.identity);

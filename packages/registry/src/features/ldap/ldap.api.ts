@@ -4,9 +4,9 @@
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { normalizeDn } from "../../core/distinguished-name.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { reply } from "../../management/route.ts";
+import { commitFailed, failed, foreignError } from "../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
 import {
   type ApiLdapGroup,
   type ApiLdapImportFailure,
@@ -51,40 +51,51 @@ const groupQuery = {
   },
 } as const;
 
-export const ldapRoutes: readonly Route<UseDirectory>[] = [
-  {
+export const ldapRoutes = [
+  route({
     operation: "pingLdap",
     method: "POST",
     path: `${base}/ping`,
     access: { system: "configuration:read" },
+    audit: null,
     evenReadOnly: true,
     schema: { body: ldapPingRequestSchema, reply: ldapPingResultSchema },
     handle: ping,
-  },
-  {
+  }),
+  route({
     operation: "searchLdapUser",
     method: "GET",
     path: `${base}/users/search`,
     access: { system: "ldap-user:list" },
     schema: { query: userQuery, reply: arrayOf(ldapUserSchema) },
-    handle: searchUsers,
-  },
-  {
+    async handle(context, { query }, useDirectory: UseDirectory) {
+      const found = await useDirectory(await context.auth.configuration(), (directory) =>
+        directory.searchUsers(query.username?.trim() ?? ""),
+      );
+      if (!found.ok) return directoryFailed(found.error);
+      const users = found.value.map(
+        ({ name, realName, email }): ApiLdapUser => ({ username: name, realname: realName, email }),
+      );
+      return reply(200, users);
+    },
+  }),
+  route({
     operation: "importLdapUser",
     method: "POST",
     path: `${base}/users/import`,
     access: { system: "ldap-user:create" },
+    audit: "user",
     schema: { body: ldapImportRequestSchema },
     handle: importUsers,
-  },
-  {
+  }),
+  route({
     operation: "searchLdapGroup",
     method: "GET",
     path: `${base}/groups/search`,
     access: { system: "ldap-user:list" },
     schema: { query: groupQuery, reply: arrayOf(ldapGroupSchema) },
     handle: searchGroups,
-  },
+  }),
 ];
 
 /** A few entries, because the first may be a disabled user. */
@@ -96,9 +107,9 @@ const pingEntriesMax = 20;
  */
 async function ping(
   context: Context,
-  { body }: ApiRequest<unknown, unknown, ApiLdapPingRequest>,
+  { body }: ApiRequest<unknown, unknown, ApiLdapPingRequest | null>,
   useDirectory: UseDirectory,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiLdapPingResult>> {
   const stored = await context.auth.configuration();
   const tested = testedConfiguration(stored, body ?? {});
   if (hasInvalidAdminDn(tested)) {
@@ -166,26 +177,11 @@ function testedConfiguration(stored: Configuration, given: NonNullable<ApiLdapPi
   };
 }
 
-async function searchUsers(
-  context: Context,
-  { query }: ApiRequest<unknown, XStatic<typeof userQuery>>,
-  useDirectory: UseDirectory,
-): Promise<ApiReply> {
-  const found = await useDirectory(await context.auth.configuration(), (directory) =>
-    directory.searchUsers(query.username?.trim() ?? ""),
-  );
-  if (!found.ok) return directoryFailed(found.error);
-  const users = found.value.map(
-    ({ name, realName, email }): ApiLdapUser => ({ username: name, realname: realName, email }),
-  );
-  return reply(200, users);
-}
-
 async function searchGroups(
   context: Context,
   { query }: ApiRequest<unknown, XStatic<typeof groupQuery>>,
   useDirectory: UseDirectory,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiLdapGroup>> {
   const name = query.groupname?.trim() ?? "";
   const dn = name === "" ? (query.groupdn?.trim() ?? "") : "";
   if (dn !== "" && normalizeDn(dn) === null) {
@@ -246,7 +242,7 @@ async function importUsers(
     if (saved.error.code !== "account-refused") return commitFailed(saved.error);
     failures.push({ uid, error: saved.error.message });
   }
-  return failures.length === 0 ? reply(200, null) : reply(404, failures);
+  return failures.length === 0 ? reply(200, null) : foreignError(404, failures);
 }
 
 function directoryFailed(error: DirectoryError): ApiReply {

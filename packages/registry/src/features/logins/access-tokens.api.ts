@@ -7,21 +7,26 @@ import { actorOf, passwordRefOf } from "../../auth/identity.ts";
 import { makeAccessToken } from "../../auth/tokens/access-token-login.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import type { Limit } from "../../core/rbac.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import type { ApiAccessToken, ApiAccessTokenRequest } from "../../schema/index.ts";
+import type {
+  ApiAccessToken,
+  ApiAccessTokenCreated,
+  ApiAccessTokenRequest,
+} from "../../schema/index.ts";
 import {
   accessTokenCreatedSchema,
   accessTokenRequestSchema,
   accessTokenSchema,
   arrayOf,
 } from "../../schema/index.ts";
-import { type UserParams, userFor, userParams } from "../users/users.api.ts";
+import { userFor, userParams } from "../users/users.api.ts";
 import {
   type AccessToken,
   type AccessTokenFailure,
@@ -49,47 +54,64 @@ const othersParams = {
   properties: { ...userParams.properties, token },
 } as const;
 
-export const accessTokenRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "access-token", state: viaRoute("sampanListOwnAccessTokens") };
+
+export const accessTokenRoutes = [
+  route({
     operation: "sampanCreateAccessToken",
     method: "POST",
     path: own,
     access: "user",
+    audit,
     schema: { body: accessTokenRequestSchema, reply: accessTokenCreatedSchema },
     handle: createOwnToken,
-  },
-  {
+  }),
+  route({
     operation: "sampanListOwnAccessTokens",
     method: "GET",
     path: own,
     access: "user",
     schema: { query: listQuery, reply: arrayOf(accessTokenSchema) },
-    handle: listOwn,
-  },
-  {
+    async handle(context, request) {
+      const { identity } = request;
+      return identity.type === "user" ? listOf(context, request, identity.id) : noUser;
+    },
+  }),
+  route({
     operation: "sampanDeleteOwnAccessToken",
     method: "DELETE",
     path: `${own}/:token`,
     access: "user",
+    audit,
     schema: { params: ownParams },
-    handle: removeOwn,
-  },
-  {
+    async handle(context, request) {
+      const { identity } = request;
+      return identity.type === "user" ? removeOf(context, request, identity.id) : noUser;
+    },
+  }),
+  route({
     operation: "sampanListAccessTokens",
     method: "GET",
     path: others,
     access: "user",
     schema: { params: userParams, query: listQuery, reply: arrayOf(accessTokenSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const user = await userFor(context, request, "user:read");
+      return user.ok ? listOf(context, request, user.value.id) : user.error;
+    },
+  }),
+  route({
     operation: "sampanDeleteAccessToken",
     method: "DELETE",
     path: `${others}/:token`,
     access: "user",
+    audit: { resource: "access-token", state: viaRoute("sampanListAccessTokens") },
     schema: { params: othersParams },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const user = await userFor(context, request, "user:update");
+      return user.ok ? removeOf(context, request, user.value.id) : user.error;
+    },
+  }),
 ];
 
 const daysDefault = 90;
@@ -98,7 +120,7 @@ const dayMs = 24 * 60 * 60_000;
 export async function createOwnToken(
   context: Context,
   request: ApiRequest<unknown, unknown, ApiAccessTokenRequest>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiAccessTokenCreated>> {
   const { identity, body } = request;
   if (identity.type !== "user") return noUser;
   // Otherwise a leaked token could create another that outlives its expiry and revocation.
@@ -147,27 +169,11 @@ function limitOf({
   return ok({ readOnly: readOnly === true, projects: known, coversInternal: true });
 }
 
-async function listOwn(
-  context: Context,
-  request: ApiRequest<unknown, PageQuery>,
-): Promise<ApiReply> {
-  const { identity } = request;
-  return identity.type === "user" ? listOf(context, request, identity.id) : noUser;
-}
-
-async function list(
-  context: Context,
-  request: ApiRequest<UserParams, PageQuery>,
-): Promise<ApiReply> {
-  const user = await userFor(context, request, "user:read");
-  return user.ok ? listOf(context, request, user.value.id) : user.error;
-}
-
 async function listOf(
   context: Context,
   { url, query }: ApiRequest<unknown, PageQuery>,
   userId: number,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiAccessToken>> {
   const tokens = await read(context, (reader) => listAccessTokens(reader, userId));
   const body = pageOf(tokens, query).map(apiToken);
   return pagedReply(url, query, { total: tokens.length, body });
@@ -185,19 +191,6 @@ function apiToken(one: AccessToken): ApiAccessToken {
     expires_at: one.expiresMs === null ? null : isoTime(one.expiresMs),
     last_used_at: one.usedMs === null ? null : isoTime(one.usedMs),
   };
-}
-
-async function removeOwn(context: Context, request: ApiRequest<TokenParams>): Promise<ApiReply> {
-  const { identity } = request;
-  return identity.type === "user" ? removeOf(context, request, identity.id) : noUser;
-}
-
-async function remove(
-  context: Context,
-  request: ApiRequest<TokenParams & UserParams>,
-): Promise<ApiReply> {
-  const user = await userFor(context, request, "user:update");
-  return user.ok ? removeOf(context, request, user.value.id) : user.error;
 }
 
 async function removeOf(

@@ -5,12 +5,10 @@
 import type { XStatic } from "typebox/schema";
 import type { Identity, IssuedToken } from "../../auth/auth.ts";
 import { parseScopes } from "../../core/scope.ts";
-import { authFailed, unauthorized } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { reply } from "../../management/route.ts";
+import { authFailed, foreignError, unauthorized } from "../../management/failure.ts";
+import { type ApiReply, type ApiRequest, type Context, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
-import type { ApiToken } from "../../schema/index.ts";
-import { tokenSchema } from "../../schema/index.ts";
+import { type ApiToken, tokenSchema } from "../../schema/index.ts";
 
 const path = "/service/token";
 
@@ -37,27 +35,29 @@ const tokenForm = {
   },
 } as const;
 
-export const tokenRoutes: readonly Route[] = [
-  {
+export const tokenRoutes = [
+  route({
     operation: "sampanGetToken",
     method: "GET",
     path,
     access: "anyone",
     schema: { query: tokenQuery, reply: tokenSchema },
-    startsPush: ({ query }) => asksToPush((query as XStatic<typeof tokenQuery>).scope),
-    handle: getToken,
-  },
-  {
+    startsPush: ({ query }) => asksToPush(query.scope),
+    handle: async (context, request) =>
+      issue(context, request, request.identity, textsOf(request.query.scope)),
+  }),
+  route({
     operation: "sampanPostToken",
     method: "POST",
     path,
     access: "open",
+    audit: null,
     takesForm: true,
     evenReadOnly: true,
     schema: { body: tokenForm, reply: tokenSchema },
-    startsPush: ({ body }) => asksToPush((body as XStatic<typeof tokenForm>).scope),
+    startsPush: ({ body }) => asksToPush(body.scope),
     handle: postToken,
-  },
+  }),
 ];
 
 function textsOf(value: string | string[] | undefined): string[] {
@@ -71,21 +71,14 @@ function asksToPush(scopes: string | string[] | undefined): boolean {
   );
 }
 
-async function getToken(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof tokenQuery>>,
-): Promise<ApiReply> {
-  return issue(context, request, request.identity, textsOf(request.query.scope));
-}
-
 async function postToken(
   context: Context,
   request: ApiRequest<unknown, unknown, XStatic<typeof tokenForm>>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiToken>> {
   const { grant_type: grant, username = "", password = "", scope } = request.body;
   if (grant !== "password") {
     // RFC 6749, section 5.2. This service issues no refresh tokens, so no client can have one.
-    return reply(400, {
+    return foreignError(400, {
       error: "unsupported_grant_type",
       error_description: "grant_type must be password",
     });
@@ -105,7 +98,7 @@ async function issue(
   { headers }: Pick<ApiRequest, "headers">,
   identity: Identity,
   scopes: readonly string[],
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiToken>> {
   if (identity.type === "token")
     return unauthorized("a registry token cannot be used to request another token");
   // On /v2/, oras-py has the user agent of its HTTP library, which other clients share.

@@ -7,11 +7,12 @@ import { actorOf } from "../../auth/auth.ts";
 import { dnCharsMax, isSameDn } from "../../core/distinguished-name.ts";
 import { idOfRole, memberRoleOf, roleIds } from "../../core/rbac.ts";
 import { parseRepositoryLimit } from "../../core/repository-limit.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { denyAssignment, denyMemberChange } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiMember, ApiMemberRequest, ApiRoleRequest } from "../../schema/index.ts";
 import {
@@ -62,8 +63,10 @@ const listQuery = {
   },
 } as const;
 
-export const memberRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "member", state: viaRoute("getProjectMember") };
+
+export const memberRoutes = [
+  route({
     operation: "listProjectMembers",
     method: "GET",
     path: all,
@@ -73,57 +76,76 @@ export const memberRoutes: readonly Route[] = [
       query: listQuery,
       reply: arrayOf(memberSchema),
     },
-    handle: list,
-  },
-  {
+    /** Lists members by name. It reads all of them, as a project has at most `membersMax`. */
+    async handle(context, request) {
+      const project = projectIn(request);
+      const { query } = request;
+      const members = await read(context, (reader) => namedMembers(reader, project));
+      const wanted = query.entityname ?? "";
+      const found = members.filter(
+        ({ entity_name: name, sampan_ldap_group_dn: dn }) =>
+          wanted === "" || name === wanted || (dn !== undefined && isSameDn(dn, wanted)),
+      );
+      return pagedReply(request.url, query, { total: found.length, body: pageOf(found, query) });
+    },
+  }),
+  route({
     operation: "createProjectMember",
     method: "POST",
     path: all,
     access: { project: "member:create" },
+    audit: "member",
     schema: { params: projectParams, body: memberRequestSchema },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "getProjectMember",
     method: "GET",
     path: one,
     access: { project: "member:read" },
     schema: { params: memberParams, reply: memberSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const project = projectIn(request);
+      const ref = await memberIn(context, request);
+      if (ref === null) return unknownMember(project.name);
+      const member = await read(context, (reader) =>
+        findNamedMember(reader, { project: project.name, ...ref }),
+      );
+      return member === null
+        ? unknownMember(project.name)
+        : reply(
+            200,
+            apiMember(project, { ...ref, ...member }, await read(context, listCustomRoles)),
+          );
+    },
+  }),
+  route({
     operation: "updateProjectMember",
     method: "PUT",
     path: one,
     access: { project: "member:update" },
+    audit,
     schema: { params: memberParams, body: roleRequestSchema },
     handle: update,
-  },
-  {
+  }),
+  route({
     operation: "deleteProjectMember",
     method: "DELETE",
     path: one,
     access: { project: "member:delete" },
+    audit,
     schema: { params: memberParams },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const member = await memberIn(context, request);
+      if (member === null) return unknownMember(projectIn(request).name);
+      const change = { ...changeBy(context, request), ...member };
+      const removed = await removeMember(context.store, change, (reader, current) =>
+        denyMemberChange(reader, request.identity, projectIn(request), current),
+      );
+      return removed.ok ? reply(200, null) : memberFailed(removed.error, change.project);
+    },
+  }),
 ];
-
-/** Lists members by name. It reads all of them, as a project has at most `membersMax`. */
-async function list(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof listQuery>>,
-): Promise<ApiReply> {
-  const project = projectIn(request);
-  const { query } = request;
-  const members = await read(context, (reader) => namedMembers(reader, project));
-  const wanted = query.entityname ?? "";
-  const found = members.filter(
-    ({ entity_name: name, sampan_ldap_group_dn: dn }) =>
-      wanted === "" || name === wanted || (dn !== undefined && isSameDn(dn, wanted)),
-  );
-  return pagedReply(request.url, query, { total: found.length, body: pageOf(found, query) });
-}
 
 async function namedMembers(reader: Reader, project: Project): Promise<ApiMember[]> {
   const members = await listMembers(reader, project.name);
@@ -269,18 +291,6 @@ async function readAssignment(
     : err(failed("bad-request", limit.error));
 }
 
-async function get(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
-  const project = projectIn(request);
-  const ref = await memberIn(context, request);
-  if (ref === null) return unknownMember(project.name);
-  const member = await read(context, (reader) =>
-    findNamedMember(reader, { project: project.name, ...ref }),
-  );
-  return member === null
-    ? unknownMember(project.name)
-    : reply(200, apiMember(project, { ...ref, ...member }, await read(context, listCustomRoles)));
-}
-
 async function update(
   context: Context,
   request: ApiRequest<MemberParams, unknown, ApiRoleRequest>,
@@ -300,16 +310,6 @@ async function update(
       denyMemberChange(reader, identity, project, current),
   );
   return changed.ok ? reply(200, null) : memberFailed(changed.error, change.project);
-}
-
-async function remove(context: Context, request: ApiRequest<MemberParams>): Promise<ApiReply> {
-  const member = await memberIn(context, request);
-  if (member === null) return unknownMember(projectIn(request).name);
-  const change = { ...changeBy(context, request), ...member };
-  const removed = await removeMember(context.store, change, (reader, current) =>
-    denyMemberChange(reader, request.identity, projectIn(request), current),
-  );
-  return removed.ok ? reply(200, null) : memberFailed(removed.error, change.project);
 }
 
 function memberIn(context: Context, request: ApiRequest<MemberParams>): Promise<MemberRef | null> {

@@ -4,18 +4,10 @@
 import { actorOf } from "../../auth/identity.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
+import type { ApiOidcIssuer, ApiOidcMove, ApiOidcMoveResult } from "../../schema/index.ts";
 import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  read,
-  reply,
-} from "../../management/route.ts";
-import {
-  type ApiOidcIssuer,
-  type ApiOidcMove,
-  type ApiOidcPing,
   arrayOf,
   oidcIssuerSchema,
   oidcMoveResultSchema,
@@ -26,103 +18,104 @@ import {
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { countAccountsByIssuer, moveAccounts } from "./account-moves.ts";
 import { issuerName } from "./issuer-url.core.ts";
-import type { OidcDeps, OnboardRequest, StartRequest } from "./sign-in.api.ts";
+import type { OidcDeps } from "./sign-in.api.ts";
 
 const handlers = () => import("./sign-in.api.ts");
 
-export const oidcRoutes: readonly Route<OidcDeps>[] = [
-  {
+export const oidcRoutes = [
+  route({
     operation: "pingOIDC",
     method: "POST",
     path: "/api/v2.0/system/oidc/ping",
     access: { system: "configuration:update" },
+    audit: null,
     evenReadOnly: true,
     schema: { body: oidcPingSchema },
-    handle: ping,
-  },
-  {
+    async handle(_context, { body }, { provider }: OidcDeps) {
+      const url = body.url?.trim() ?? "";
+      if (url === "")
+        return failed("bad-request", "url is missing; give the provider's issuer URL");
+      const reason = await (await provider()).ping(url, body.verify_cert ?? true);
+      if (reason === null) return reply(200, null);
+      return failed("bad-request", `cannot use the OIDC provider: ${reason}`);
+    },
+  }),
+  route({
     operation: "sampanListOidcIssuers",
     method: "GET",
     path: "/api/v2.0/system/oidc/issuers",
     access: { system: "configuration:read" },
     schema: { reply: arrayOf(oidcIssuerSchema) },
-    handle: listIssuers,
-  },
-  {
+    async handle(context) {
+      const current = await currentIssuer(context);
+      const counts = [...(await countAccountsByIssuer(context.store))];
+      const issuers = counts.map(
+        ([url, accounts]): ApiOidcIssuer => ({ url, accounts, current: url === current }),
+      );
+      return reply(200, issuers);
+    },
+  }),
+  route({
     operation: "sampanMoveOidcAccounts",
     method: "POST",
     path: "/api/v2.0/system/oidc/move-accounts",
     access: { system: "configuration:update" },
+    audit: "user",
     evenReadOnly: true,
     schema: { body: oidcMoveSchema, reply: oidcMoveResultSchema },
     handle: move,
-  },
-  {
+  }),
+  route({
     operation: "sampanOidcLogin",
     method: "GET",
     path: "/c/oidc/login",
     access: "open",
+    audit: "user",
     schema: { query: { type: "object", properties: { redirect_url: { type: "string" } } } },
-    handle: async (context, request: StartRequest, deps) =>
+    handle: async (context, request, deps: OidcDeps) =>
       (await handlers()).start(context, request, deps),
-  },
-  {
+  }),
+  route({
     operation: "sampanOidcCallback",
     method: "GET",
     path: "/c/oidc/callback",
     access: "open",
+    audit: "user",
     schema: {},
-    handle: async (context, request, deps) => (await handlers()).callback(context, request, deps),
-  },
-  {
+    handle: async (context, request, deps: OidcDeps) =>
+      (await handlers()).callback(context, request, deps),
+  }),
+  route({
     operation: "sampanOidcOnboard",
     method: "POST",
     path: "/c/oidc/onboard",
     access: "open",
+    audit: "user",
     evenReadOnly: true,
     schema: { body: oidcOnboardSchema },
-    handle: async (context, request: OnboardRequest, deps) =>
+    handle: async (context, request, deps: OidcDeps) =>
       (await handlers()).onboard(context, request, deps),
-  },
-  {
+  }),
+  route({
     operation: "sampanOidcLogout",
     method: "GET",
     path: "/c/oidc/logout",
     access: "open",
+    audit: "user",
     schema: {},
-    handle: async (context, request, deps) => (await handlers()).logout(context, request, deps),
-  },
+    handle: async (context, request, deps: OidcDeps) =>
+      (await handlers()).logout(context, request, deps),
+  }),
 ];
-
-async function ping(
-  _context: Context,
-  { body }: ApiRequest<unknown, unknown, ApiOidcPing>,
-  { provider }: OidcDeps,
-): Promise<ApiReply> {
-  const url = body.url?.trim() ?? "";
-  if (url === "") return failed("bad-request", "url is missing; give the provider's issuer URL");
-  const reason = await (await provider()).ping(url, body.verify_cert ?? true);
-  if (reason === null) return reply(200, null);
-  return failed("bad-request", `cannot use the OIDC provider: ${reason}`);
-}
 
 async function currentIssuer(context: Context): Promise<string> {
   return issuerName((await read(context, readConfiguration)).oidc_endpoint);
 }
 
-async function listIssuers(context: Context): Promise<ApiReply> {
-  const current = await currentIssuer(context);
-  const counts = [...(await countAccountsByIssuer(context.store))];
-  const issuers = counts.map(
-    ([url, accounts]): ApiOidcIssuer => ({ url, accounts, current: url === current }),
-  );
-  return reply(200, issuers);
-}
-
 async function move(
   context: Context,
   { identity, body }: ApiRequest<unknown, unknown, ApiOidcMove>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiOidcMoveResult>> {
   const denied = denyIfExpiring(identity, "move OIDC accounts");
   if (denied !== null) return denied;
   const from = issuerName(body.from.trim());

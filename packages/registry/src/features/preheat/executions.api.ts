@@ -3,12 +3,12 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { listExecutions, listTasks, stopExecution } from "../../jobs/executions.ts";
-import { type Execution, findExecution, type Task } from "../../jobs/records.ts";
+import { type Execution, jobExecutions, type Task } from "../../jobs/records.store.ts";
 import { readLog } from "../../jobs/runs.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { PageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
@@ -20,7 +20,7 @@ import {
   preheatTaskSchema,
   stopPreheatSchema,
 } from "../../schema/index.ts";
-import { type PolicyParams, policyIn, policyParams, policyPath } from "./policies.api.ts";
+import { policyIn, policyParams, policyPath } from "./policies.api.ts";
 import { preheatJob, vendorOf } from "./records.store.ts";
 import { listQuery, listReply } from "./replies.api.ts";
 import type { TaskParameters } from "./task.job.ts";
@@ -39,47 +39,78 @@ const taskParams = {
 } as const;
 type Params = XStatic<typeof params>;
 
-export const executionRoutes: readonly Route[] = [
-  {
+export const executionRoutes = [
+  route({
     operation: "ListExecutions",
     method: "GET",
     path: `${policyPath}/executions`,
     access: { project: "preheat-policy:list" },
     schema: { params: policyParams, query: listQuery, reply: arrayOf(preheatExecutionSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const policy = await policyIn(context, request);
+      if (!policy.ok) return policy.error;
+      const found = await read(context, (reader) => listExecutions(reader, vendorOf(policy.value)));
+      return listReply(request, found.map(apiExecution), [...runFields, "trigger", "vendor_type"]);
+    },
+  }),
+  route({
     operation: "GetExecution",
     method: "GET",
     path: one,
     access: { project: "preheat-policy:read" },
     schema: { params, reply: preheatExecutionSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const found = await executionIn(context, request);
+      return found.ok ? reply(200, apiExecution(found.value)) : found.error;
+    },
+  }),
+  route({
     operation: "StopExecution",
     method: "PATCH",
     path: one,
     access: { project: "preheat-policy:update" },
+    audit: { resource: "preheat-policy", state: viaRoute("GetPolicy") },
     schema: { params, body: stopPreheatSchema },
-    handle: stop,
-  },
-  {
+    async handle(context, request) {
+      const found = await executionIn(context, request);
+      if (!found.ok) return found.error;
+      if (request.body.status !== "Stopped") return failed("bad-request", "status must be Stopped");
+      const by = requestActor(context, request.identity);
+      const stopped = await stopExecution(context.store, found.value.id, by);
+      if (stopped.ok || stopped.error.code === "execution-unknown") return reply(200, null);
+      return commitFailed(stopped.error);
+    },
+  }),
+  route({
     operation: "ListTasks",
     method: "GET",
     path: `${one}/tasks`,
     access: { project: "preheat-policy:list" },
     schema: { params, query: listQuery, reply: arrayOf(preheatTaskSchema) },
-    handle: tasks,
-  },
-  {
+    async handle(context, request) {
+      const found = await executionIn(context, request);
+      if (!found.ok) return found.error;
+      const all = await read(context, (reader) => listTasks(reader, found.value));
+      return listReply(request, all.map(apiTask), [...runFields, "execution_id"]);
+    },
+  }),
+  route({
     operation: "GetPreheatLog",
     method: "GET",
     path: `${one}/tasks/:task/logs`,
     access: { project: "preheat-policy:read" },
     schema: { params: taskParams },
-    handle: log,
-  },
+    async handle(context, request) {
+      const found = await executionIn(context, request);
+      if (!found.ok) return found.error;
+      const { id, firstTask, taskCount } = found.value;
+      const { task } = request.params;
+      if (task < firstTask || task >= firstTask + taskCount) {
+        return failed("not-found", `preheat execution ${id} has no task ${task}`);
+      }
+      return reply(200, await read(context, (reader) => readLog(reader, task)));
+    },
+  }),
 ];
 
 const triggers = { MANUAL: "manual", SCHEDULE: "scheduled", EVENT: "event_based" } as const;
@@ -136,49 +167,11 @@ async function executionIn(
   const policy = await policyIn(context, request);
   if (!policy.ok) return policy;
   const id = request.params.execution;
-  const found = isSequenceNumber(id) ? await read(context, (at) => findExecution(at, id)) : null;
+  const found = isSequenceNumber(id)
+    ? await read(context, (at) => jobExecutions.get(at, id))
+    : null;
   if (found?.vendor.type === preheatJob && found.vendor.id === policy.value.id) return ok(found);
   return err(failed("not-found", `preheat policy ${policy.value.name} has no execution ${id}`));
 }
 
 const runFields = ["id", "status", "start_time", "end_time"] as const;
-
-async function list(context: Context, request: ApiRequest<PolicyParams, PageQuery>) {
-  const policy = await policyIn(context, request);
-  if (!policy.ok) return policy.error;
-  const found = await read(context, (reader) => listExecutions(reader, vendorOf(policy.value)));
-  return listReply(request, found.map(apiExecution), [...runFields, "trigger", "vendor_type"]);
-}
-
-async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const found = await executionIn(context, request);
-  return found.ok ? reply(200, apiExecution(found.value)) : found.error;
-}
-
-async function stop(context: Context, request: ApiRequest<Params, unknown, { status?: string }>) {
-  const found = await executionIn(context, request);
-  if (!found.ok) return found.error;
-  if (request.body.status !== "Stopped") return failed("bad-request", "status must be Stopped");
-  const by = requestActor(context, request.identity);
-  const stopped = await stopExecution(context.store, found.value.id, by);
-  if (stopped.ok || stopped.error.code === "execution-unknown") return reply(200, null);
-  return commitFailed(stopped.error);
-}
-
-async function tasks(context: Context, request: ApiRequest<Params, PageQuery>): Promise<ApiReply> {
-  const found = await executionIn(context, request);
-  if (!found.ok) return found.error;
-  const all = await read(context, (reader) => listTasks(reader, found.value));
-  return listReply(request, all.map(apiTask), [...runFields, "execution_id"]);
-}
-
-async function log(context: Context, request: ApiRequest<XStatic<typeof taskParams>>) {
-  const found = await executionIn(context, request);
-  if (!found.ok) return found.error;
-  const { id, firstTask, taskCount } = found.value;
-  const { task } = request.params;
-  if (task < firstTask || task >= firstTask + taskCount) {
-    return failed("not-found", `preheat execution ${id} has no task ${task}`);
-  }
-  return reply(200, await read(context, (reader) => readLog(reader, task)));
-}

@@ -2,10 +2,10 @@
 
 import { err, IoError, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { PageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { projectParams, read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import {
   type ApiPreheatInstance,
@@ -46,72 +46,100 @@ type SettingsRequest<P = unknown> = ApiRequest<P, unknown, ApiPreheatInstanceReq
 
 const vendors = Object.entries(vendorNames).map(([id, name]) => ({ id, name }));
 
-export const instanceRoutes: readonly Route<PreheatDeps>[] = [
-  {
+const audit: Audit = { resource: "preheat-instance", state: viaRoute("GetInstance") };
+
+export const instanceRoutes = [
+  route({
     operation: "ListProviders",
     method: "GET",
     path: "/api/v2.0/p2p/preheat/providers",
     access: { system: "preheat-instance:list" },
     schema: { reply: arrayOf(preheatVendorSchema) },
-    handle: async () => reply(200, vendors),
-  },
-  {
+    handle: async () => reply<XStatic<typeof preheatVendorSchema>[]>(200, vendors),
+  }),
+  route({
     operation: "ListProvidersUnderProject",
     method: "GET",
     path: "/api/v2.0/projects/:project/preheat/providers",
     access: { project: "preheat-policy:list" },
     schema: { params: projectParams, reply: arrayOf(preheatProviderSchema) },
-    handle: listForProject,
-  },
-  {
+    async handle(context, _request, deps: PreheatDeps) {
+      const providers = (await read(context, listInstances)).map((instance) => ({
+        id: instance.id,
+        provider: `${instance.vendor} ${instance.name}`,
+        enabled: isEnabled(deps, instance),
+        default: instance.isDefault,
+      }));
+      return reply(200, providers);
+    },
+  }),
+  route({
     operation: "PingInstances",
     method: "POST",
     path: `${base}/ping`,
     access: { system: "preheat-instance:read" },
+    audit: null,
     evenReadOnly: true,
     schema: { body: preheatInstanceRequestSchema },
     handle: ping,
-  },
-  {
+  }),
+  route({
     operation: "ListInstances",
     method: "GET",
     path: base,
     access: { system: "preheat-instance:list" },
     schema: { query: listQuery, reply: arrayOf(preheatInstanceSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request, deps: PreheatDeps) {
+      const items = (await read(context, listInstances)).map((each) => apiInstance(deps, each));
+      return listReply(request, items, ["id", "name", "vendor", "endpoint", "enabled", "default"]);
+    },
+  }),
+  route({
     operation: "CreateInstance",
     method: "POST",
     path: base,
     access: { system: "preheat-instance:create" },
+    audit: "preheat-instance",
     schema: { body: preheatInstanceRequestSchema },
-    handle: (context, request: SettingsRequest) => save(context, request, null),
-  },
-  {
+    handle: (context, request) => save(context, request, null),
+  }),
+  route({
     operation: "GetInstance",
     method: "GET",
     path: one,
     access: { system: "preheat-instance:read" },
     schema: { params, reply: preheatInstanceSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request, deps: PreheatDeps) {
+      const found = await find(context, request.params);
+      return found.ok ? reply(200, apiInstance(deps, found.value)) : found.error;
+    },
+  }),
+  route({
     operation: "UpdateInstance",
     method: "PUT",
     path: one,
     access: { system: "preheat-instance:update" },
+    audit,
     schema: { params, body: preheatInstanceRequestSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const found = await findExternal(context, request.params);
+      return found.ok ? save(context, request, found.value) : found.error;
+    },
+  }),
+  route({
     operation: "DeleteInstance",
     method: "DELETE",
     path: one,
     access: { system: "preheat-instance:delete" },
+    audit,
     schema: { params },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const found = await findExternal(context, request.params);
+      if (!found.ok) return found.error;
+      const by = requestActor(context, request.identity);
+      return replyTo(await deleteInstance(context.store, found.value, by));
+    },
+  }),
 ];
 
 function apiInstance(deps: PreheatDeps, instance: Instance): ApiPreheatInstance {
@@ -132,21 +160,6 @@ function apiInstance(deps: PreheatDeps, instance: Instance): ApiPreheatInstance 
   };
 }
 
-async function list(context: Context, request: ApiRequest<unknown, PageQuery>, deps: PreheatDeps) {
-  const items = (await read(context, listInstances)).map((each) => apiInstance(deps, each));
-  return listReply(request, items, ["id", "name", "vendor", "endpoint", "enabled", "default"]);
-}
-
-async function listForProject(context: Context, _request: ApiRequest, deps: PreheatDeps) {
-  const providers = (await read(context, listInstances)).map((instance) => ({
-    id: instance.id,
-    provider: `${instance.vendor} ${instance.name}`,
-    enabled: isEnabled(deps, instance),
-    default: instance.isDefault,
-  }));
-  return reply(200, providers);
-}
-
 async function find(context: Context, { instance }: Params): Promise<Result<Instance, ApiReply>> {
   const found = (await read(context, listInstances)).find(({ name }) => name === instance);
   return found ? ok(found) : err(failed("not-found", `preheat instance ${instance} not found`));
@@ -155,23 +168,6 @@ async function find(context: Context, { instance }: Params): Promise<Result<Inst
 async function findExternal(context: Context, path: Params): Promise<Result<Instance, ApiReply>> {
   if (path.instance !== builtIn.name) return await find(context, path);
   return err(failed("forbidden", "the built-in preheat instance cannot be updated or deleted"));
-}
-
-async function get(context: Context, request: ApiRequest<Params>, deps: PreheatDeps) {
-  const found = await find(context, request.params);
-  return found.ok ? reply(200, apiInstance(deps, found.value)) : found.error;
-}
-
-async function update(context: Context, request: SettingsRequest<Params>): Promise<ApiReply> {
-  const found = await findExternal(context, request.params);
-  return found.ok ? save(context, request, found.value) : found.error;
-}
-
-async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const found = await findExternal(context, request.params);
-  if (!found.ok) return found.error;
-  const by = requestActor(context, request.identity);
-  return replyTo(await deleteInstance(context.store, found.value, by));
 }
 
 /** As in Harbor, the provider is not contacted, and an absent flag is false. */

@@ -4,10 +4,10 @@ import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { findRuleProblem, hasSameSelectors } from "../../content/tags/rule-matches.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { failed } from "../../management/failure.ts";
-import type { PageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import {
@@ -37,56 +37,101 @@ export const policyParams = {
 export type PolicyParams = XStatic<typeof policyParams>;
 type SettingsRequest<P = unknown> = ApiRequest<P, unknown, ApiPreheatPolicyRequest>;
 
-export const policyRoutes: readonly Route<PreheatDeps>[] = [
-  {
+const audit: Audit = { resource: "preheat-policy", state: viaRoute("GetPolicy") };
+
+export const policyRoutes = [
+  route({
     operation: "ListPolicies",
     method: "GET",
     path: base,
     access: { project: "preheat-policy:list" },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(preheatPolicySchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const [policies, instances] = await read(context, (reader) =>
+        Promise.all([listPolicies(reader, projectIn(request).id), listInstances(reader)]),
+      );
+      const items = policies.map((policy) => apiPolicy(policy, instances));
+      const fields = [
+        "id",
+        "name",
+        "provider_id",
+        "enabled",
+        "creation_time",
+        "update_time",
+      ] as const;
+      return listReply(request, items, fields);
+    },
+  }),
+  route({
     operation: "CreatePolicy",
     method: "POST",
     path: base,
     access: { project: "preheat-policy:create" },
+    audit: "preheat-policy",
     schema: { params: projectParams, body: preheatPolicyRequestSchema },
-    handle: (context, request: SettingsRequest) => save(context, request, null),
-  },
-  {
+    handle: (context, request) => save(context, request, null),
+  }),
+  route({
     operation: "GetPolicy",
     method: "GET",
     path: policyPath,
     access: { project: "preheat-policy:read" },
     schema: { params: policyParams, reply: preheatPolicySchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const found = await policyIn(context, request);
+      if (!found.ok) return found.error;
+      return reply(200, apiPolicy(found.value, await read(context, listInstances)));
+    },
+  }),
+  route({
     operation: "UpdatePolicy",
     method: "PUT",
     path: policyPath,
     access: { project: "preheat-policy:update" },
+    audit,
     schema: { params: policyParams, body: preheatPolicyRequestSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const found = await policyIn(context, request);
+      return found.ok ? save(context, request, found.value) : found.error;
+    },
+  }),
+  route({
     operation: "ManualPreheat",
     method: "POST",
     path: policyPath,
     // Harbor has no separate permission to run a policy, and ignores the body.
     access: { project: "preheat-policy:read" },
+    audit,
     schema: { params: policyParams },
-    handle: run,
-  },
-  {
+    async handle(context, request, deps: PreheatDeps) {
+      const found = await policyIn(context, request);
+      if (!found.ok) return found.error;
+      const started = await runPolicy(
+        { ...deps, store: context.store },
+        found.value,
+        actorOf(request.identity),
+      );
+      if (!started.ok) return replyTo(started);
+      context.jobs.wake();
+      return replyTo(started, `${locationOf(found.value)}/executions/${started.value.id}`);
+    },
+  }),
+  route({
     operation: "DeletePolicy",
     method: "DELETE",
     path: policyPath,
     access: { project: "preheat-policy:delete" },
+    audit,
     schema: { params: policyParams },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const found = await policyIn(context, request);
+      if (!found.ok) return found.error;
+      const by = requestActor(context, request.identity);
+      const deleted = await deletePolicy(context.store, found.value, by);
+      context.jobs.wake();
+      return replyTo(deleted);
+    },
+  }),
 ];
 
 function apiPolicy(policy: Policy, instances: readonly Instance[]): ApiPreheatPolicy {
@@ -120,26 +165,6 @@ export async function policyIn(
   return found ? ok(found) : err(failed("not-found", `preheat policy ${policy} not found`));
 }
 
-async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
-  const [policies, instances] = await read(context, (reader) =>
-    Promise.all([listPolicies(reader, projectIn(request).id), listInstances(reader)]),
-  );
-  const items = policies.map((policy) => apiPolicy(policy, instances));
-  const fields = ["id", "name", "provider_id", "enabled", "creation_time", "update_time"] as const;
-  return listReply(request, items, fields);
-}
-
-async function get(context: Context, request: ApiRequest<PolicyParams>): Promise<ApiReply> {
-  const found = await policyIn(context, request);
-  if (!found.ok) return found.error;
-  return reply(200, apiPolicy(found.value, await read(context, listInstances)));
-}
-
-async function update(context: Context, request: SettingsRequest<PolicyParams>): Promise<ApiReply> {
-  const found = await policyIn(context, request);
-  return found.ok ? save(context, request, found.value) : found.error;
-}
-
 async function save(context: Context, request: SettingsRequest, before: Policy | null) {
   const { name = "", description = "", filters = "", trigger = "", ...body } = request.body;
   const problem = storesNothing(projectIn(request)) ?? nameProblem(name);
@@ -159,26 +184,4 @@ async function save(context: Context, request: SettingsRequest, before: Policy |
   const by = requestActor(context, request.identity);
   const saved = await savePolicy(context.store, { id, project, projectId, fields }, by);
   return replyTo(saved, id === null ? locationOf({ project, name }) : undefined);
-}
-
-async function run(context: Context, request: ApiRequest<PolicyParams>, deps: PreheatDeps) {
-  const found = await policyIn(context, request);
-  if (!found.ok) return found.error;
-  const started = await runPolicy(
-    { ...deps, store: context.store },
-    found.value,
-    actorOf(request.identity),
-  );
-  if (!started.ok) return replyTo(started);
-  context.jobs.wake();
-  return replyTo(started, `${locationOf(found.value)}/executions/${started.value.id}`);
-}
-
-async function remove(context: Context, request: ApiRequest<PolicyParams>): Promise<ApiReply> {
-  const found = await policyIn(context, request);
-  if (!found.ok) return found.error;
-  const by = requestActor(context, request.identity);
-  const deleted = await deletePolicy(context.store, found.value, by);
-  context.jobs.wake();
-  return replyTo(deleted);
 }

@@ -4,11 +4,15 @@ import type { Result } from "@sampan/env";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { comparatorOf, matcherOf, parseFilter } from "../../management/filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, ListReply } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { PreheatFailure } from "./records.store.ts";
 
-export const listQuery = { type: "object", properties: pageQuery } as const;
+export const listQuery = {
+  type: "object",
+  required: ["page", "page_size"],
+  properties: pageQuery,
+} as const;
 
 /** Answers 200, or 201 if there is a location. */
 export function replyTo(
@@ -23,20 +27,21 @@ export function replyTo(
   return { status: 201, headers: { Location: location }, body: null };
 }
 
+type Fields<Field extends string> = Partial<Record<Field, string | number | boolean>>;
+
 /** Filters and sorts by `fields`, and returns one page. Without `sort`, the order stays. */
-export function listReply<Field extends string>(
+export function listReply<Field extends string, Item extends Fields<Field>>(
   { query, url }: ApiRequest<unknown, PageQuery>,
-  items: readonly Partial<Record<Field, string | number | boolean>>[],
+  items: readonly Item[],
   fields: readonly Field[],
-): ApiReply {
-  type Item = (typeof items)[number];
+): ListReply<Item> {
   const filter = parseFilter(query.q, fields);
   if (!filter.ok) return failed("bad-request", filter.error);
   const isWanted = matcherOf(filter.value);
-  const found = items.filter((item) =>
+  const found = items.filter((item: Fields<Field>) =>
     isWanted(Object.fromEntries(fields.map((field) => [field, item[field] ?? null]))),
   );
-  const keyOf = (field: Field) => (item: Item) => {
+  const keyOf = (field: Field) => (item: Fields<Field>) => {
     const value = item[field];
     return typeof value === "string" ? value : Number(value ?? 0);
   };

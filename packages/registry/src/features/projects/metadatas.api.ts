@@ -1,16 +1,16 @@
 // The routes for single keys of project metadata: /api/v2.0/projects/{project}/metadatas/.
 
-import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { projectIn, projectParams, reply, route } from "../../management/route.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { denyMirrorFilter } from "../routing/refusals.api.ts";
 import { mirrorExists, virtualPolicyProblem } from "../routing/settings.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
+import { projectAudit } from "./audit.api.ts";
 import { apiMetadata } from "./project.api.ts";
 import { readMetadata } from "./project-metadata.api.ts";
 import { changeProject, type ProjectChange } from "./projects.store.ts";
@@ -25,88 +25,80 @@ const keyParams = {
   required: ["project", "key"],
   properties: { ...projectParams.properties, key: { type: "string", maxLength: 255 } },
 } as const;
-type KeyParams = XStatic<typeof keyParams>;
 
-export const metadataRoutes: readonly Route[] = [
-  {
+export const metadataRoutes = [
+  route({
     operation: "listProjectMetadatas",
     method: "GET",
     path: all,
     access: { project: "metadata:list" },
     schema: { params: projectParams, reply: metadataSchema },
-    handle: list,
-  },
-  {
+    handle: async (_context, request) => reply(200, apiMetadata(projectIn(request))),
+  }),
+  route({
     operation: "addProjectMetadatas",
     method: "POST",
     path: all,
     access: { project: "metadata:create" },
+    audit: projectAudit,
     schema: { params: projectParams, body: metadataSchema },
-    handle: add,
-  },
-  {
+    async handle(context, request) {
+      const [entry, ...others] = Object.entries(request.body);
+      if (entry === undefined || others.length > 0)
+        return failed("bad-request", "the body must contain exactly one metadata key");
+      const [key, value] = entry;
+      if (Object.hasOwn(apiMetadata(projectIn(request)), key)) {
+        return failed(
+          "conflict",
+          `metadata ${key} already exists in the project; use PUT to change it`,
+        );
+      }
+      return set(context, request, { key, value });
+    },
+  }),
+  route({
     operation: "getProjectMetadata",
     method: "GET",
     path: one,
     access: { project: "metadata:read" },
     schema: { params: keyParams, reply: metadataSchema },
-    handle: get,
-  },
-  {
+    /** Returns an empty object if the key is not set, as Harbor does. */
+    async handle(_context, request) {
+      const { key } = request.params;
+      const metadata: ApiMetadata = apiMetadata(projectIn(request));
+      const value = Object.hasOwn(metadata, key) ? metadata[key] : undefined;
+      return reply(200, value === undefined ? {} : { [key]: value });
+    },
+  }),
+  route({
     operation: "updateProjectMetadata",
     method: "PUT",
     path: one,
     access: { project: "metadata:update" },
+    audit: projectAudit,
     schema: { params: keyParams, body: metadataSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const { key } = request.params;
+      const value = Object.hasOwn(request.body, key) ? request.body[key] : undefined;
+      if (value === undefined) return failed("bad-request", `the body must contain ${key}`);
+      return set(context, request, { key, value });
+    },
+  }),
+  route({
     operation: "deleteProjectMetadata",
     method: "DELETE",
     path: one,
     access: { project: "metadata:delete" },
+    audit: projectAudit,
     schema: { params: keyParams },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const { key } = request.params;
+      if (Object.hasOwn(apiMetadata(projectIn(request)), key))
+        return write(context, request, key, null);
+      return failed("not-found", `the project has no metadata ${key}`);
+    },
+  }),
 ];
-
-async function list(_context: Context, request: ApiRequest): Promise<ApiReply> {
-  return reply(200, apiMetadata(projectIn(request)));
-}
-
-/** Returns an empty object if the key is not set, as Harbor does. */
-async function get(_context: Context, request: ApiRequest<KeyParams>): Promise<ApiReply> {
-  const { key } = request.params;
-  const metadata: ApiMetadata = apiMetadata(projectIn(request));
-  return reply(200, Object.hasOwn(metadata, key) ? { [key]: metadata[key] } : {});
-}
-
-async function add(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiMetadata>,
-): Promise<ApiReply> {
-  const [entry, ...others] = Object.entries(request.body);
-  if (entry === undefined || others.length > 0)
-    return failed("bad-request", "the body must contain exactly one metadata key");
-  const [key, value] = entry;
-  if (Object.hasOwn(apiMetadata(projectIn(request)), key)) {
-    return failed(
-      "conflict",
-      `metadata ${key} already exists in the project; use PUT to change it`,
-    );
-  }
-  return set(context, request, { key, value });
-}
-
-async function update(
-  context: Context,
-  request: ApiRequest<KeyParams, unknown, ApiMetadata>,
-): Promise<ApiReply> {
-  const { key } = request.params;
-  const value = Object.hasOwn(request.body, key) ? request.body[key] : undefined;
-  if (value === undefined) return failed("bad-request", `the body must contain ${key}`);
-  return set(context, request, { key, value });
-}
 
 async function set(
   context: Context,
@@ -117,13 +109,6 @@ async function set(
   return parsed.ok
     ? write(context, request, key, parsed.value)
     : failed("bad-request", parsed.error);
-}
-
-async function remove(context: Context, request: ApiRequest<KeyParams>): Promise<ApiReply> {
-  const { key } = request.params;
-  if (Object.hasOwn(apiMetadata(projectIn(request)), key))
-    return write(context, request, key, null);
-  return failed("not-found", `the project has no metadata ${key}`);
 }
 
 /** A null value removes the key. Removing `public` or `internal` turns it off. */

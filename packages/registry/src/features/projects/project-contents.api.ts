@@ -5,6 +5,7 @@ import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/identity.ts";
 import { allowedRepositories } from "../../auth/permissions/permissions.ts";
+import { projectDeletions } from "../../content/gc/tables.ts";
 import { filteredNames } from "../../content/repositories/repositories.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import {
@@ -21,7 +22,6 @@ import { findImmutable, readImmutableTags } from "../immutability/immutable-tags
 import { blobsIn, permanentQuery } from "../trash/entries/permanent.api.ts";
 import { checkedBlobsMax, purgeEntries } from "../trash/entries/purge.store.ts";
 import { hasRepositories } from "./project.api.ts";
-import { findProjectDeletion } from "./project-deletions.store.ts";
 import { deleteProject } from "./project-removal.store.ts";
 
 export const recursiveQuery = {
@@ -37,7 +37,7 @@ export type DeletionRequest = ApiRequest<unknown, XStatic<typeof deletionQuery>>
 /** Returns why the caller cannot delete all repositories of the project, or null. */
 export async function findObstacle(reader: Snapshot, request: ApiRequest) {
   const project = reachedIn(request);
-  if ((await findProjectDeletion(reader, project.name))?.isChecked) return null;
+  if ((await projectDeletions.get(reader, project.name))?.isChecked) return null;
   const { all } = await allowedRepositories(reader, request.identity, project, "repository:delete");
   for await (const repository of filteredNames(reader, project)) {
     if (!all)
@@ -59,7 +59,10 @@ export async function findObstacle(reader: Snapshot, request: ApiRequest) {
   return null;
 }
 
-export async function removeProject(context: Context, request: DeletionRequest): Promise<ApiReply> {
+export async function removeProject(
+  context: Context,
+  request: DeletionRequest,
+): Promise<ApiReply<ApiPurged>> {
   const { env, store } = context;
   const project = projectIn(request);
   const { id, name } = project;
@@ -94,7 +97,7 @@ export async function removeProject(context: Context, request: DeletionRequest):
     const late = recursive ? await refusal(context, request) : null;
     return late ?? failed("precondition", hasRepositories(project));
   }
-  const isPending = (await read(context, (reader) => findProjectDeletion(reader, name))) !== null;
+  const isPending = (await read(context, (reader) => projectDeletions.get(reader, name))) !== null;
   if (error.code === "read-only") {
     const rest = isPending ? "; the deletion continues when that ends" : "";
     return failed(

@@ -5,8 +5,7 @@ import type { Identity } from "../../auth/auth.ts";
 import { subjectIn } from "../../auth/permissions/permissions.ts";
 import { seenRepositories } from "../../auth/permissions/visible-projects.ts";
 import { mayInProject, type Role } from "../../core/rbac.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiProjectDeletable, ApiProjectSummary } from "../../schema/index.ts";
 import { projectDeletableSchema, projectSummarySchema } from "../../schema/index.ts";
@@ -14,35 +13,45 @@ import { listGroupMembers, listMembers } from "../members/members.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { countRepositories, hasRepositories } from "./project.api.ts";
-import { type DeletionRequest, findObstacle, recursiveQuery } from "./project-contents.api.ts";
+import { findObstacle, recursiveQuery } from "./project-contents.api.ts";
 import type { Project } from "./projects.store.ts";
 
 const one = "/api/v2.0/projects/:project";
 
-export const projectSummaryRoutes: readonly Route[] = [
-  {
+export const projectSummaryRoutes = [
+  route({
     operation: "getProjectSummary",
     method: "GET",
     path: `${one}/summary`,
     access: { project: "project:read", filtered: true },
     schema: { params: projectParams, reply: projectSummarySchema },
-    handle: summary,
-  },
-  {
+    async handle(context, request) {
+      const project = projectIn(request);
+      const body = await read(context, (reader) => summaryOf(reader, project, request.identity));
+      return reply(200, body);
+    },
+  }),
+  route({
     operation: "getProjectDeletable",
     method: "GET",
     path: `${one}/_deletable`,
     access: { project: "project:delete" },
     schema: { params: projectParams, query: recursiveQuery, reply: projectDeletableSchema },
-    handle: deletable,
-  },
+    async handle(context, request) {
+      if (request.query.recursive) {
+        const obstacle = await read(context, (reader) => findObstacle(reader, request));
+        return reply(200, { deletable: obstacle === null, message: obstacle?.message });
+      }
+      const project = projectIn(request);
+      const count = await read(context, (reader) =>
+        countRepositories(reader, project, request.repositories),
+      );
+      const body: ApiProjectDeletable =
+        count === 0 ? { deletable: true } : { deletable: false, message: hasRepositories(project) };
+      return reply(200, body);
+    },
+  }),
 ];
-
-async function summary(context: Context, request: ApiRequest): Promise<ApiReply> {
-  const project = projectIn(request);
-  const body = await read(context, (reader) => summaryOf(reader, project, request.identity));
-  return reply(200, body);
-}
 
 async function summaryOf(
   reader: Snapshot,
@@ -99,18 +108,4 @@ async function memberCounts(reader: Snapshot, project: Project) {
 async function quotaOf(reader: Snapshot, { name }: Project) {
   const { hardBytes, usedBytes } = await readQuota(reader, name);
   return { hard: { storage: hardBytes }, used: { storage: usedBytes } };
-}
-
-async function deletable(context: Context, request: DeletionRequest): Promise<ApiReply> {
-  if (request.query.recursive) {
-    const obstacle = await read(context, (reader) => findObstacle(reader, request));
-    return reply(200, { deletable: obstacle === null, message: obstacle?.message });
-  }
-  const project = projectIn(request);
-  const count = await read(context, (reader) =>
-    countRepositories(reader, project, request.repositories),
-  );
-  const body: ApiProjectDeletable =
-    count === 0 ? { deletable: true } : { deletable: false, message: hasRepositories(project) };
-  return reply(200, body);
 }

@@ -1,5 +1,6 @@
 // Projects: /api/v2.0/projects.
 
+import { assert } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../auth/auth.ts";
@@ -17,8 +18,8 @@ import { jsonList, jsonTexts } from "../../management/json-list.ts";
 import { type Listing, listed, pageOfList } from "../../management/listing.ts";
 import { pagedReply, pageQuery } from "../../management/paging.ts";
 import { parseBoolean } from "../../management/query.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { ApiProjectRequest, ApiProjectUpdate } from "../../schema/index.ts";
 import {
@@ -41,6 +42,7 @@ import { apiMinimums } from "../system-policy/policies.api.ts";
 import { denyWeakening } from "../system-policy/weakening.api.ts";
 import { denyShorterPeriod } from "../trash/period/period.api.ts";
 import { readMinAgeMs, readTrashPeriod } from "../trash/period/period.store.ts";
+import { projectAudit } from "./audit.api.ts";
 import { apiProjects } from "./project.api.ts";
 import { deletionQuery, removeProject } from "./project-contents.api.ts";
 import { readSettings } from "./project-settings.api.ts";
@@ -71,70 +73,91 @@ const existsQuery = {
   properties: { project_name: { type: "string", maxLength: 255 } },
 } as const;
 
-export const projectRoutes: readonly Route[] = [
-  {
+export const projectRoutes = [
+  route({
     operation: "listProjects",
     method: "GET",
     path: base,
     access: "anyone",
     schema: { query: listQuery, reply: arrayOf(projectSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const { query, identity, url } = request;
+      return read(context, async (reader) => {
+        const seen = isAdmin(identity) ? null : await seenProjects(reader, identity);
+        const page = await listed(projectsOf(reader, seen), query, conditionsOf(query));
+        if (!page.ok) return page.error;
+        const { items, total } = page.value;
+        const body = await jsonList(request, items, async (batch) =>
+          jsonTexts(await apiProjects(reader, batch, identity)),
+        );
+        return pagedReply(url, query, { total, body });
+      });
+    },
+  }),
+  route({
     operation: "headProject",
     method: "HEAD",
     path: base,
     access: "user",
     schema: { query: existsQuery },
-    handle: exists,
-  },
-  {
+    async handle(context, request) {
+      const name = parseProjectName(request.query.project_name);
+      const found =
+        name === null ? null : await read(context, (reader) => findProject(reader, name));
+      return reply(found === null ? 404 : 200, null);
+    },
+  }),
+  route({
     operation: "createProject",
     method: "POST",
     path: base,
     access: "user",
+    audit: "project",
     schema: { body: projectRequestSchema },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "getProject",
     method: "GET",
     path: one,
     access: { project: "project:read", filtered: true },
     schema: { params: projectParams, reply: projectSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const project = projectIn(request);
+      const [shown] = await read(context, (reader) =>
+        apiProjects(reader, [project], request.identity),
+      );
+      assert(shown !== undefined, "every project is shown");
+      const { periodMs } = await read(context, (reader) => readTrashPeriod(reader, project));
+      const headers = {
+        [trashRetentionHeader]: formatTrashPeriod(periodMs),
+        [trashGuaranteeHeader]: formatTrashPeriod(
+          Math.min(periodMs, await read(context, readMinAgeMs)),
+        ),
+      };
+      const minimums = await read(context, (reader) => apiMinimums(reader, project));
+      return { status: 200, headers, body: { ...shown, ...minimums } };
+    },
+  }),
+  route({
     operation: "updateProject",
     method: "PUT",
     path: one,
     access: { project: "project:update" },
+    audit: projectAudit,
     schema: { params: projectParams, body: projectUpdateSchema },
     handle: update,
-  },
-  {
+  }),
+  route({
     operation: "deleteProject",
     method: "DELETE",
     path: one,
     access: { project: "project:delete" },
+    audit: projectAudit,
     schema: { params: projectParams, query: deletionQuery, reply: purgedSchema },
     handle: removeProject,
-  },
+  }),
 ];
-
-async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
-  const { query, identity, url } = request;
-  return read(context, async (reader) => {
-    const seen = isAdmin(identity) ? null : await seenProjects(reader, identity);
-    const page = await listed(projectsOf(reader, seen), query, conditionsOf(query));
-    if (!page.ok) return page.error;
-    const { items, total } = page.value;
-    const body = await jsonList(request, items, async (batch) =>
-      jsonTexts(await apiProjects(reader, batch, identity)),
-    );
-    return pagedReply(url, query, { total, body });
-  });
-}
 
 /** If `seen` is null, lists all projects. */
 export function projectsOf(reader: Snapshot, seen: readonly Project[] | null): Listing<Project> {
@@ -206,15 +229,6 @@ export async function seenProjects(
     ...each,
     repositories: seenRepositories(subjectOf(each.name), each),
   }));
-}
-
-async function exists(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof existsQuery>>,
-): Promise<ApiReply> {
-  const name = parseProjectName(request.query.project_name);
-  const found = name === null ? null : await read(context, (reader) => findProject(reader, name));
-  return reply(found === null ? 404 : 200, null);
 }
 
 async function create(
@@ -304,20 +318,6 @@ function withoutLimit(answer: ApiReply, limit: number | null | undefined): ApiRe
 export const nameRule =
   "a project name must consist of lower-case letters and digits, with single " +
   "separators (. _ __ -) between them";
-
-async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const project = projectIn(request);
-  const shown = await read(context, (reader) => apiProjects(reader, [project], request.identity));
-  const { periodMs } = await read(context, (reader) => readTrashPeriod(reader, project));
-  const headers = {
-    [trashRetentionHeader]: formatTrashPeriod(periodMs),
-    [trashGuaranteeHeader]: formatTrashPeriod(
-      Math.min(periodMs, await read(context, readMinAgeMs)),
-    ),
-  };
-  const minimums = await read(context, (reader) => apiMinimums(reader, project));
-  return { ...reply(200, { ...shown[0], ...minimums }), headers };
-}
 
 async function update(
   context: Context,

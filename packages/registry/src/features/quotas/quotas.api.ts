@@ -3,19 +3,14 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { comparatorOf, containsIgnoringCase } from "../../management/filter.ts";
 import { listedMax, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
-import {
-  type ApiQuota,
-  type ApiQuotaUpdate,
-  arrayOf,
-  quotaSchema,
-  quotaUpdateSchema,
-} from "../../schema/index.ts";
+import { type ApiQuota, arrayOf, quotaSchema, quotaUpdateSchema } from "../../schema/index.ts";
 import { findProjectById, listProjects, type Project } from "../projects/projects.store.ts";
 import { storageLimitProblem, unlimitedBytes } from "./quota.core.ts";
 import { readQuota, readQuotas, type ShownQuota, setQuota } from "./quotas.store.ts";
@@ -30,7 +25,6 @@ const params = {
   required: ["id"],
   properties: { id: { type: "integer" } },
 } as const;
-type Params = XStatic<typeof params>;
 
 const listQuery = {
   type: "object",
@@ -45,31 +39,48 @@ const listQuery = {
 } as const;
 type ListQuery = XStatic<typeof listQuery>;
 
-export const quotaRoutes: readonly Route[] = [
-  {
+export const quotaRoutes = [
+  route({
     operation: "listQuotas",
     method: "GET",
     path: base,
     access: { system: "quota:list" },
     schema: { query: listQuery, reply: arrayOf(quotaSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "getQuota",
     method: "GET",
     path: `${base}/:id`,
     access: { system: "quota:read" },
     schema: { params, reply: quotaSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const { id } = request.params;
+      const row = await read(context, (reader) => findRow(reader, id));
+      return row === null ? unknownQuota(id) : reply(200, apiQuota(row));
+    },
+  }),
+  route({
     operation: "updateQuota",
     method: "PUT",
     path: `${base}/:id`,
     access: { system: "quota:update" },
+    audit: { resource: "quota", state: viaRoute("getQuota") },
     schema: { params, body: quotaUpdateSchema },
-    handle: update,
-  },
+    async handle(context, request) {
+      const { id } = request.params;
+      const { storage, ...others } = request.body.hard ?? {};
+      const [other] = Object.keys(others);
+      if (other !== undefined)
+        return failed(
+          "bad-request",
+          `unknown resource ${other} in hard; only storage can be limited`,
+        );
+      if (storage === undefined)
+        return failed("bad-request", "hard.storage is required: the limit in bytes");
+      return setStorageLimit(context, request, { id, storage });
+    },
+  }),
 ];
 
 interface Row {
@@ -89,7 +100,10 @@ const sortFields = {
   update_time: (row: Row) => updatedMs(row),
 };
 
-async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
+async function list(
+  context: Context,
+  request: ApiRequest<unknown, ListQuery>,
+): Promise<ListReply<ApiQuota>> {
   const { query, url } = request;
   const sort = comparatorOf(query.sort, sortFields, "-creation_time");
   return read(context, async (reader) => {
@@ -150,28 +164,8 @@ async function findRow(reader: Snapshot, id: number): Promise<Row | null> {
   return project === null ? null : { project, quota: await readQuota(reader, project.name) };
 }
 
-async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const { id } = request.params;
-  const row = await read(context, (reader) => findRow(reader, id));
-  return row === null ? unknownQuota(id) : reply(200, apiQuota(row));
-}
-
 function unknownQuota(id: number): ApiReply {
   return failed("not-found", `quota ${id} not found`);
-}
-
-async function update(
-  context: Context,
-  request: ApiRequest<Params, unknown, ApiQuotaUpdate>,
-): Promise<ApiReply> {
-  const { id } = request.params;
-  const { storage, ...others } = request.body.hard ?? {};
-  const [other] = Object.keys(others);
-  if (other !== undefined)
-    return failed("bad-request", `unknown resource ${other} in hard; only storage can be limited`);
-  if (storage === undefined)
-    return failed("bad-request", "hard.storage is required: the limit in bytes");
-  return setStorageLimit(context, request, { id, storage });
 }
 
 /** `id` is the ID of the quota, which is also that of its project. */

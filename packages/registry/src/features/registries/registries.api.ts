@@ -8,6 +8,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import {
   comparatorOf,
@@ -17,16 +18,14 @@ import {
   parseFilter,
 } from "../../management/filter.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import {
   type ApiRegistry,
   type ApiRegistryChange,
-  type ApiRegistryPing,
-  type ApiRegistryRequest,
   arrayOf,
   registryChangeSchema,
   registryInfoSchema,
@@ -69,93 +68,177 @@ const registryParams = {
   required: ["registry"],
   properties: { registry: { type: "integer" } },
 } as const;
-type Params = XStatic<typeof registryParams>;
 
 const listQuery = {
   type: "object",
   required: ["page", "page_size"],
   properties: { ...pageQuery, name: { type: "string", maxLength: 255 } },
 } as const;
-type ListQuery = XStatic<typeof listQuery>;
 
 interface RegistryRouteDeps {
   readonly uses: readonly RegistryUse[];
 }
 
-export const registryRoutes: readonly Route<RegistryRouteDeps>[] = [
-  {
+const audit: Audit = { resource: "registry", state: viaRoute("getRegistry") };
+
+export const registryRoutes = [
+  route({
     operation: "listRegistries",
     method: "GET",
     path: base,
     access: { system: "registry:list" },
     schema: { query: listQuery, reply: arrayOf(registrySchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const { query } = request;
+      const filter = parseFilter(query.q, filterFields);
+      if (!filter.ok) return failed("bad-request", filter.error);
+      const registries = await read(context, listRemoteRegistries);
+      const found = registries
+        .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
+        .filter((registry) => matches(filter.value, filteredOf(registry)));
+      found.sort(comparatorOf(query.sort, sortFields, "id"));
+      const body = pageOf(found, query).map(apiRegistry);
+      return pagedReply(request.url, query, { total: found.length, body });
+    },
+  }),
+  route({
     operation: "createRegistry",
     method: "POST",
     path: base,
     access: { system: "registry:create" },
+    audit: "registry",
     schema: { body: registryRequestSchema },
-    handle: create,
-  },
-  {
+    async handle(context, request) {
+      const { credential, type, ...rest } = request.body;
+      const { type: credential_type, access_key, access_secret } = credential ?? {};
+      const said = { ...rest, credential_type, access_key, access_secret };
+      const prepared = await prepare(
+        context,
+        changeDraft(newDraft(type ?? ""), said),
+        request.body,
+      );
+      if (!prepared.ok) return prepared.error;
+      const { fields, warnings } = prepared.value;
+      const made = await createRemoteRegistry(context.store, { fields, ...byOf(context, request) });
+      if (!made.ok) return registryFailed(made.error, fields.name);
+      const headers = { Location: `${base}/${made.value.id}` };
+      return withWarnings({ status: 201, headers, body: null }, warnings, "saved");
+    },
+  }),
+  route({
     operation: "pingRegistry",
     method: "POST",
     path: `${base}/ping`,
     access: { system: "registry:read" },
+    audit: null,
     evenReadOnly: true,
     schema: { body: registryPingSchema },
-    handle: ping,
-  },
-  {
+    /**
+     * A stored registry is pinged at its stored URL, with the request's credentials or else its own.
+     */
+    async handle(context, request) {
+      const { id = null, type, ...said } = request.body;
+      if (id === null) return await pingDraft(context, changeDraft(newDraft(type ?? ""), said));
+      const found = await findDraft(context, id);
+      if (!found.ok) return found.error;
+      const { credential_type, access_key, access_secret } = said;
+      const login = { credential_type, access_key, access_secret };
+      const { registry, draft } = found.value;
+      const answer = await pingDraft(context, changeDraft(draft, login));
+      if (answer.status === 200) loginBackoffOf(context.env.clock, registry)?.reset();
+      return answer;
+    },
+  }),
+  route({
     operation: "getRegistry",
     method: "GET",
     path: one,
     access: { system: "registry:read" },
     schema: { params: registryParams, reply: registrySchema },
-    handle: get,
-  },
-  {
+    async handle(context, { params }) {
+      const id = params.registry;
+      const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
+      return registry === null ? unknown(id) : reply(200, apiRegistry(registry));
+    },
+  }),
+  route({
     operation: "updateRegistry",
     method: "PUT",
     path: one,
     access: { system: "registry:update" },
+    audit,
     schema: { params: registryParams, body: registryChangeSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const found = await findDraft(context, request.params.registry);
+      if (!found.ok) return found.error;
+      const { registry: before, draft } = found.value;
+      const prepared = await prepare(context, changeDraft(draft, request.body), request.body);
+      if (!prepared.ok) return prepared.error;
+      const { fields, warnings } = prepared.value;
+      const change = { before, fields, ...byOf(context, request) };
+      const changed = await changeRemoteRegistry(context.store, change);
+      return changed.ok
+        ? withWarnings(reply(200, null), warnings, "saved")
+        : registryFailed(changed.error, fields.name);
+    },
+  }),
+  route({
     operation: "deleteRegistry",
     method: "DELETE",
     path: one,
     access: { system: "registry:delete" },
+    audit,
     schema: { params: registryParams },
-    handle: remove,
-  },
-  {
+    async handle(context, request, { uses }: RegistryRouteDeps) {
+      const id = request.params.registry;
+      const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
+      if (registry === null) return unknown(id);
+      const removed = await deleteRemoteRegistry(
+        context.store,
+        { id, ...byOf(context, request) },
+        uses,
+      );
+      return removed.ok ? reply(200, null) : registryFailed(removed.error, registry.name);
+    },
+  }),
+  route({
     operation: "getRegistryInfo",
     method: "GET",
     path: `${one}/info`,
     access: { system: "registry:read" },
     schema: { params: registryParams, reply: registryInfoSchema },
-    handle: info,
-  },
-  {
+    /** As in Harbor, the ID 0 means this registry. */
+    async handle(context, { params }) {
+      const id = params.registry;
+      if (id === 0) {
+        const labels = await read(context, (reader) => listLabels(reader, null));
+        return reply(200, localInfoOf(labels.map(({ name }) => name)));
+      }
+      const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
+      if (registry === null) return unknown(id);
+      const target = await targetOf(context.store, registry);
+      const loginBackoff = loginBackoffOf(context.env.clock, registry);
+      const labels =
+        target === null ? [] : await listRemoteLabels(context.env, { ...target, loginBackoff });
+      return reply(200, infoOf(registry.type, labels));
+    },
+  }),
+  route({
     operation: "listRegistryProviderTypes",
     method: "GET",
     path: "/api/v2.0/replication/adapters",
     access: { system: "replication-adapter:list" },
     schema: { reply: arrayOf({ type: "string" }) },
-    handle: async () => reply(200, registryTypes),
-  },
-  {
+    handle: async () => reply<readonly string[]>(200, registryTypes),
+  }),
+  route({
     operation: "listRegistryProviderInfos",
     method: "GET",
     path: "/api/v2.0/replication/adapterinfos",
     access: { system: "replication-adapter:list" },
     schema: { reply: registryProvidersSchema },
-    handle: async () => reply(200, providerPatterns),
-  },
+    handle: async () => reply<XStatic<typeof registryProvidersSchema>>(200, providerPatterns),
+  }),
 ];
 
 const sortFields = {
@@ -171,19 +254,6 @@ const sortFields = {
 
 const filterFields = [...Object.keys(sortFields), "status"];
 
-async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
-  const { query } = request;
-  const filter = parseFilter(query.q, filterFields);
-  if (!filter.ok) return failed("bad-request", filter.error);
-  const registries = await read(context, listRemoteRegistries);
-  const found = registries
-    .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
-    .filter((registry) => matches(filter.value, filteredOf(registry)));
-  found.sort(comparatorOf(query.sort, sortFields, "id"));
-  const body = pageOf(found, query).map(apiRegistry);
-  return pagedReply(request.url, query, { total: found.length, body });
-}
-
 function filteredOf(registry: RemoteRegistry): Filtered {
   const { id, name, type, url, description, insecure } = registry;
   const status = statusOf(registry);
@@ -198,22 +268,6 @@ function filteredOf(registry: RemoteRegistry): Filtered {
     creation_time: registry.createdMs,
     update_time: registry.updatedMs,
   };
-}
-
-async function create(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiRegistryRequest>,
-): Promise<ApiReply> {
-  const { credential, type, ...rest } = request.body;
-  const { type: credential_type, access_key, access_secret } = credential ?? {};
-  const said = { ...rest, credential_type, access_key, access_secret };
-  const prepared = await prepare(context, changeDraft(newDraft(type ?? ""), said), request.body);
-  if (!prepared.ok) return prepared.error;
-  const { fields, warnings } = prepared.value;
-  const made = await createRemoteRegistry(context.store, { fields, ...byOf(context, request) });
-  if (!made.ok) return registryFailed(made.error, fields.name);
-  const headers = { Location: `${base}/${made.value.id}` };
-  return withWarnings({ status: 201, headers, body: null }, warnings, "saved");
 }
 
 /**
@@ -248,25 +302,6 @@ async function pingDraft(context: Context, draft: RegistryDraft): Promise<ApiRep
   return fault === null ? reply(200, null) : failed("bad-request", unhealthy(fault));
 }
 
-/**
- * A stored registry is pinged at its stored URL, with the request's credentials or else its own.
- */
-async function ping(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiRegistryPing>,
-): Promise<ApiReply> {
-  const { id = null, type, ...said } = request.body;
-  if (id === null) return await pingDraft(context, changeDraft(newDraft(type ?? ""), said));
-  const found = await findDraft(context, id);
-  if (!found.ok) return found.error;
-  const { credential_type, access_key, access_secret } = said;
-  const login = { credential_type, access_key, access_secret };
-  const { registry, draft } = found.value;
-  const answer = await pingDraft(context, changeDraft(draft, login));
-  if (answer.status === 200) loginBackoffOf(context.env.clock, registry)?.reset();
-  return answer;
-}
-
 interface Found {
   readonly registry: RemoteRegistry;
   readonly draft: RegistryDraft;
@@ -296,61 +331,6 @@ async function findDraft(context: Context, id: number): Promise<Result<Found, Ap
 }
 
 const unknown = (id: number) => failed("not-found", `registry ${id} not found`);
-
-async function get(context: Context, { params }: ApiRequest<Params>): Promise<ApiReply> {
-  const id = params.registry;
-  const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
-  return registry === null ? unknown(id) : reply(200, apiRegistry(registry));
-}
-
-async function update(
-  context: Context,
-  request: ApiRequest<Params, unknown, ApiRegistryChange>,
-): Promise<ApiReply> {
-  const found = await findDraft(context, request.params.registry);
-  if (!found.ok) return found.error;
-  const { registry: before, draft } = found.value;
-  const prepared = await prepare(context, changeDraft(draft, request.body), request.body);
-  if (!prepared.ok) return prepared.error;
-  const { fields, warnings } = prepared.value;
-  const change = { before, fields, ...byOf(context, request) };
-  const changed = await changeRemoteRegistry(context.store, change);
-  return changed.ok
-    ? withWarnings(reply(200, null), warnings, "saved")
-    : registryFailed(changed.error, fields.name);
-}
-
-async function remove(
-  context: Context,
-  request: ApiRequest<Params>,
-  { uses }: RegistryRouteDeps,
-): Promise<ApiReply> {
-  const id = request.params.registry;
-  const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
-  if (registry === null) return unknown(id);
-  const removed = await deleteRemoteRegistry(
-    context.store,
-    { id, ...byOf(context, request) },
-    uses,
-  );
-  return removed.ok ? reply(200, null) : registryFailed(removed.error, registry.name);
-}
-
-/** As in Harbor, the ID 0 means this registry. */
-async function info(context: Context, { params }: ApiRequest<Params>): Promise<ApiReply> {
-  const id = params.registry;
-  if (id === 0) {
-    const labels = await read(context, (reader) => listLabels(reader, null));
-    return reply(200, localInfoOf(labels.map(({ name }) => name)));
-  }
-  const registry = await read(context, (reader) => findRemoteRegistry(reader, id));
-  if (registry === null) return unknown(id);
-  const target = await targetOf(context.store, registry);
-  const loginBackoff = loginBackoffOf(context.env.clock, registry);
-  const labels =
-    target === null ? [] : await listRemoteLabels(context.env, { ...target, loginBackoff });
-  return reply(200, infoOf(registry.type, labels));
-}
 
 function byOf(context: Context, { identity }: Pick<ApiRequest, "identity">) {
   return { actor: actorOf(identity), nowMs: context.env.clock.now() };

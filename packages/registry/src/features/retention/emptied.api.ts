@@ -13,7 +13,7 @@ export function withEmptied(
   { headers }: ApiRequest,
   reply: ApiReply,
   { names, isComplete }: Emptied,
-): ApiReply {
+): ApiReply<ApiSavedRetention> {
   const lines: string[][] = [];
   for (const name of names) {
     const last = lines.at(-1);

@@ -2,11 +2,11 @@
 
 import type { XStatic } from "typebox/schema";
 import { listExecutions, stopExecution } from "../../jobs/executions.ts";
-import { type Execution, findExecution } from "../../jobs/records.ts";
+import { type Execution, jobExecutions } from "../../jobs/records.store.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
@@ -60,51 +60,55 @@ const query = {
   properties: { page: pageQuery.page, page_size: pageQuery.page_size },
 } as const;
 
-export const executionRoutes: readonly Route[] = [
-  {
+export const executionRoutes = [
+  route({
     operation: "triggerRetentionExecution",
     method: "POST",
     path: all,
+    audit: "job",
     schema: { params: policyParams, body: startRetentionSchema },
     ...withPolicy("update", start),
-  },
-  {
+  }),
+  route({
     operation: "listRetentionExecutions",
     method: "GET",
     path: all,
     schema: { params: policyParams, query, reply: arrayOf(retentionExecutionSchema) },
     ...withPolicy("list", list),
-  },
-  {
+  }),
+  route({
     operation: "operateRetentionExecution",
     method: "PATCH",
     path: one,
+    audit: "job",
     schema: { params, body: stopRetentionSchema },
     ...withPolicy("update", withExecution(stop)),
-  },
-  {
+  }),
+  route({
     operation: "listRetentionTasks",
     method: "GET",
     path: `${one}/tasks`,
     schema: { params, query, reply: arrayOf(retentionTaskSchema) },
     ...withPolicy("list", withExecution(tasks)),
-  },
-  {
+  }),
+  route({
     operation: "getRetentionTaskLog",
     method: "GET",
     path: `${one}/tasks/:task`,
     schema: { params: taskParams },
     ...withPolicy("read", withExecution(log)),
-  },
+  }),
 ];
 
 /** The job queue is shared, so an id may belong to another policy or to another type of job. */
-function withExecution<Request extends ApiRequest<Params>>(
-  handle: (context: Context, request: Request, execution: Execution) => Promise<ApiReply>,
+function withExecution<Request extends ApiRequest<Params>, Body>(
+  handle: (context: Context, request: Request, execution: Execution) => Promise<ApiReply<Body>>,
 ) {
-  return async (context: Context, request: Request, policy: Policy): Promise<ApiReply> => {
+  return async (context: Context, request: Request, policy: Policy): Promise<ApiReply<Body>> => {
     const id = request.params.execution;
-    const found = isSequenceNumber(id) ? await read(context, (at) => findExecution(at, id)) : null;
+    const found = isSequenceNumber(id)
+      ? await read(context, (at) => jobExecutions.get(at, id))
+      : null;
     if (found?.vendor.type !== retentionJob || found.vendor.id !== policy.id) {
       return failed("not-found", `retention policy ${policy.id} has no execution ${id}`);
     }
@@ -130,7 +134,11 @@ async function start(
   return { status: 201, headers: { Location }, body: null };
 }
 
-async function list(context: Context, request: ApiRequest<PolicyParams, PageQuery>, of: Policy) {
+async function list(
+  context: Context,
+  request: ApiRequest<PolicyParams, PageQuery>,
+  of: Policy,
+): Promise<ListReply<ApiRetentionExecution>> {
   const found = await read(context, (reader) => listExecutions(reader, vendorOf(of.id)));
   const body = pageOf(found, request.query).map(apiExecution);
   return pagedReply(request.url, request.query, { total: found.length, body });
@@ -147,7 +155,11 @@ async function stop(
   return reply(200, null);
 }
 
-async function tasks(context: Context, request: ApiRequest<Params, PageQuery>, of: Execution) {
+async function tasks(
+  context: Context,
+  request: ApiRequest<Params, PageQuery>,
+  of: Execution,
+): Promise<ListReply<ApiRetentionTask>> {
   const { page, page_size: limit } = request.query;
   const range = { skip: (page - 1) * limit, limit };
   const found = await read(context, (reader) => pageTasks(reader, request.params, range));

@@ -3,21 +3,26 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import type { OpenLocalRepository } from "../../content/repositories/local-repository.ts";
-import { findSchedule } from "../../jobs/records.ts";
+import { jobSchedules } from "../../jobs/records.store.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { authorize } from "../../management/authorization.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import type {
+  ApiRetentionMetadata,
+  ApiRetentionPolicy,
+  ApiSavedRetention,
+} from "../../schema/index.ts";
 import {
-  type ApiRetentionMetadata,
-  type ApiRetentionPolicy,
   retentionMetadataSchema,
   retentionPolicySchema,
   retentionTemplates,
+  savedRetentionSchema,
   withStoredVersions,
 } from "../../schema/index.ts";
 import { withEmptied } from "./emptied.api.ts";
@@ -60,13 +65,18 @@ type Action = "create" | "read" | "update" | "delete" | "list";
 export const accessTo = (action: Action) => ({ ofProject: `tag-retention:${action}` }) as const;
 
 /** The access and the handler of a route whose path names a policy, which decides the project. */
-export function withPolicy<Request extends ApiRequest<PolicyParams>, Given = unknown>(
+export function withPolicy<Request extends ApiRequest<PolicyParams>, Given = unknown, Body = never>(
   action: Action,
-  handle: (context: Context, request: Request, policy: Policy, deps: Given) => Promise<ApiReply>,
-): Pick<Route<Given>, "access" | "handle"> {
+  handle: (
+    context: Context,
+    request: Request,
+    policy: Policy,
+    deps: Given,
+  ) => Promise<ApiReply<Body>>,
+) {
   return {
     access: accessTo(action),
-    async handle(context: Context, request: Request, deps: Given) {
+    async handle(context: Context, request: Request, deps: Given): Promise<ApiReply<Body>> {
       const id = request.params.policy;
       const policy = await read(context, (reader) => findPolicy(reader, id));
       const denial = await denialOf(context, request, { action, projectId: policy?.projectId });
@@ -90,45 +100,61 @@ async function denialOf(
   return allowed.ok ? null : allowed.error;
 }
 
-export const policyRoutes: readonly Route<Deps>[] = [
-  {
+const audit: Audit = { resource: "retention-policy", state: viaRoute("getRetention") };
+
+export const policyRoutes = [
+  route({
     // The spelling is Harbor's.
     operation: "getRentenitionMetadata",
     method: "GET",
     path: `${all}/metadatas`,
     access: "user",
     schema: { reply: retentionMetadataSchema },
-    handle: async () => reply(200, describeRules()),
-  },
-  {
+    handle: async () => reply<ApiRetentionMetadata>(200, describeRules()),
+  }),
+  route({
     operation: "createRetention",
     method: "POST",
     path: all,
     access: accessTo("create"),
-    schema: { body: retentionPolicySchema },
-    handle: create,
-  },
-  {
+    audit: "retention-policy",
+    schema: { body: retentionPolicySchema, reply: savedRetentionSchema },
+    async handle(context, request, deps: Deps) {
+      const projectId = request.body.scope?.ref;
+      const denial = await denialOf(context, request, { action: "create", projectId });
+      if (denial !== null) return denial;
+      if (projectId === undefined) return failed("bad-request", "scope.ref must be a project's id");
+      const fields = fieldsOf(request.body, "artifact");
+      if (!fields.ok) return retentionFailed(fields.error);
+      const saved = await save(context, request, { ...fields.value, id: null, projectId });
+      if (!saved.ok) return retentionFailed(saved.error);
+      const created = { status: 201, headers: { Location: `${all}/${saved.value}` }, body: null };
+      return warnOfEffects(context, { ...deps, id: saved.value, request }, created);
+    },
+  }),
+  route({
     operation: "getRetention",
     method: "GET",
     path: policyPath,
     schema: { params: policyParams, reply: retentionPolicySchema },
     ...withPolicy("read", get),
-  },
-  {
+  }),
+  route({
     operation: "updateRetention",
     method: "PUT",
     path: policyPath,
-    schema: { params: policyParams, body: retentionPolicySchema },
+    audit,
+    schema: { params: policyParams, body: retentionPolicySchema, reply: savedRetentionSchema },
     ...withPolicy("update", update),
-  },
-  {
+  }),
+  route({
     operation: "deleteRetention",
     method: "DELETE",
     path: policyPath,
+    audit,
     schema: { params: policyParams },
     ...withPolicy("delete", remove),
-  },
+  }),
 ];
 
 /** Harbor's portal looks up its translations by these texts. */
@@ -156,26 +182,13 @@ function describeRules(): ApiRetentionMetadata {
   };
 }
 
-async function create(
+async function get(
   context: Context,
-  request: ApiRequest<unknown, unknown, ApiRetentionPolicy>,
-  deps: Deps,
-) {
-  const projectId = request.body.scope?.ref;
-  const denial = await denialOf(context, request, { action: "create", projectId });
-  if (denial !== null) return denial;
-  if (projectId === undefined) return failed("bad-request", "scope.ref must be a project's id");
-  const fields = fieldsOf(request.body, "artifact");
-  if (!fields.ok) return retentionFailed(fields.error);
-  const saved = await save(context, request, { ...fields.value, id: null, projectId });
-  if (!saved.ok) return retentionFailed(saved.error);
-  const created = { status: 201, headers: { Location: `${all}/${saved.value}` }, body: null };
-  return warnOfEffects(context, { ...deps, id: saved.value, request }, created);
-}
-
-async function get(context: Context, _request: ApiRequest<PolicyParams>, policy: Policy) {
+  _request: ApiRequest<PolicyParams>,
+  policy: Policy,
+): Promise<ApiReply<ApiRetentionPolicy>> {
   const { id, rules, cron, projectId, unit } = policy;
-  const schedule = await read(context, (reader) => findSchedule(reader, vendorOf(id)));
+  const schedule = await read(context, (reader) => jobSchedules.get(reader, vendorOf(id)));
   const next = schedule === null ? {} : { next_scheduled_time: isoTime(schedule.nextMs) };
   const body: ApiRetentionPolicy = {
     id,
@@ -193,7 +206,7 @@ async function update(
   request: ApiRequest<PolicyParams, unknown, ApiRetentionPolicy>,
   { id, projectId, unit, rules: stored }: Policy,
   deps: Deps,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiSavedRetention>> {
   if ((request.body.scope?.ref ?? projectId) !== projectId) {
     return failed("bad-request", `scope.ref must be ${projectId}: a policy stays in its project`);
   }
@@ -211,7 +224,7 @@ async function warnOfEffects(
   context: Context,
   { localRepository, id, request }: Deps & { readonly id: number; readonly request: ApiRequest },
   saved: ApiReply,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiSavedRetention>> {
   const { findEmptied } = await import("./emptied.ts");
   const { env, store } = context;
   const { actor } = requestActor(context, request.identity);

@@ -3,8 +3,8 @@
 
 import type { Digest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { Ages } from "../../meta/ages/ages.ts";
 import { type ApiPullTimes, askedSitesMax, pullTimesSchema } from "../../schema/index.ts";
 import {
@@ -34,8 +34,8 @@ const query = {
   properties: { asked: { type: "string", pattern: "^[0-9a-f,]*$", maxLength: 17 * askedSitesMax } },
 } as const;
 
-export const pullTimesRoutes: readonly Route<Deps>[] = [
-  {
+export const pullTimesRoutes = [
+  route({
     operation: "sampanListPullTimes",
     method: "GET",
     path: `${repositoryPath}/pull-times`,
@@ -43,14 +43,14 @@ export const pullTimesRoutes: readonly Route<Deps>[] = [
     access: { project: "repository:push" },
     schema: { params: repositoryParams, query, reply: pullTimesSchema },
     handle: listPullTimes,
-  },
+  }),
 ];
 
 async function listPullTimes(
   context: Context,
   request: ApiRequest<RepositoryParams, XStatic<typeof query>>,
   { connect, flushPulls }: Deps,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiPullTimes>> {
   const { env, store } = context;
   const found = await read(context, (reader) => resolveRepository(reader, request));
   if (!found.ok) return found.error;

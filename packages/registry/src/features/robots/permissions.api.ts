@@ -4,33 +4,30 @@ import type { Identity } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { projectCatalogue, systemCatalogue } from "../../core/robot-permissions.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { type Context, read, reply, route } from "../../management/route.ts";
 import { type ApiPermissions, permissionsSchema } from "../../schema/index.ts";
 import { listRoles, withPermissions } from "../members/roles.store.ts";
 
-export const permissionRoutes: readonly Route[] = [
-  {
+export const permissionRoutes = [
+  route({
     operation: "getPermissions",
     method: "GET",
     path: "/api/v2.0/permissions",
     access: "user",
     schema: { reply: permissionsSchema },
-    handle: get,
-  },
+    async handle(context, { identity }) {
+      const forAdmin = isAdmin(identity);
+      if (!forAdmin && !(await managesRobots(context, identity))) {
+        return failed("forbidden", "only system and project administrators can list permissions");
+      }
+      const project = rowsOf(projectCatalogue);
+      const body: ApiPermissions = forAdmin
+        ? { system: rowsOf(systemCatalogue), project }
+        : { project };
+      return reply(200, body);
+    },
+  }),
 ];
-
-async function get(context: Context, { identity }: ApiRequest): Promise<ApiReply> {
-  const forAdmin = isAdmin(identity);
-  if (!forAdmin && !(await managesRobots(context, identity))) {
-    return failed("forbidden", "only system and project administrators can list permissions");
-  }
-  const project = rowsOf(projectCatalogue);
-  const body: ApiPermissions = forAdmin
-    ? { system: rowsOf(systemCatalogue), project }
-    : { project };
-  return reply(200, body);
-}
 
 async function managesRobots(context: Context, identity: Identity): Promise<boolean> {
   if (identity.type !== "user") return false;

@@ -13,6 +13,7 @@ import {
 import type { Action } from "../../core/permission.ts";
 import { allRepositories, type RepositoryFilter } from "../../core/repository-limit.ts";
 import { addsPermissions, isWithinLimit } from "../../core/robot-permissions.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { authorize } from "../../management/authorization.ts";
 import { denyIfOutlived, durationDaysWithin } from "../../management/delegation.ts";
 import { authFailed, commitFailed, failed } from "../../management/failure.ts";
@@ -24,12 +25,17 @@ import {
   parseFilter,
 } from "../../management/filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import type { ApiRobotCreated, ApiRobotRequest, ApiRobotSecret } from "../../schema/index.ts";
+import type {
+  ApiRobot,
+  ApiRobotCreated,
+  ApiRobotRequest,
+  ApiRobotSecret,
+} from "../../schema/index.ts";
 import {
   arrayOf,
   robotCreatedSchema,
@@ -69,55 +75,74 @@ const listQuery = {
   properties: pageQuery,
 } as const;
 
-export const robotRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "robot", state: viaRoute("GetRobotByID") };
+
+export const robotRoutes = [
+  route({
     operation: "ListRobot",
     method: "GET",
     path: all,
     access: { ofSystem: "robot:list", ofProject: "robot:list" },
     schema: { query: listQuery, reply: arrayOf(robotSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "CreateRobot",
     method: "POST",
     path: all,
     access: { ofSystem: "robot:create", ofProject: "robot:create" },
+    audit: "robot",
     schema: { body: robotRequestSchema, reply: robotCreatedSchema },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "GetRobotByID",
     method: "GET",
     path: one,
     access: { ofSystem: "robot:read", ofProject: "robot:read" },
     schema: { params: robotParams, reply: robotSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const robot = await findFor(context, request, "read");
+      if (!robot.ok) return robot.error;
+      return read(context, async (reader) => {
+        const { robot_name_prefix: prefix } = await readConfiguration(reader);
+        return reply(200, await apiRobot(reader, robot.value, prefix));
+      });
+    },
+  }),
+  route({
     operation: "UpdateRobot",
     method: "PUT",
     path: one,
     access: { ofSystem: "robot:update", ofProject: "robot:update" },
+    audit,
     schema: { params: robotParams, body: robotRequestSchema },
     handle: update,
-  },
-  {
+  }),
+  route({
     operation: "RefreshSec",
     method: "PATCH",
     path: one,
     access: { ofSystem: "robot:update", ofProject: "robot:update" },
+    audit,
     schema: { params: robotParams, body: robotSecretSchema, reply: robotSecretSchema },
     handle: refresh,
-  },
-  {
+  }),
+  route({
     operation: "DeleteRobot",
     method: "DELETE",
     path: one,
     access: { ofSystem: "robot:delete", ofProject: "robot:delete" },
+    audit,
     schema: { params: robotParams },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const found = await findFor(context, request, "delete");
+      if (!found.ok) return found.error;
+      const { id } = found.value;
+      const removed = await deleteRobot(context.store, { id, ...changeBy(context, request) });
+      return removed.ok ? reply(200, null) : robotFailed(removed.error);
+    },
+  }),
 ];
 
 const sortFields = {
@@ -134,7 +159,10 @@ const sortFields = {
 };
 
 /** Lists a project's robots for `q=Level=project,ProjectID=7`, and the system robots by default. */
-async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
+async function list(
+  context: Context,
+  request: ApiRequest<unknown, PageQuery>,
+): Promise<ListReply<ApiRobot>> {
   const { query } = request;
   const filter = parseFilter(query.q, ["Level", "ProjectID", ...Object.keys(sortFields)]);
   if (!filter.ok) return failed("bad-request", filter.error);
@@ -260,7 +288,7 @@ function durationProblem(days: number): string | null {
 async function create(
   context: Context,
   request: ApiRequest<unknown, unknown, ApiRobotRequest>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRobotCreated>> {
   const { body, identity } = request;
   if (lacksPermissions(body)) return noPermissions;
   const project = body.level === "system" ? null : (body.permissions[0]?.namespace ?? "");
@@ -318,7 +346,7 @@ async function firstSecret(
   return ok({ secret: requested, hash: hash.value, warnings: [] });
 }
 
-function createdReply(robot: Robot, secret: string, prefix: string): ApiReply {
+function createdReply(robot: Robot, secret: string, prefix: string): ApiReply<ApiRobotCreated> {
   const body: ApiRobotCreated = {
     id: robot.id,
     name: prefix + nameInSystem(robot),
@@ -328,15 +356,6 @@ function createdReply(robot: Robot, secret: string, prefix: string): ApiReply {
   };
   const headers = { Location: `${all}/${robot.id}`, "Cache-Control": "no-store" };
   return { status: 201, headers, body };
-}
-
-async function get(context: Context, request: ApiRequest<RobotParams>): Promise<ApiReply> {
-  const robot = await findFor(context, request, "read");
-  if (!robot.ok) return robot.error;
-  return read(context, async (reader) => {
-    const { robot_name_prefix: prefix } = await readConfiguration(reader);
-    return reply(200, await apiRobot(reader, robot.value, prefix));
-  });
 }
 
 /** Replaces the whole robot, as in Harbor. Only an omitted duration or limit stays unchanged. */
@@ -395,7 +414,7 @@ function gainsAccess(before: Robot, after: Robot): boolean {
 async function refresh(
   context: Context,
   request: ApiRequest<RobotParams, unknown, ApiRobotSecret>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRobotSecret>> {
   const found = await findFor(context, request, "update");
   if (!found.ok) return found.error;
   const denied = denyIfOutlived(request.identity, found.value, "refresh the secret of a robot");
@@ -414,7 +433,7 @@ async function refresh(
   return changed.status === 200 ? secretReply({ secret }) : changed;
 }
 
-function secretReply(body: ApiRobotSecret): ApiReply {
+function secretReply(body: ApiRobotSecret): ApiReply<ApiRobotSecret> {
   return { status: 200, headers: { "Cache-Control": "no-store" }, body };
 }
 
@@ -432,14 +451,6 @@ async function change(
   // The robot may now be enabled, or have a secret that was recently cached as wrong.
   context.auth.forgetWrong();
   return reply(200, null);
-}
-
-async function remove(context: Context, request: ApiRequest<RobotParams>): Promise<ApiReply> {
-  const found = await findFor(context, request, "delete");
-  if (!found.ok) return found.error;
-  const { id } = found.value;
-  const removed = await deleteRobot(context.store, { id, ...changeBy(context, request) });
-  return removed.ok ? reply(200, null) : robotFailed(removed.error);
 }
 
 function changeBy(context: Context, { identity }: Pick<ApiRequest, "identity">) {

@@ -4,11 +4,10 @@
 import type { Key, Reader } from "@sampan/kv/txn";
 import { actorOf } from "../../auth/auth.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { type Context, type ListReply, read, reply, route } from "../../management/route.ts";
 import { type ApiUserRobot, arrayOf, userRobotSchema } from "../../schema/index.ts";
 import { disableKeptRobot, scanKeptRobots } from "../trash/projects/robots.store.ts";
-import { type UserParams, userParams } from "../users/users.api.ts";
+import { userParams } from "../users/users.api.ts";
 import { robotFailed } from "./robots.api.ts";
 import { changeRobot, nameInSystem, type Robot, scanRobots } from "./robots.store.ts";
 
@@ -17,23 +16,46 @@ const passesMax = 5;
 const schema = { params: userParams, reply: arrayOf(userRobotSchema) };
 
 // The robots may be in any project, so these routes need permissions that only administrators have.
-export const userRobotRoutes: readonly Route[] = [
-  {
+export const userRobotRoutes = [
+  route({
     operation: "sampanListUserRobots",
     method: "GET",
     path,
     access: { system: "configuration:read" },
     schema,
-    handle: list,
-  },
-  {
+    handle: async (context, { params }) =>
+      robotsReply(context, await read(context, (reader) => findCreatedBy(reader, params.user))),
+  }),
+  route({
     operation: "sampanDisableUserRobots",
     method: "POST",
     path: `${path}/disable`,
     access: { system: "configuration:update" },
+    audit: "robot",
     schema,
-    handle: disable,
-  },
+    /** Returns the robots that it disabled. After a failure, the same request disables the rest. */
+    async handle(context, request) {
+      const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
+      const disabled: Robot[] = [];
+      // During a pass, a robot can create another, or move into or out of the recycle bin.
+      for (let pass = 0; pass < passesMax; pass += 1) {
+        const robots = await read(context, (reader) => findCreatedBy(reader, request.params.user));
+        const enabled = robots.filter((robot) => !robot.disabled);
+        if (enabled.length === 0) return robotsReply(context, disabled);
+        for (const { id, keptKey } of enabled) {
+          const changed = keptKey
+            ? await disableKeptRobot(context.store, keptKey, by)
+            : await changeRobot(context.store, { id, disabled: true, ...by });
+          if (changed.ok) disabled.push(changed.value);
+          else if (changed.error.code !== "robot-unknown") return robotFailed(changed.error);
+        }
+      }
+      return failed(
+        "conflict",
+        "the user's robots changed while they were being disabled; try again",
+      );
+    },
+  }),
 ];
 
 /** A robot of a project in the recycle bin has `keptKey`. */
@@ -56,31 +78,10 @@ async function findCreatedBy(reader: Reader, userId: number): Promise<FoundRobot
   return found;
 }
 
-async function list(context: Context, { params }: ApiRequest<UserParams>): Promise<ApiReply> {
-  return robotsReply(context, await read(context, (reader) => findCreatedBy(reader, params.user)));
-}
-
-/** Returns the robots that it disabled. After a failure, the same request disables the rest. */
-async function disable(context: Context, request: ApiRequest<UserParams>): Promise<ApiReply> {
-  const by = { actor: actorOf(request.identity), nowMs: context.env.clock.now() };
-  const disabled: Robot[] = [];
-  // During a pass, a robot can create another, or move into or out of the recycle bin.
-  for (let pass = 0; pass < passesMax; pass += 1) {
-    const robots = await read(context, (reader) => findCreatedBy(reader, request.params.user));
-    const enabled = robots.filter((robot) => !robot.disabled);
-    if (enabled.length === 0) return robotsReply(context, disabled);
-    for (const { id, keptKey } of enabled) {
-      const changed = keptKey
-        ? await disableKeptRobot(context.store, keptKey, by)
-        : await changeRobot(context.store, { id, disabled: true, ...by });
-      if (changed.ok) disabled.push(changed.value);
-      else if (changed.error.code !== "robot-unknown") return robotFailed(changed.error);
-    }
-  }
-  return failed("conflict", "the user's robots changed while they were being disabled; try again");
-}
-
-async function robotsReply(context: Context, robots: readonly Robot[]): Promise<ApiReply> {
+async function robotsReply(
+  context: Context,
+  robots: readonly Robot[],
+): Promise<ListReply<ApiUserRobot>> {
   const { robot_name_prefix: prefix } = await context.auth.configuration();
   const body: ApiUserRobot[] = robots.map((robot) => ({
     id: robot.id,

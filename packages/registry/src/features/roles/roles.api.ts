@@ -5,11 +5,12 @@ import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import type { ProjectPermission } from "../../core/permission.ts";
 import { permissionsOfRole, type Role, roleIds } from "../../core/rbac.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { administers, denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import {
   type ApiRole,
   type ApiRoleChange,
@@ -50,47 +51,77 @@ const query = {
   properties: { page: pageQuery.page, page_size: pageQuery.page_size },
 } as const;
 
-export const roleRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "role", state: viaRoute("sampanGetRole") };
+
+export const roleRoutes = [
+  route({
     operation: "sampanListRoles",
     method: "GET",
     path: all,
     access: "user",
     schema: { query, reply: arrayOf(roleSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const roles = await readRoles(context);
+      return pagedReply(request.url, request.query, {
+        total: roles.length,
+        body: pageOf(roles, request.query),
+      });
+    },
+  }),
+  route({
     operation: "sampanCreateRole",
     method: "POST",
     path: all,
     access,
+    audit: "role",
     schema: { body: newRoleSchema, reply: roleSchema },
-    handle: create,
-  },
-  {
+    async handle(context, request) {
+      const fields = parseFields(request.body);
+      if (!fields.ok) return fields.error;
+      const role = { name: "", description: "", permissions: [], ...fields.value };
+      const created = await createRole(context.store, role, changeBy(context, request));
+      if (!created.ok) return roleFailed(created.error);
+      return {
+        status: 201,
+        headers: { Location: `${all}/${created.value.id}` },
+        body: apiRole(created.value),
+      };
+    },
+  }),
+  route({
     operation: "sampanGetRole",
     method: "GET",
     path: one,
     access: "user",
     schema: { params, reply: roleSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const role = (await readRoles(context)).find(({ id }) => id === request.params.role);
+      return role ? reply(200, role) : roleFailed({ code: "role-unknown" });
+    },
+  }),
+  route({
     operation: "sampanUpdateRole",
     method: "PUT",
     path: one,
     access,
+    audit,
     schema: { params, body: roleChangeSchema, reply: roleSchema },
     handle: update,
-  },
-  {
+  }),
+  route({
     operation: "sampanDeleteRole",
     method: "DELETE",
     path: one,
     access,
+    audit,
     schema: { params },
-    handle: remove,
-  },
+    async handle(context, request) {
+      const id = request.params.role;
+      if (builtInRoleOf(id)) return builtInRefusal(id, "delete");
+      const deleted = await deleteRole(context.store, id, changeBy(context, request));
+      return deleted.ok ? reply(200, null) : roleFailed(deleted.error);
+    },
+  }),
 ];
 
 const builtIn = [
@@ -115,42 +146,10 @@ async function readRoles(context: Context): Promise<ApiRole[]> {
   return [...builtIn, ...(await read(context, listCustomRoles)).map(apiRole)];
 }
 
-async function list(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof query>>,
-): Promise<ApiReply> {
-  const roles = await readRoles(context);
-  return pagedReply(request.url, request.query, {
-    total: roles.length,
-    body: pageOf(roles, request.query),
-  });
-}
-
-async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const role = (await readRoles(context)).find(({ id }) => id === request.params.role);
-  return role ? reply(200, role) : roleFailed({ code: "role-unknown" });
-}
-
-async function create(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiRoleChange>,
-): Promise<ApiReply> {
-  const fields = parseFields(request.body);
-  if (!fields.ok) return fields.error;
-  const role = { name: "", description: "", permissions: [], ...fields.value };
-  const created = await createRole(context.store, role, changeBy(context, request));
-  if (!created.ok) return roleFailed(created.error);
-  return {
-    status: 201,
-    headers: { Location: `${all}/${created.value.id}` },
-    body: apiRole(created.value),
-  };
-}
-
 async function update(
   context: Context,
   request: ApiRequest<Params, unknown, ApiRoleChange>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRole>> {
   const id = request.params.role;
   if (builtInRoleOf(id)) return builtInRefusal(id, "change");
   const fields = parseFields(request.body);
@@ -166,13 +165,6 @@ async function update(
   }
   const updated = await updateRole(context.store, id, fields.value, changeBy(context, request));
   return updated.ok ? reply(200, apiRole(updated.value)) : roleFailed(updated.error);
-}
-
-async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const id = request.params.role;
-  if (builtInRoleOf(id)) return builtInRefusal(id, "delete");
-  const deleted = await deleteRole(context.store, id, changeBy(context, request));
-  return deleted.ok ? reply(200, null) : roleFailed(deleted.error);
 }
 
 function parseFields({

@@ -8,12 +8,12 @@ import { actorOf } from "../../auth/auth.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { type ApiOverride, arrayOf, overrideSchema } from "../../schema/index.ts";
-import { findOverride, overrideKey, pageOverrides, putOverride } from "./overrides.store.ts";
+import { overrides, pageOverrides } from "./overrides.store.ts";
 
 const path = "/api/v2.0/overrides";
 /** The permission that also sets up mirrors. */
@@ -32,34 +32,39 @@ export const listQuery = {
   properties: { page: pageQuery.page, page_size: pageQuery.page_size },
 } as const;
 
-export const overrideRoutes: readonly Route[] = [
-  {
+export const overrideRoutes = [
+  route({
     operation: "sampanListOverrides",
     method: "GET",
     path,
     access,
     schema: { query: listQuery, reply: arrayOf(overrideSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "sampanAddOverride",
     method: "PUT",
     path,
     access,
+    audit: "configuration",
     schema: { query: nameQuery },
     handle: add,
-  },
-  {
+  }),
+  route({
     operation: "sampanRemoveOverride",
     method: "DELETE",
     path,
     access,
+    audit: "configuration",
     schema: { query: nameQuery },
     handle: remove,
-  },
+  }),
 ];
 
-async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
+async function list(
+  context: Context,
+  request: ApiRequest<unknown, PageQuery>,
+): Promise<ListReply<ApiOverride>> {
   const { page, page_size: limit } = request.query;
   const { overrides, total } = await read(context, (reader) =>
     pageOverrides(reader, { skip: Math.min((page - 1) * limit, 2 ** 31), limit }),
@@ -82,8 +87,8 @@ async function add(context: Context, request: NameRequest): Promise<ApiReply> {
   const name = parsed.value;
   const by = { actor: actorOf(request.identity), occurredMs: context.env.clock.now() };
   const added = await runTransaction<null, never>(context.store, async (transaction) => {
-    if ((await findOverride(transaction, name))?.origin === "declared") return ok(null);
-    putOverride(transaction, {
+    if ((await overrides.get(transaction, name))?.origin === "declared") return ok(null);
+    overrides.put(transaction, name, {
       name,
       origin: "declared",
       actor: by.actor,
@@ -100,14 +105,14 @@ async function remove(context: Context, request: NameRequest): Promise<ApiReply>
   if (!parsed.ok) return invalidName();
   const name = parsed.value;
   const notFound = failed("not-found", `${name} has no override`);
-  if ((await read(context, (reader) => findOverride(reader, name))) === null) return notFound;
+  if ((await read(context, (reader) => overrides.get(reader, name))) === null) return notFound;
   const { checkOverrideRemoval } = await import("./contested-names.ts");
   const refusal = await checkOverrideRemoval(context, name);
   if (refusal !== null) return failed(refusal.code, refusal.message);
   const by = { actor: actorOf(request.identity), occurredMs: context.env.clock.now() };
   const removed = await runTransaction<null, never>(context.store, async (transaction) => {
-    if ((await findOverride(transaction, name)) === null) return ok(null);
-    transaction.delete(overrideKey(name));
+    if ((await overrides.get(transaction, name)) === null) return ok(null);
+    overrides.delete(transaction, name);
     auditName(transaction, by, `${name}: override removed`);
     return ok(null);
   });

@@ -16,7 +16,7 @@ import {
 } from "../projects/projects.store.ts";
 import { dockerHub } from "./hosts.core.ts";
 import { findLocalName } from "./local-names.store.ts";
-import { findMirror, hasMirrorClients } from "./names.store.ts";
+import { hasMirrorClients, mirrors } from "./names.store.ts";
 import { findOverrideIn, isOverridden } from "./overrides.store.ts";
 import { isCachedNamespace, isSharedWithDockerHub } from "./sources.store.ts";
 
@@ -60,7 +60,7 @@ export async function denyMirror(
 ): Promise<ApiReply | null> {
   if (mirrorHost !== dockerHub) return null;
   // The transaction refuses a second mirror.
-  if (await read(context, (reader) => findMirror(reader, dockerHub))) return null;
+  if (await read(context, (reader) => mirrors.get(reader, dockerHub))) return null;
   const { checkMirror } = await import("./contested-names.ts");
   const refusal = await checkMirror(context, project, null);
   return refusal && failed(refusal.code, refusal.message);

@@ -4,28 +4,28 @@ import { err, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
-import { findRepository } from "../../content/repositories/repositories.ts";
+import { findRepository, repositoriesRange } from "../../content/repositories/repositories.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import { type ApiReply, type Context, type Route, read, reply } from "../../management/route.ts";
-import { repositoriesRange } from "../../meta/keys.ts";
+import { type ApiReply, type Context, read, reply, route } from "../../management/route.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import { findLocalName, setLocalName } from "./local-names.store.ts";
-import { findMirror, heldHostKey, isHeldHost, isReserved, unreserveName } from "./names.store.ts";
+import { heldHosts, isHeldHost, isReserved, mirrors, unreserveName } from "./names.store.ts";
 import { auditName, invalidName, type NameRequest, nameQuery } from "./overrides.api.ts";
-import { isOverridden, overrideKey } from "./overrides.store.ts";
+import { isOverridden, overrides } from "./overrides.store.ts";
 
-export const releaseRoute: Route = {
+export const releaseRoute = route({
   operation: "sampanReleaseName",
   method: "DELETE",
   path: "/api/v2.0/reserved-names",
   access: { system: "project:create" },
+  audit: "configuration",
   schema: { query: nameQuery },
   handle: release,
-};
+});
 
 async function release(context: Context, request: NameRequest): Promise<ApiReply> {
   const { name } = request.query;
@@ -76,12 +76,13 @@ async function releaseName(transaction: Transaction, name: RepositoryName): Prom
     noteForJournal(transaction, { type: "project", project });
   }
   unreserveName(transaction, name);
-  transaction.delete(overrideKey(name));
+  overrides.delete(transaction, name);
   return true;
 }
 
 async function releaseHost(transaction: Transaction, host: string): Promise<boolean> {
-  if (!(await isHeldHost(transaction, host)) || (await findMirror(transaction, host))) return false;
-  transaction.delete(heldHostKey(host));
+  if (!(await isHeldHost(transaction, host)) || (await mirrors.get(transaction, host)))
+    return false;
+  heldHosts.delete(transaction, host);
   return true;
 }

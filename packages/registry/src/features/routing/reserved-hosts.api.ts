@@ -3,51 +3,46 @@
 import { err, ok } from "@sampan/env";
 import { actorOf } from "../../auth/auth.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { pagedReply, pageOf } from "../../management/paging.ts";
+import { type ApiReply, type Context, read, reply, route } from "../../management/route.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { arrayOf } from "../../schema/index.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import {
-  findMirror,
   holdHost,
   isHeldHost,
   listReservedHosts,
   type MirrorExists,
+  mirrors,
 } from "./names.store.ts";
 import { auditName, listQuery, type NameRequest, nameQuery } from "./overrides.api.ts";
 import { mirrorExists } from "./settings.api.ts";
 
 const common = { path: "/api/v2.0/reserved-hosts", access: { system: "project:create" } } as const;
 
-export const reservedHostRoutes: readonly Route[] = [
-  {
+export const reservedHostRoutes = [
+  route({
     ...common,
     operation: "sampanListReservedHosts",
     method: "GET",
     schema: { query: listQuery, reply: arrayOf(nameQuery) },
-    handle: list,
-  },
-  {
+    async handle(context, { url, query }) {
+      const hosts = await read(context, listReservedHosts);
+      return pagedReply(url, query, {
+        total: hosts.length,
+        body: pageOf(hosts, query).map((name) => ({ name })),
+      });
+    },
+  }),
+  route({
     ...common,
     operation: "sampanReserveHost",
     method: "PUT",
+    audit: "configuration",
     schema: { query: nameQuery },
     handle: reserve,
-  },
+  }),
 ];
-
-async function list(
-  context: Context,
-  { url, query }: ApiRequest<unknown, PageQuery>,
-): Promise<ApiReply> {
-  const hosts = await read(context, listReservedHosts);
-  return pagedReply(url, query, {
-    total: hosts.length,
-    body: pageOf(hosts, query).map((name) => ({ name })),
-  });
-}
 
 async function reserve(context: Context, { query, identity }: NameRequest): Promise<ApiReply> {
   const host = parseMirrorHost(query.name);
@@ -55,7 +50,7 @@ async function reserve(context: Context, { query, identity }: NameRequest): Prom
     return failed("bad-request", "name must be HOST or HOST:PORT, such as quay.io");
   const by = { actor: actorOf(identity), occurredMs: context.env.clock.now() };
   const held = await runTransaction<null, MirrorExists>(context.store, async (transaction) => {
-    const project = await findMirror(transaction, host);
+    const project = await mirrors.get(transaction, host);
     if (project !== null) return err({ code: "mirror-exists", host, project });
     if (await isHeldHost(transaction, host)) return ok(null);
     holdHost(transaction, host);

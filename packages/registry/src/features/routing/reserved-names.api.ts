@@ -5,9 +5,9 @@ import { parseRepositoryName } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { pagedReply, pageOf } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { arrayOf } from "../../schema/index.ts";
 import { auditName, invalidName, listQuery, nameQuery } from "./overrides.api.ts";
@@ -34,30 +34,26 @@ const largePages = {
   },
 } as const;
 
-export const reservedNameRoutes: readonly Route[] = [
-  {
+export const reservedNameRoutes = [
+  route({
     ...common,
     operation: "sampanListReservedNames",
     method: "GET",
     schema: { query: largePages, reply: arrayOf(reservation) },
-    handle: list,
-  },
-  {
+    async handle(context, { url, query }) {
+      const names = await read(context, listReservations);
+      return pagedReply(url, query, { total: names.length, body: pageOf(names, query) });
+    },
+  }),
+  route({
     ...common,
     operation: "sampanReserveName",
     method: "PUT",
+    audit: "configuration",
     schema: { query: reservation },
     handle: reserve,
-  },
+  }),
 ];
-
-async function list(
-  context: Context,
-  { url, query }: ApiRequest<unknown, PageQuery>,
-): Promise<ApiReply> {
-  const names = await read(context, listReservations);
-  return pagedReply(url, query, { total: names.length, body: pageOf(names, query) });
-}
 
 async function reserve(
   context: Context,

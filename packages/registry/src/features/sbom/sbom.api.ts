@@ -2,16 +2,13 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { type Digest, isForeignLayer } from "@sampan/oci/model";
-import type { XStatic } from "typebox/schema";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findListedManifest, type ListedManifest } from "../../content/manifests/manifests.ts";
 import { listReferrers } from "../../content/manifests/referrers.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { type ApiReply, type ApiRequest, read, reply, route } from "../../management/route.ts";
 import { type SbomFormat, sbomFormats } from "../../schema/index.ts";
 import type { ArtifactContent } from "../artifacts/artifact-content.store.ts";
-import type { ArtifactParams } from "../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../artifacts/path-params.api.ts";
 import { sbomBytesMax, sbomTypes } from "./sbom.core.ts";
 import { sbomRecords } from "./sbom-records.store.ts";
@@ -22,41 +19,35 @@ const sbomQuery = {
   properties: { format: { type: "string", enum: sbomFormats, default: "spdx" } },
 } as const;
 
-export const sbomRoutes: readonly Route<ArtifactContent>[] = [
-  {
+export const sbomRoutes = [
+  route({
     operation: "sampanGetSbom",
     method: "GET",
     path: `${artifactPath}/sbom`,
     // As for the addition, which returns the same document.
     access: { project: "artifact-addition:read" },
     schema: { params: artifactParams, query: sbomQuery, reply: { type: "object" } },
-    handle: getSbom,
-  },
+    handle(context, request, content: ArtifactContent) {
+      const { format } = request.query;
+      return read(context, async (reader) => {
+        const source = await artifactAt(reader, request);
+        if (!source.ok) return source.error;
+        const { repository, digest, artifactType } = source.value;
+        const found = await findAccessory(reader, source.value, format);
+        const accessory =
+          found === null
+            ? null
+            : await findListedManifest(reader, repository, { type: "digest", digest: found });
+        if (accessory !== null) return sbomAddition(reader, content, accessory, request);
+        const remedy =
+          artifactType === null
+            ? "it is an index, so ask for one of its images by digest"
+            : "generate one first, with sampan sbom generate";
+        return failed("not-found", `${repository}@${digest} has no ${format} SBOM: ${remedy}`);
+      });
+    },
+  }),
 ];
-
-function getSbom(
-  context: Context,
-  request: ApiRequest<ArtifactParams, XStatic<typeof sbomQuery>>,
-  content: ArtifactContent,
-): Promise<ApiReply> {
-  const { format } = request.query;
-  return read(context, async (reader) => {
-    const source = await artifactAt(reader, request);
-    if (!source.ok) return source.error;
-    const { repository, digest, artifactType } = source.value;
-    const found = await findAccessory(reader, source.value, format);
-    const accessory =
-      found === null
-        ? null
-        : await findListedManifest(reader, repository, { type: "digest", digest: found });
-    if (accessory !== null) return sbomAddition(reader, content, accessory, request);
-    const remedy =
-      artifactType === null
-        ? "it is an index, so ask for one of its images by digest"
-        : "generate one first, with sampan sbom generate";
-    return failed("not-found", `${repository}@${digest} has no ${format} SBOM: ${remedy}`);
-  });
-}
 
 /** Only the first referrers of a type are considered. */
 const candidatesMax = 100;
@@ -83,7 +74,7 @@ export async function sbomAddition(
   content: ArtifactContent,
   accessory: ListedManifest,
   request: Pick<ApiRequest, "reserve">,
-): Promise<ApiReply> {
+): Promise<ApiReply<Buffer>> {
   const layer = await content.manifest(reader, accessory, (manifest) =>
     manifest.type === "image" && manifest.layers.length === 1 ? (manifest.layers[0] ?? null) : null,
   );

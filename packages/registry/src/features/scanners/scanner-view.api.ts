@@ -12,13 +12,8 @@ import {
   parseFilter,
 } from "../../management/filter.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  read,
-  reply,
-} from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, reply } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { type ApiScanner, type ApiScannerMetadata, reportMediaTypes } from "../../schema/index.ts";
 import { AdapterClient } from "./adapter-client.ts";
@@ -58,7 +53,7 @@ const filterFields = [...Object.keys(sortFields), "uuid", "description", "disabl
 export async function listScanners(
   context: Context,
   { query, url: requestUrl }: ApiRequest<unknown, XStatic<typeof scannerListQuery>>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiScanner>> {
   const filter = parseFilter(query.q, filterFields);
   if (!filter.ok) return failed("bad-request", filter.error);
   const [all, fallback] = await read(context, (reader) =>
@@ -86,7 +81,10 @@ export async function listScanners(
 }
 
 /** Contacts the adapter to report its health. */
-export async function showScanner(context: Context, scanner: Registration): Promise<ApiReply> {
+export async function showScanner(
+  context: Context,
+  scanner: Registration,
+): Promise<ApiReply<ApiScanner>> {
   const fallback = await read(context, findDefaultScanner);
   const health = scanner.disabled ? {} : healthOf(await metadataOf(context, scanner));
   return reply(200, { ...apiScanner(scanner, fallback), ...health });
@@ -159,7 +157,10 @@ function builtInMetadata({ version }: Context): ApiScannerMetadata {
   };
 }
 
-export function replyTo(outcome: ScannerOutcome, success: ApiReply = reply(200, null)): ApiReply {
+export function replyTo<Body = never>(
+  outcome: ScannerOutcome,
+  success: ApiReply<NoInfer<Body>> = reply(200, null),
+): ApiReply<Body> {
   if (outcome.ok) return success;
   const { error } = outcome;
   return "message" in error ? failed(error.code, error.message) : commitFailed(error);

@@ -5,12 +5,10 @@ import { err, ok, type Result } from "@sampan/env";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { commitFailed, failed, unauthorized } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
+import type { ApiScanner, ApiScannerRequest } from "../../schema/index.ts";
 import {
-  type ApiProjectScanner,
-  type ApiScannerDefault,
-  type ApiScannerRequest,
   arrayOf,
   projectScannerSchema,
   scannerDefaultSchema,
@@ -62,182 +60,185 @@ const params = {
 } as const;
 type Params = XStatic<typeof params>;
 
-export const scannerRoutes: readonly Route[] = [
-  {
+const audit: Audit = {
+  resource: "scanner",
+  // The GET route would also contact the scanner.
+  async state(reader, { request }) {
+    const scanner = await findRegistration(reader, (request.params as { scanner: string }).scanner);
+    return scanner && apiScanner(scanner, await findDefaultScanner(reader));
+  },
+};
+
+export const scannerRoutes = [
+  route({
     operation: "listScanners",
     method: "GET",
     path: base,
     access: { system: "scanner:list" },
     schema: { query: scannerListQuery, reply: arrayOf(scannerSchema) },
     handle: listScanners,
-  },
-  {
+  }),
+  route({
     operation: "createScanner",
     method: "POST",
     path: base,
     access: { system: "scanner:create" },
+    audit: "scanner",
     schema: { body: scannerRequestSchema },
-    handle: create,
-  },
-  {
+    /** As in Harbor, a scanner is registered only if its adapter responds. */
+    async handle(context, request) {
+      const target = await healthyTarget(context, request.body);
+      if (!target.ok) return target.error;
+      const fields = await fieldsOf(context, request, target.value);
+      if (!fields.ok) return fields.error;
+      const scanner = { name: fields.value.name, actor: actorOf(request.identity) };
+      const reserved = await read(context, (reader) => findReservedId(reader, "scanner", scanner));
+      const uuid = reserved ?? context.env.random.uuid();
+      const change = { ...changeOf(context, request, uuid), fields: fields.value };
+      const created = { status: 201, headers: { Location: `${base}/${uuid}` }, body: null };
+      return replyTo(await saveRegistration(context.store, "create", change), created);
+    },
+  }),
+  route({
     operation: "pingScanner",
     method: "POST",
     path: `${base}/ping`,
     access: { system: "scanner:read" },
+    audit: null,
     evenReadOnly: true,
     schema: { body: scannerRequestSchema },
-    handle: ping,
-  },
-  {
+    async handle(context, { body }) {
+      if (body.url === builtIn.url) return reply(200, null);
+      const target = await healthyTarget(context, body);
+      return target.ok ? reply(200, null) : target.error;
+    },
+  }),
+  route({
     operation: "getScanner",
     method: "GET",
     path: one,
     access: { system: "scanner:read" },
     schema: { params, reply: scannerSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const found = await find(context, request.params);
+      return found.ok ? showScanner(context, found.value) : found.error;
+    },
+  }),
+  route({
     operation: "updateScanner",
     method: "PUT",
     path: one,
     access: { system: "scanner:update" },
+    audit,
     schema: { params, body: scannerRequestSchema },
-    handle: update,
-  },
-  {
+    /** The adapter is not contacted, so that a scanner that is down can be disabled. */
+    async handle(context, request) {
+      const found = await findMutable(context, request.params);
+      if (!found.ok) return found.error;
+      const stored = await openTarget(context.store, found.value);
+      const target = targetOf(request.body, stored);
+      if (!target.ok) return target.error;
+      const fields = await fieldsOf(context, request, target.value);
+      if (!fields.ok) return fields.error;
+      const change = { ...changeOf(context, request, found.value.uuid), fields: fields.value };
+      return replyTo(await saveRegistration(context.store, "update", change));
+    },
+  }),
+  route({
     operation: "deleteScanner",
     method: "DELETE",
     path: one,
     access: { system: "scanner:delete" },
+    audit,
     schema: { params, reply: scannerSchema },
-    handle: remove,
-  },
-  {
+    async handle(context, request) {
+      const found = await findMutable(context, request.params);
+      if (!found.ok) return found.error;
+      const deleted = reply<ApiScanner>(
+        200,
+        apiScanner(found.value, await read(context, findDefaultScanner)),
+      );
+      const change = changeOf(context, request, found.value.uuid);
+      return replyTo(await deleteRegistration(context.store, change), deleted);
+    },
+  }),
+  route({
     operation: "setScannerAsDefault",
     method: "PATCH",
     path: one,
     access: { system: "scanner:update" },
+    audit,
     schema: { params, body: scannerDefaultSchema },
-    handle: setDefault,
-  },
-  {
+    /** As in Harbor, `is_default: false` changes nothing. */
+    async handle(context, request) {
+      if (request.body.is_default !== true) return reply(200, null);
+      const change = changeOf(context, request, request.params.scanner);
+      return replyTo(await chooseScanner(context.store, null, change));
+    },
+  }),
+  route({
     operation: "getScannerMetadata",
     method: "GET",
     path: `${one}/metadata`,
     access: { system: "scanner:read" },
     schema: { params, reply: scannerMetadataSchema },
-    handle: getMetadata,
-  },
-  {
+    async handle(context, request) {
+      const found = await find(context, request.params);
+      if (!found.ok) return found.error;
+      const metadata = await metadataOf(context, found.value);
+      return metadata.ok ? reply(200, metadata.value) : failed("unknown", metadata.error);
+    },
+  }),
+  route({
     operation: "getScannerOfProject",
     method: "GET",
     path: ofProject,
     access: { project: "scanner:read", filtered: true },
     schema: { params: projectParams, reply: scannerSchema },
-    handle: getOfProject,
-  },
-  {
+    /** As in Harbor, this needs a login even in a public project. */
+    async handle(context, request) {
+      if (request.identity.type === "anonymous") return unauthorized("unauthorized");
+      const { name } = projectIn(request);
+      return showScanner(
+        context,
+        await read(context, (reader) => findProjectScanner(reader, name)),
+      );
+    },
+  }),
+  route({
     operation: "setScannerOfProject",
     method: "PUT",
     path: ofProject,
     access: { project: "scanner:create" },
+    audit: {
+      resource: "scanner",
+      async state(reader, { request }) {
+        return { name: (await findProjectScanner(reader, projectIn(request).name)).name };
+      },
+    },
     schema: { params: projectParams, body: projectScannerSchema },
-    handle: setOfProject,
-  },
-  {
+    async handle(context, request) {
+      const change = changeOf(context, request, request.body.uuid);
+      if (isEnforced(await read(context, readMinimums), "prevent_vul")) {
+        const { uuid, name } = await read(context, findDefaultScanner);
+        const cause = `the system's minimums require the default scanner, ${name}; ${minimumsHint}`;
+        if (uuid !== change.uuid)
+          return failed("precondition", `cannot choose the scanner: ${cause}`);
+      }
+      return replyTo(await chooseScanner(context.store, projectIn(request).name, change));
+    },
+  }),
+  route({
     operation: "listScannerCandidatesOfProject",
     method: "GET",
     path: `${ofProject}/candidates`,
     access: { project: "scanner:create" },
     schema: { params: projectParams, query: scannerListQuery, reply: arrayOf(scannerSchema) },
     handle: listScanners,
-  },
+  }),
 ];
 
 type SettingsRequest<P = unknown> = ApiRequest<P, unknown, ApiScannerRequest>;
-
-/** As in Harbor, a scanner is registered only if its adapter responds. */
-async function create(context: Context, request: SettingsRequest): Promise<ApiReply> {
-  const target = await healthyTarget(context, request.body);
-  if (!target.ok) return target.error;
-  const fields = await fieldsOf(context, request, target.value);
-  if (!fields.ok) return fields.error;
-  const scanner = { name: fields.value.name, actor: actorOf(request.identity) };
-  const reserved = await read(context, (reader) => findReservedId(reader, "scanner", scanner));
-  const uuid = reserved ?? context.env.random.uuid();
-  const change = { ...changeOf(context, request, uuid), fields: fields.value };
-  const created = { status: 201, headers: { Location: `${base}/${uuid}` }, body: null };
-  return replyTo(await saveRegistration(context.store, "create", change), created);
-}
-
-async function ping(context: Context, { body }: SettingsRequest): Promise<ApiReply> {
-  if (body.url === builtIn.url) return reply(200, null);
-  const target = await healthyTarget(context, body);
-  return target.ok ? reply(200, null) : target.error;
-}
-
-/** The adapter is not contacted, so that a scanner that is down can be disabled. */
-async function update(context: Context, request: SettingsRequest<Params>): Promise<ApiReply> {
-  const found = await findMutable(context, request.params);
-  if (!found.ok) return found.error;
-  const stored = await openTarget(context.store, found.value);
-  const target = targetOf(request.body, stored);
-  if (!target.ok) return target.error;
-  const fields = await fieldsOf(context, request, target.value);
-  if (!fields.ok) return fields.error;
-  const change = { ...changeOf(context, request, found.value.uuid), fields: fields.value };
-  return replyTo(await saveRegistration(context.store, "update", change));
-}
-
-async function get(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const found = await find(context, request.params);
-  return found.ok ? showScanner(context, found.value) : found.error;
-}
-
-async function remove(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const found = await findMutable(context, request.params);
-  if (!found.ok) return found.error;
-  const deleted = reply(200, apiScanner(found.value, await read(context, findDefaultScanner)));
-  const change = changeOf(context, request, found.value.uuid);
-  return replyTo(await deleteRegistration(context.store, change), deleted);
-}
-
-/** As in Harbor, `is_default: false` changes nothing. */
-async function setDefault(
-  context: Context,
-  request: ApiRequest<Params, unknown, ApiScannerDefault>,
-): Promise<ApiReply> {
-  if (request.body.is_default !== true) return reply(200, null);
-  const change = changeOf(context, request, request.params.scanner);
-  return replyTo(await chooseScanner(context.store, null, change));
-}
-
-async function getMetadata(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const found = await find(context, request.params);
-  if (!found.ok) return found.error;
-  const metadata = await metadataOf(context, found.value);
-  return metadata.ok ? reply(200, metadata.value) : failed("unknown", metadata.error);
-}
-
-/** As in Harbor, this needs a login even in a public project. */
-async function getOfProject(context: Context, request: ApiRequest): Promise<ApiReply> {
-  if (request.identity.type === "anonymous") return unauthorized("unauthorized");
-  const { name } = projectIn(request);
-  return showScanner(context, await read(context, (reader) => findProjectScanner(reader, name)));
-}
-
-async function setOfProject(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiProjectScanner>,
-): Promise<ApiReply> {
-  const change = changeOf(context, request, request.body.uuid);
-  if (isEnforced(await read(context, readMinimums), "prevent_vul")) {
-    const { uuid, name } = await read(context, findDefaultScanner);
-    const cause = `the system's minimums require the default scanner, ${name}; ${minimumsHint}`;
-    if (uuid !== change.uuid) return failed("precondition", `cannot choose the scanner: ${cause}`);
-  }
-  return replyTo(await chooseScanner(context.store, projectIn(request).name, change));
-}
 
 async function find(
   context: Context,

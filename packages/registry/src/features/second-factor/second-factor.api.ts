@@ -5,18 +5,17 @@ import { err, type Result } from "@sampan/env";
 import { actorOf } from "../../auth/identity.ts";
 import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { userIdentity } from "../../auth/verification/revalidation.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
+import type {
+  ApiAccessTokenCreated,
+  ApiEnrolmentRequest,
+  ApiRecoveryCodes,
+} from "../../schema/index.ts";
 import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  reply,
-} from "../../management/route.ts";
-import {
-  type ApiEnrolmentRequest,
-  type ApiTokenLoginRequest,
   accessTokenCreatedSchema,
   authenticatorKeySchema,
   enrolmentRequestSchema,
@@ -46,50 +45,90 @@ const base = "/c/second-factor";
 const withPassword = { method: "POST", access: "open", evenReadOnly: true } as const;
 const noStore = { "Cache-Control": "no-store" };
 
-export const secondFactorRoutes: readonly Route[] = [
-  {
+export const secondFactorRoutes = [
+  route({
     ...withPassword,
     operation: "sampanCreateAuthenticatorKey",
     path: `${base}/key`,
+    audit: null,
     schema: { body: loginRequestSchema, reply: authenticatorKeySchema },
-    handle: createKey,
-  },
-  {
+    /** Stores nothing. The client sends the key back with its first code. */
+    async handle(context, request) {
+      const user = await unenrolledUser(context, request);
+      if (!user.ok) return user.error;
+      const host = URL.parse(context.originOf(request.headers))?.hostname ?? "registry";
+      return {
+        status: 200,
+        headers: noStore,
+        body: await makeKey(context.env, `${user.value.name}@${host}`),
+      };
+    },
+  }),
+  route({
     ...withPassword,
     operation: "sampanEnableSecondFactor",
     path: `${base}/enable`,
+    audit: "user",
     schema: { body: enrolmentRequestSchema, reply: recoveryCodesSchema },
     handle: enable,
-  },
-  {
+  }),
+  route({
     ...withPassword,
     operation: "sampanLoginForAccessToken",
     path: `${base}/token`,
+    audit: "user",
     schema: { body: tokenLoginRequestSchema, reply: accessTokenCreatedSchema },
-    handle: logInForToken,
-  },
-  {
+    async handle(context, request) {
+      const user = await enrolledUser(context, request);
+      if (!user.ok) return user.error;
+      const proved = await proveCode(context, request, user.value);
+      if (!proved.ok) return proved.error;
+      await forgetRefusal(context.store, user.value.id);
+      return createOwnToken(context, {
+        ...request,
+        identity: proved.value,
+        body: request.body.token,
+      });
+    },
+  }),
+  route({
     ...withPassword,
     operation: "sampanReplaceRecoveryCodes",
     path: `${base}/recovery-codes`,
+    audit: "user",
     schema: { body: loginRequestSchema, reply: recoveryCodesSchema },
-    handle: replaceRecoveryCodes,
-  },
-  {
+    async handle(context, request) {
+      const user = await enrolledUser(context, request);
+      if (!user.ok) return user.error;
+      const codes = makeRecoveryCodes(context.env);
+      const proved = await proveCode(context, request, user.value, codes);
+      return proved.ok
+        ? { status: 200, headers: noStore, body: { recovery_codes: codes } }
+        : proved.error;
+    },
+  }),
+  route({
     ...withPassword,
     operation: "sampanDisableSecondFactor",
     path: `${base}/disable`,
+    audit: "user",
     schema: { body: loginRequestSchema },
-    handle: disable,
-  },
-  {
+    async handle(context, request) {
+      const user = await enrolledUser(context, request);
+      if (!user.ok) return user.error;
+      const proved = await proveCode(context, request, user.value);
+      return proved.ok ? remove(context, user.value, user.value.name) : proved.error;
+    },
+  }),
+  route({
     operation: "sampanResetSecondFactor",
     method: "DELETE",
     path: "/api/v2.0/users/:user/second-factor",
     access: "user",
+    audit: { resource: "user", state: viaRoute("getUser") },
     schema: { params: userParams },
     handle: reset,
-  },
+  }),
 ];
 
 /** Checks the password of a user who can set up a factor. */
@@ -127,22 +166,10 @@ function noFactor({ name }: User): ApiReply {
   return failed("precondition", `${name} has no second factor`);
 }
 
-/** Stores nothing. The client sends the key back with its first code. */
-async function createKey(context: Context, request: LoginRequest): Promise<ApiReply> {
-  const user = await unenrolledUser(context, request);
-  if (!user.ok) return user.error;
-  const host = URL.parse(context.originOf(request.headers))?.hostname ?? "registry";
-  return {
-    status: 200,
-    headers: noStore,
-    body: await makeKey(context.env, `${user.value.name}@${host}`),
-  };
-}
-
 async function enable(
   context: Context,
   request: ApiRequest<unknown, unknown, ApiEnrolmentRequest>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRecoveryCodes>> {
   const user = await unenrolledUser(context, request);
   if (!user.ok) return user.error;
   const { secret, code, token } = request.body;
@@ -162,40 +189,8 @@ async function enable(
   }
   await forgetRefusal(context.store, user.value.id);
   const created = await createOwnToken(context, { ...request, identity, body: token });
-  return {
-    status: 200,
-    headers: noStore,
-    body: created.status === 201 ? { ...body, token: created.body } : body,
-  };
-}
-
-async function logInForToken(
-  context: Context,
-  request: ApiRequest<unknown, unknown, ApiTokenLoginRequest>,
-): Promise<ApiReply> {
-  const user = await enrolledUser(context, request);
-  if (!user.ok) return user.error;
-  const proved = await proveCode(context, request, user.value);
-  if (!proved.ok) return proved.error;
-  await forgetRefusal(context.store, user.value.id);
-  return createOwnToken(context, { ...request, identity: proved.value, body: request.body.token });
-}
-
-async function replaceRecoveryCodes(context: Context, request: LoginRequest): Promise<ApiReply> {
-  const user = await enrolledUser(context, request);
-  if (!user.ok) return user.error;
-  const codes = makeRecoveryCodes(context.env);
-  const proved = await proveCode(context, request, user.value, codes);
-  return proved.ok
-    ? { status: 200, headers: noStore, body: { recovery_codes: codes } }
-    : proved.error;
-}
-
-async function disable(context: Context, request: LoginRequest): Promise<ApiReply> {
-  const user = await enrolledUser(context, request);
-  if (!user.ok) return user.error;
-  const proved = await proveCode(context, request, user.value);
-  return proved.ok ? remove(context, user.value, user.value.name) : proved.error;
+  const made = created.status === 201 && { token: created.body as ApiAccessTokenCreated };
+  return { status: 200, headers: noStore, body: { ...body, ...made } };
 }
 
 async function reset(context: Context, request: ApiRequest<UserParams>): Promise<ApiReply> {

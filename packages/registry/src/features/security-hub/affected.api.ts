@@ -2,9 +2,10 @@
 
 import type { XStatic } from "typebox/schema";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read } from "../../management/route.ts";
+import type { ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, route } from "../../management/route.ts";
 import { arrayOf } from "../../schema/api.ts";
+import type { ApiVulnerabilityItem } from "../../schema/index.ts";
 import { vulnerabilityItemSchema } from "../../schema/security-hub.ts";
 import {
   nextPageHeaders,
@@ -27,22 +28,22 @@ const affectedQuery = {
   },
 } as const;
 
-export const affectedRoutes: readonly Route<SecurityHubDeps>[] = [
-  {
+export const affectedRoutes = [
+  route({
     operation: "sampanListAffectedImages",
     method: "GET",
     path: "/api/v2.0/security/affected",
     access: "user",
     schema: { query: affectedQuery, reply: arrayOf(vulnerabilityItemSchema) },
     handle: affected,
-  },
+  }),
 ];
 
 async function affected(
   context: Context,
   { identity, query, url }: ApiRequest<unknown, XStatic<typeof affectedQuery>>,
   { source, limit }: SecurityHubDeps,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiVulnerabilityItem>> {
   const projects = await remainingProjects(context, identity, query);
   if (!projects.ok) return projects.error;
   const id = query.cve_id.trim().toLowerCase();
@@ -52,7 +53,7 @@ async function affected(
     const { clock } = context.env;
     const deadlineMs = clock.monotonic() + searchMsMax;
     const matches: Match[] = [];
-    const respond = async (last: ManifestOf | null): Promise<ApiReply> => ({
+    const respond = async (last: ManifestOf | null): Promise<ListReply<ApiVulnerabilityItem>> => ({
       status: 200,
       headers: nextPageHeaders(url, last),
       body: await read(context, (reader) => apiItemsWithTags(reader, matches)),

@@ -12,20 +12,18 @@ import { patternProblem } from "../../core/pattern-check.ts";
 import { repositoriesFor } from "../../core/rbac.ts";
 import { coversLimit, limitOf } from "../../core/repository-limit.ts";
 import { emitJobEvent } from "../../jobs/actor.ts";
-import { addExecution, listExecutions, numbersSetting } from "../../jobs/executions.ts";
-import type { Vendor } from "../../jobs/job-keys.ts";
+import { addExecution, lineUpForJobNumbers, listExecutions } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
-import { type Execution, findExecution } from "../../jobs/records.ts";
+import type { Vendor } from "../../jobs/records.store.ts";
+import { type Execution, jobExecutions } from "../../jobs/records.store.ts";
 import { authorize } from "../../management/authorization.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { lineUpForNumber } from "../../meta/settings.ts";
 import {
   type ApiScanExport,
-  type ApiScanExportRequest,
   scanExportDataType,
   scanExportJobSchema,
   scanExportListSchema,
@@ -54,39 +52,116 @@ const downloadQuery = {
   properties: { format: { type: "string", maxLength: 32 } },
 } as const;
 
-export const exportRoutes: readonly Route[] = [
-  {
+export const exportRoutes = [
+  route({
     operation: "exportScanData",
     method: "POST",
     path: "/api/v2.0/export/cve",
     access: "user",
+    audit: "job",
     schema: { body: scanExportRequestSchema, reply: scanExportJobSchema },
-    handle: start,
-  },
-  {
+    async handle(context, { identity, body, headers }) {
+      const [projectId, ...others] = body.projects ?? [];
+      if (projectId === undefined || others.length > 0) {
+        return failed("bad-request", "projects must hold exactly one project id");
+      }
+      const asked = { identity, project: projectId, isName: false };
+      const allowed = await authorize(
+        context,
+        { project: "export-cve:create", filtered: true },
+        asked,
+      );
+      if (!allowed.ok) return allowed.error;
+      if (headers["x-scan-data-type"] !== scanExportDataType) {
+        return failed("bad-request", `the X-Scan-Data-Type header must be "${scanExportDataType}"`);
+      }
+      const { vendor, name } = requesterOf(identity);
+      const limit = allowed.value && limitOf(allowed.value.repositories);
+      const parameters: ExportParameters = {
+        owner: `${vendor.type}/${vendor.id}`,
+        projectId,
+        labels: body.labels ?? [],
+        repositories: body.repositories ?? "",
+        tags: body.tags ?? "",
+        cveIds: body.cveIds ?? "",
+        ...(limit && { limit }),
+      };
+      const problem = await read(context, (reader) => findFilterProblem(reader, parameters));
+      if (problem !== null) return failed("bad-request", problem);
+
+      const nowMs = context.env.clock.now();
+      const started = await runTransaction(context.store, async (transaction, attempt) => {
+        await lineUpForJobNumbers(transaction, attempt);
+        const earlier = await listExecutions(transaction, vendor);
+        const own = earlier.find(({ birthTs }) => attempt.isOurs(BigInt(birthTs)));
+        if (own !== undefined) return ok(own);
+        if (earlier.filter(({ status }) => !isFinal(status)).length >= unfinishedMax) {
+          return err({ code: "too-many" as const });
+        }
+        const event = { resource: "job", operation: "create", name: scanDataExport } as const;
+        emitJobEvent(transaction, { actor: name, nowMs }, event);
+        return ok(
+          await addExecution(transaction, {
+            vendor,
+            trigger: "MANUAL",
+            attributes: {
+              project_id: projectId,
+              job_name: body.job_name ?? "",
+              ...(limit && { limit }),
+            },
+            tasks: [{ kind: scanDataExport, parameters }],
+            nowMs,
+          }),
+        );
+      });
+      if (!started.ok) {
+        if (started.error.code !== "too-many") return commitFailed(started.error);
+        return failed(
+          "conflict",
+          `you have ${unfinishedMax} unfinished exports; wait for one to end`,
+        );
+      }
+      context.jobs.wake();
+      return reply(200, { id: started.value.id });
+    },
+  }),
+  route({
     operation: "getScanDataExportExecutionList",
     method: "GET",
     path: "/api/v2.0/export/cve/executions",
     access: "user",
     schema: { reply: scanExportListSchema },
-    handle: list,
-  },
-  {
+    handle: (context, { identity }) =>
+      read(context, async (reader) => {
+        const items: ApiScanExport[] = [];
+        for (const execution of await listExecutions(reader, requesterOf(identity).vendor)) {
+          if (!(await mayRead(reader, identity, execution))) continue;
+          items.push(await apiExport(context, reader, identity, execution));
+        }
+        return reply(200, { items });
+      }),
+  }),
+  route({
     operation: "getScanDataExportExecution",
     method: "GET",
     path: "/api/v2.0/export/cve/execution/:execution",
     access: "user",
     schema: { params: executionParams, reply: scanExportSchema },
-    handle: show,
-  },
-  {
+    handle: (context, { identity, params }) =>
+      read(context, async (reader) => {
+        const found = await findOwn(reader, identity, params.execution);
+        if (!found.ok) return found.error;
+        return reply(200, await apiExport(context, reader, identity, found.value));
+      }),
+  }),
+  route({
     operation: "downloadScanData",
     method: "GET",
     path: "/api/v2.0/export/cve/download/:execution",
     access: "user",
     schema: { params: executionParams, query: downloadQuery },
     handle: download,
-  },
+  }),
 ];
 
 async function findFilterProblem(
@@ -106,89 +181,6 @@ async function findFilterProblem(
           project: project.name,
         }) ?? patternProblem(exportPattern(given.tags), { kind: "tag" }));
   return problem ?? patternProblem(exportPattern(given.cveIds), { kind: "vulnerability" });
-}
-
-async function start(
-  context: Context,
-  { identity, body, headers }: ApiRequest<unknown, unknown, ApiScanExportRequest>,
-): Promise<ApiReply> {
-  const [projectId, ...others] = body.projects ?? [];
-  if (projectId === undefined || others.length > 0) {
-    return failed("bad-request", "projects must hold exactly one project id");
-  }
-  const asked = { identity, project: projectId, isName: false };
-  const allowed = await authorize(context, { project: "export-cve:create", filtered: true }, asked);
-  if (!allowed.ok) return allowed.error;
-  if (headers["x-scan-data-type"] !== scanExportDataType) {
-    return failed("bad-request", `the X-Scan-Data-Type header must be "${scanExportDataType}"`);
-  }
-  const { vendor, name } = requesterOf(identity);
-  const limit = allowed.value && limitOf(allowed.value.repositories);
-  const parameters: ExportParameters = {
-    owner: `${vendor.type}/${vendor.id}`,
-    projectId,
-    labels: body.labels ?? [],
-    repositories: body.repositories ?? "",
-    tags: body.tags ?? "",
-    cveIds: body.cveIds ?? "",
-    ...(limit && { limit }),
-  };
-  const problem = await read(context, (reader) => findFilterProblem(reader, parameters));
-  if (problem !== null) return failed("bad-request", problem);
-
-  const nowMs = context.env.clock.now();
-  const started = await runTransaction(context.store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
-    const earlier = await listExecutions(transaction, vendor);
-    const own = earlier.find(({ birthTs }) => attempt.isOurs(BigInt(birthTs)));
-    if (own !== undefined) return ok(own);
-    if (earlier.filter(({ status }) => !isFinal(status)).length >= unfinishedMax) {
-      return err({ code: "too-many" as const });
-    }
-    const event = { resource: "job", operation: "create", name: scanDataExport } as const;
-    emitJobEvent(transaction, { actor: name, nowMs }, event);
-    return ok(
-      await addExecution(transaction, {
-        vendor,
-        trigger: "MANUAL",
-        attributes: {
-          project_id: projectId,
-          job_name: body.job_name ?? "",
-          ...(limit && { limit }),
-        },
-        tasks: [{ kind: scanDataExport, parameters }],
-        nowMs,
-      }),
-    );
-  });
-  if (!started.ok) {
-    if (started.error.code !== "too-many") return commitFailed(started.error);
-    return failed("conflict", `you have ${unfinishedMax} unfinished exports; wait for one to end`);
-  }
-  context.jobs.wake();
-  return reply(200, { id: started.value.id });
-}
-
-function list(context: Context, { identity }: ApiRequest): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const items: ApiScanExport[] = [];
-    for (const execution of await listExecutions(reader, requesterOf(identity).vendor)) {
-      if (!(await mayRead(reader, identity, execution))) continue;
-      items.push(await apiExport(context, reader, identity, execution));
-    }
-    return reply(200, { items });
-  });
-}
-
-function show(
-  context: Context,
-  { identity, params }: ApiRequest<ExecutionParams>,
-): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const found = await findOwn(reader, identity, params.execution);
-    if (!found.ok) return found.error;
-    return reply(200, await apiExport(context, reader, identity, found.value));
-  });
 }
 
 async function download(
@@ -231,7 +223,7 @@ async function findOwn(
   identity: Identity,
   id: number,
 ): Promise<Result<Execution, ApiReply>> {
-  const execution = await findExecution(reader, id);
+  const execution = await jobExecutions.get(reader, id);
   if (execution === null || ![scanDataExport, robotVendorType].includes(execution.vendor.type)) {
     return err(failed("not-found", `export ${id} not found`));
   }

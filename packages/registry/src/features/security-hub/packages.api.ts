@@ -6,8 +6,9 @@ import type { PackageMatch } from "@sampan/scanner/sbom";
 import type { XStatic } from "typebox/schema";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, route } from "../../management/route.ts";
+import type { ApiPackageSearch } from "../../schema/index.ts";
 import { type ApiPackageItem, packageSearchSchema } from "../../schema/security-hub.ts";
 import { tagsOfImage } from "./image-names.store.ts";
 import { listProjectManifests, readImagePackages } from "./image-packages.ts";
@@ -35,22 +36,22 @@ const tagsMax = 10;
 /** Further matches in one image are left out. */
 const imageItemsMax = 1_000;
 
-export const packageRoutes: readonly Route<SecurityHubDeps>[] = [
-  {
+export const packageRoutes = [
+  route({
     operation: "sampanSearchPackages",
     method: "GET",
     path: "/api/v2.0/security/packages",
     access: "user",
     schema: { query: packagesQuery, reply: packageSearchSchema },
     handle: search,
-  },
+  }),
 ];
 
 async function search(
   context: Context,
   { identity, query, url }: ApiRequest<unknown, XStatic<typeof packagesQuery>>,
   { source, limit }: SecurityHubDeps,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiPackageSearch>> {
   const projects = await remainingProjects(context, identity, query);
   if (!projects.ok) return projects.error;
   const { findPackages, parsePackageQuery } = await import("@sampan/scanner/sbom");
@@ -62,7 +63,7 @@ async function search(
     const deadlineMs = clock.monotonic() + searchMsMax;
     const items: ApiPackageItem[] = [];
     const images = { searched: 0, incomplete: 0, not_scanned: 0, external: 0 };
-    const respond = (last: ManifestOf | null): ApiReply => ({
+    const respond = (last: ManifestOf | null): ApiReply<ApiPackageSearch> => ({
       status: 200,
       headers: nextPageHeaders(url, last),
       body: { items, images },

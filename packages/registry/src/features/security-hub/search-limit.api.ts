@@ -20,7 +20,9 @@ export class SearchLimit {
   }
 
   /** `search` must throw soon after its signal is aborted. */
-  async run(search: (signal: AbortSignal) => Promise<ApiReply>): Promise<ApiReply> {
+  async run<Body = never>(
+    search: (signal: AbortSignal) => Promise<ApiReply<Body>>,
+  ): Promise<ApiReply<Body>> {
     if (this.#slots.waiting >= waitingMax) {
       const message = "too many vulnerability searches are in progress; try again later";
       return failed("too-many-requests", message, { "Retry-After": "5" });

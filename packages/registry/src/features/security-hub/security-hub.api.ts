@@ -2,14 +2,15 @@
 
 import type { XStatic } from "typebox/schema";
 import { countGenerated } from "../../content/manifests/lazy-copies.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
 import { pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { sortedPage } from "../../management/sorted-page.ts";
-import { allManifestsRange } from "../../meta/keys.ts";
 import { arrayOf } from "../../schema/api.ts";
+import type { ApiVulnerabilityItem } from "../../schema/index.ts";
 import {
   type ApiSecuritySummary,
   securitySummarySchema,
@@ -52,35 +53,35 @@ const searchQuery = {
 /** With `tune_count`, Harbor reports a total above this as -1. */
 const tunedCountMax = 1_000;
 
-export const securityHubRoutes: readonly Route<SecurityHubDeps>[] = [
-  {
+export const securityHubRoutes = [
+  route({
     operation: "getSecuritySummary",
     method: "GET",
     path: "/api/v2.0/security/summary",
     access: { system: "security-hub:read" },
     schema: { query: summaryQuery, reply: securitySummarySchema },
     handle: summary,
-  },
-  {
+  }),
+  route({
     operation: "ListVulnerabilities",
     method: "GET",
     path: "/api/v2.0/security/vul",
     access: { system: "security-hub:list" },
     schema: { query: searchQuery, reply: arrayOf(vulnerabilityItemSchema) },
     handle: search,
-  },
+  }),
 ];
 
 function summary(
   context: Context,
   { query }: ApiRequest<unknown, XStatic<typeof summaryQuery>>,
   { source, limit }: SecurityHubDeps,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiSecuritySummary>> {
   return limit.run(async (signal) => {
     const all = await summarizeAll(source, query.with_dangerous_cve, signal);
     const [manifests, copies] = await read(context, (reader) =>
       Promise.all([
-        reader.count(allManifestsRange(null), { skip: 0, limit: 0 }),
+        reader.count(manifestLinks.range(), { skip: 0, limit: 0 }),
         countGenerated(reader),
       ]),
     );
@@ -125,7 +126,7 @@ async function search(
   context: Context,
   { query, url }: ApiRequest<unknown, XStatic<typeof searchQuery>>,
   { source, limit }: SecurityHubDeps,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiVulnerabilityItem>> {
   const parsed = parseSearch(query.q);
   if (!parsed.ok) return failed("bad-request", parsed.error);
   return limit.run(async (signal) => {
@@ -135,7 +136,7 @@ async function search(
     const body = query.with_tag
       ? await read(context, (reader) => apiItemsWithTags(reader, items))
       : items.map(apiItem);
-    const paged = pagedReply(url, query, { total, body });
+    const paged = pagedReply<ApiVulnerabilityItem>(url, query, { total, body });
     if (!query.tune_count || total <= tunedCountMax) return paged;
     return { ...paged, headers: { ...paged.headers, "X-Total-Count": "-1" } };
   });

@@ -7,10 +7,11 @@ import { createHash, createPublicKey } from "node:crypto";
 
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "../../schema/index.ts";
@@ -62,92 +63,110 @@ type RemoveRequest = ApiRequest<XStatic<typeof signerParams>>;
 type WithdrawRequest = ApiRequest<unknown, unknown, ApiWithdrawnTrust>;
 type Project = SignerChange["project"];
 
-export const signerRoutes: readonly Route[] = [
-  {
+const projectAudit: Audit = {
+  resource: "trusted-signer",
+  state: viaRoute("sampanListProjectSigners"),
+};
+const systemAudit: Audit = {
+  resource: "trusted-signer",
+  state: viaRoute("sampanListSystemSigners"),
+};
+
+export const signerRoutes = [
+  route({
     operation: "sampanListProjectSigners",
     method: "GET",
     path: projectPath,
     access: { project: "member:list" },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(signerSchema) },
-    handle: (context, request: ListRequest) => list(context, request, projectIn(request)),
-  },
-  {
+    handle: (context, request) => list(context, request, projectIn(request)),
+  }),
+  route({
     operation: "sampanAddProjectSigner",
     method: "POST",
     path: projectPath,
     access: { project: "project:update" },
+    audit: projectAudit,
     schema: { params: projectParams, body: signerRequestSchema, reply: signerSchema },
-    handle: (context, request: AddRequest) => add(context, request, projectIn(request)),
-  },
-  {
+    handle: (context, request) => add(context, request, projectIn(request)),
+  }),
+  route({
     operation: "sampanRemoveProjectSigner",
     method: "DELETE",
     path: `${projectPath}/:signer`,
     access: { project: "project:update" },
+    audit: projectAudit,
     schema: { params: projectSignerParams },
-    handle: (context, request: RemoveRequest) => remove(context, request, projectIn(request)),
-  },
-  {
+    handle: (context, request) => remove(context, request, projectIn(request)),
+  }),
+  route({
     operation: "sampanListSystemSigners",
     method: "GET",
     path: systemPath,
     access: { system: "configuration:read" },
     schema: { query: listQuery, reply: arrayOf(signerSchema) },
-    handle: (context, request: ListRequest) => list(context, request, null),
-  },
-  {
+    handle: (context, request) => list(context, request, null),
+  }),
+  route({
     operation: "sampanAddSystemSigner",
     method: "POST",
     path: systemPath,
     access: { system: "configuration:update" },
+    audit: systemAudit,
     schema: { body: signerRequestSchema, reply: signerSchema },
-    handle: (context, request: AddRequest) => add(context, request, null),
-  },
-  {
+    handle: (context, request) => add(context, request, null),
+  }),
+  route({
     operation: "sampanRemoveSystemSigner",
     method: "DELETE",
     path: `${systemPath}/:signer`,
     access: { system: "configuration:update" },
+    audit: systemAudit,
     schema: { params: signerParams },
-    handle: (context, request: RemoveRequest) => remove(context, request, null),
-  },
-  {
+    handle: (context, request) => remove(context, request, null),
+  }),
+  route({
     operation: "sampanGetProjectWithdrawnTrust",
     method: "GET",
     path: "/api/v2.0/projects/:project/withdrawn-trust",
     access: { project: "member:list" },
     schema: { params: projectParams, reply: withdrawnTrustSchema },
     handle: (context, request) => getWithdrawn(context, projectIn(request)),
-  },
-  {
+  }),
+  route({
     operation: "sampanSetProjectWithdrawnTrust",
     method: "PUT",
     path: "/api/v2.0/projects/:project/withdrawn-trust",
     access: { project: "project:update" },
+    audit: { resource: "trusted-signer", state: viaRoute("sampanGetProjectWithdrawnTrust") },
     schema: { params: projectParams, body: withdrawnTrustSchema },
-    handle: (context, request: WithdrawRequest) =>
-      putWithdrawn(context, request, projectIn(request)),
-  },
-  {
+    handle: (context, request) => putWithdrawn(context, request, projectIn(request)),
+  }),
+  route({
     operation: "sampanGetSystemWithdrawnTrust",
     method: "GET",
     path: "/api/v2.0/system/withdrawn-trust",
     access: { system: "configuration:read" },
     schema: { reply: withdrawnTrustSchema },
     handle: (context) => getWithdrawn(context, null),
-  },
-  {
+  }),
+  route({
     operation: "sampanSetSystemWithdrawnTrust",
     method: "PUT",
     path: "/api/v2.0/system/withdrawn-trust",
     access: { system: "configuration:update" },
+    audit: { resource: "trusted-signer", state: viaRoute("sampanGetSystemWithdrawnTrust") },
     schema: { body: withdrawnTrustSchema },
-    handle: (context, request: WithdrawRequest) => putWithdrawn(context, request, null),
-  },
+    handle: (context, request) => putWithdrawn(context, request, null),
+  }),
 ];
 
 /** A project's list ends with the system's signers, because the project trusts them too. */
-async function list(context: Context, request: ListRequest, project: Project): Promise<ApiReply> {
+async function list(
+  context: Context,
+  request: ListRequest,
+  project: Project,
+): Promise<ListReply<ApiSigner>> {
   const { own, system } = await read(context, async (reader) => ({
     own: project === null ? [] : await listSigners(reader, project.id),
     system: await listSigners(reader, null),
@@ -159,7 +178,11 @@ async function list(context: Context, request: ListRequest, project: Project): P
   return pagedReply(request.url, request.query, { total: all.length, body });
 }
 
-async function add(context: Context, request: AddRequest, project: Project): Promise<ApiReply> {
+async function add(
+  context: Context,
+  request: AddRequest,
+  project: Project,
+): Promise<ApiReply<ApiSigner>> {
   const signer = await parseSignerRequest(request.body);
   if (!signer.ok) return failed("bad-request", signer.error);
   if (project !== null && (await read(context, readOverruled))(signer.value)) {
@@ -181,14 +204,14 @@ async function remove(
   return removed.ok ? reply(200, null) : signerFailed(removed.error, name, project);
 }
 
-function getWithdrawn(context: Context, project: Project): Promise<ApiReply> {
+function getWithdrawn(context: Context, project: Project): Promise<ApiReply<ApiWithdrawnTrust>> {
   return read(context, async (reader) => {
     const formats = await listWithdrawn(reader, project?.id ?? null);
     const acceptsAny =
       project === null
         ? formats.length === 0 && (await listSigners(reader, null)).length === 0
         : (await readEffectiveSigners(reader, project.id)).acceptsAny;
-    return reply(200, { formats, accepts_any_signature: acceptsAny });
+    return reply(200, { formats: [...formats], accepts_any_signature: acceptsAny });
   });
 }
 

@@ -9,18 +9,18 @@ import {
 } from "../../content/tags/rule-matches.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
 import { checkCron } from "../../jobs/schedules.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
-import {
-  type ApiImmutableRule,
-  type ApiSystemPolicy,
-  type SystemPolicyName,
-  systemPolicyNames,
-  systemPolicySchema,
-  withStoredVersions,
+import type {
+  ApiImmutableRule,
+  ApiProject,
+  ApiSystemPolicy,
+  SystemPolicyName,
 } from "../../schema/index.ts";
+import { systemPolicyNames, systemPolicySchema, withStoredVersions } from "../../schema/index.ts";
 import { initialPolicySettings, type PolicySetting } from "../../schema/project-settings.ts";
 import { type ImmutableRule, selectorsOf } from "../immutability/immutability.core.ts";
 import { apiRule as apiImmutableRule, ruleOf } from "../immutability/immutable.api.ts";
@@ -35,11 +35,11 @@ import {
   type SystemPolicy,
 } from "./policy.store.ts";
 
-export const systemPolicyRoutes: readonly Route[] = systemPolicyNames.flatMap((name): Route[] => {
-  const path = `/api/v2.0/system/policies/${name}`;
+export const systemPolicyRoutes = systemPolicyNames.flatMap((name) => {
+  const path = `/api/v2.0/system/policies/${name}` as const;
   const noun = name === "defaults" ? "PolicyDefaults" : "PolicyMinimums";
   return [
-    {
+    route({
       operation: `sampanGet${noun}`,
       method: "GET",
       path,
@@ -47,15 +47,16 @@ export const systemPolicyRoutes: readonly Route[] = systemPolicyNames.flatMap((n
       schema: { reply: systemPolicySchema },
       handle: async (context) =>
         reply(200, apiPolicy(await read(context, (reader) => readSystemPolicy(reader, name)))),
-    },
-    {
+    }),
+    route({
       operation: `sampanUpdate${noun}`,
       method: "PUT",
       path,
       access: { system: "configuration:update" },
+      audit: { resource: "system-policy", state: viaRoute(`sampanGet${noun}`) },
       schema: { body: systemPolicySchema },
-      handle: (context, request: Update) => update(context, request, name),
-    },
+      handle: (context, request) => update(context, request, name),
+    }),
   ];
 });
 
@@ -71,7 +72,10 @@ function apiPolicy({ metadata, immutability, retention, cron }: SystemPolicy): A
 }
 
 /** Returns the project's field `minimums`, or no field if none apply. */
-export async function apiMinimums(reader: Reader, { registryId }: Project): Promise<object> {
+export async function apiMinimums(
+  reader: Reader,
+  { registryId }: Project,
+): Promise<Pick<ApiProject, "minimums">> {
   const all = await readMinimums(reader);
   const immutability = all.immutability.filter(
     (rule) => !rule.disabled && registryId === undefined,

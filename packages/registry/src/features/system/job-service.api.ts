@@ -2,17 +2,16 @@
 // jobs is Sampan's own.
 
 import { hostname } from "node:os";
-import type { XStatic } from "typebox/schema";
 import { listRecentTasks, stopTasks } from "../../jobs/executions.ts";
 import { isPaused, schedulerQueue, setPaused } from "../../jobs/queues.ts";
-import { findTask, type Lease, type Task } from "../../jobs/records.ts";
+import { jobTasks, type Lease, type Task } from "../../jobs/records.store.ts";
 import { listLeases, readLog } from "../../jobs/runs.ts";
 import { listSchedules } from "../../jobs/schedules.ts";
 import { runsHereMax } from "../../jobs/worker.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import {
@@ -38,8 +37,10 @@ const all = "all";
 const base = "/api/v2.0/jobservice";
 
 const textParam = { type: "string", maxLength: 255 } as const;
-const named = <Name extends string>(name: Name) =>
-  ({ params: { type: "object", required: [name], properties: { [name]: textParam } } }) as const;
+const named = <Name extends string>(name: Name) => {
+  const properties = { [name]: textParam } as Record<Name, typeof textParam>;
+  return { params: { type: "object", required: [name], properties } } as const;
+};
 
 const listQuery = {
   type: "object",
@@ -64,83 +65,134 @@ const jobStatusHeader = "X-Job-Status";
 const mayList = { system: "jobservice-monitor:list" } as const;
 const mayStop = { system: "jobservice-monitor:stop" } as const;
 
-export const jobServiceRoutes: readonly Route[] = [
-  {
+export const jobServiceRoutes = [
+  route({
     operation: "getWorkerPools",
     method: "GET",
     path: `${base}/pools`,
     access: mayList,
     schema: { reply: arrayOf(workerPoolSchema) },
     handle: listPools,
-  },
-  {
+  }),
+  route({
     operation: "getWorkers",
     method: "GET",
     path: `${base}/pools/:pool/workers`,
     access: mayList,
     schema: { ...named("pool"), reply: arrayOf(workerSchema) },
     handle: listWorkers,
-  },
-  {
+  }),
+  route({
     operation: "sampanListJobs",
     method: "GET",
     path: `${base}/jobs`,
     access: mayList,
     schema: { query: jobsQuery, reply: arrayOf(jobSchema) },
-    handle: listJobs,
-  },
-  {
+    async handle(context, { query, url }) {
+      const recent = await read(context, (reader) => listRecentTasks(reader, recentJobsMax));
+      const found = recent
+        .filter(({ kind }) => !query.job_type || kind === query.job_type.toUpperCase())
+        .filter(({ status }) => !query.status || status === query.status);
+      return pagedReply(url, query, {
+        total: found.length,
+        body: pageOf(found, query).map(apiJob),
+      });
+    },
+  }),
+  route({
     operation: "stopRunningJob",
     method: "PUT",
     path: `${base}/jobs/:job`,
     access: mayStop,
+    audit: "job",
     schema: named("job"),
     handle: stopJob,
-  },
-  {
+  }),
+  route({
     operation: "actionGetJobLog",
     method: "GET",
     path: `${base}/jobs/:job/log`,
     access: mayList,
     schema: named("job"),
-    handle: getJobLog,
-  },
-  {
+    async handle(context, { params }) {
+      const id = jobNumber(params.job);
+      return read(context, async (reader) => {
+        const task = await jobTasks.get(reader, id);
+        if (task === null) return failed("not-found", `job ${params.job} not found`);
+        return reply(200, await readLog(reader, id));
+      });
+    },
+  }),
+  route({
     operation: "listJobQueues",
     method: "GET",
     path: `${base}/queues`,
     access: mayList,
     schema: { reply: arrayOf(jobQueueSchema) },
-    handle: listQueues,
-  },
-  {
+    async handle(context) {
+      const nowMs = context.env.clock.now();
+      const body = await read(context, async (reader) => {
+        const queues: ApiJobQueue[] = [];
+        for (const kind of queuesOf(context)) {
+          const status = await context.jobs.readQueue(reader, kind, nowMs);
+          const latency = Math.floor(status.latencyMs / 1_000);
+          queues.push({ job_type: kind, count: status.count, latency, paused: status.isPaused });
+        }
+        return queues;
+      });
+      return reply(200, body);
+    },
+  }),
+  route({
     operation: "actionPendingJobs",
     method: "PUT",
     path: `${base}/queues/:queue`,
     access: mayStop,
+    audit: "job",
     schema: { ...named("queue"), body: queueActionSchema },
     handle: actOnQueue,
-  },
-  {
+  }),
+  route({
     operation: "listSchedules",
     method: "GET",
     path: "/api/v2.0/schedules",
     access: mayList,
     schema: { query: listQuery, reply: arrayOf(scheduleSchema) },
-    handle: schedules,
-  },
-  {
+    async handle(context, { query, url }) {
+      const found = await read(context, listSchedules);
+      const body = pageOf(found, query).map(
+        ({ id, vendor, cron, updateMs }): ApiSchedule => ({
+          id,
+          vendor_type: vendor.type === scheduleJob ? preheatJob : vendor.type,
+          vendor_id: vendor.id === 0 ? -1 : vendor.id,
+          cron,
+          update_time: isoTime(updateMs),
+        }),
+      );
+      return pagedReply(url, query, { total: found.length, body });
+    },
+  }),
+  route({
     operation: "getSchedulePaused",
     method: "GET",
     path: "/api/v2.0/schedules/:queue/paused",
     access: "user",
     schema: { ...named("queue"), reply: schedulePausedSchema },
-    handle: arePaused,
-  },
+    async handle(context, { params }) {
+      if (params.queue.toLowerCase() !== all) {
+        return failed(
+          "bad-request",
+          'schedules can only be paused together; use the job type "all"',
+        );
+      }
+      const paused = await read(context, (reader) => isPaused(reader, schedulerQueue));
+      return reply(200, { paused });
+    },
+  }),
 ];
 
 /** Other processes are found through their leases, so the only idle pool listed is this process. */
-async function listPools(context: Context): Promise<ApiReply> {
+async function listPools(context: Context): Promise<ListReply<ApiWorkerPool>> {
   const { jobs, env } = context;
   const leases = await read(context, listLeases);
   const own: ApiWorkerPool = {
@@ -162,7 +214,7 @@ async function listPools(context: Context): Promise<ApiReply> {
 async function listWorkers(
   context: Context,
   { params }: ApiRequest<{ readonly pool: string }>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiWorker>> {
   const { owner } = context.jobs;
   const leases = await read(context, listLeases);
   const isAsked = (pool: string) => params.pool === all || params.pool === pool;
@@ -188,17 +240,6 @@ function apiWorker({ task, kind, owner, startMs, beatMs }: Lease): ApiWorker {
     start_at: isoTime(startMs),
     checkin_at: isoTime(beatMs),
   };
-}
-
-async function listJobs(
-  context: Context,
-  { query, url }: ApiRequest<unknown, XStatic<typeof jobsQuery>>,
-): Promise<ApiReply> {
-  const recent = await read(context, (reader) => listRecentTasks(reader, recentJobsMax));
-  const found = recent
-    .filter(({ kind }) => !query.job_type || kind === query.job_type.toUpperCase())
-    .filter(({ status }) => !query.status || status === query.status);
-  return pagedReply(url, query, { total: found.length, body: pageOf(found, query).map(apiJob) });
 }
 
 function apiJob(task: Task): ApiJob {
@@ -233,7 +274,7 @@ async function stopJob(
     return stopped.ok ? reply(200, null) : commitFailed(stopped.error);
   }
   const id = jobNumber(params.job);
-  const task = await read(context, (reader) => findTask(reader, id));
+  const task = await read(context, (reader) => jobTasks.get(reader, id));
   if (task === null) return reply(200, null);
   const stopped = await stopTasks(context.store, [id], by);
   if (!stopped.ok) return commitFailed(stopped.error);
@@ -243,32 +284,6 @@ async function stopJob(
 /** Returns 0, which is no job's ID, if the text is not a number. */
 function jobNumber(text: string): number {
   return /^\d{1,15}$/.test(text) ? Number(text) : 0;
-}
-
-async function getJobLog(
-  context: Context,
-  { params }: ApiRequest<{ readonly job: string }>,
-): Promise<ApiReply> {
-  const id = jobNumber(params.job);
-  return read(context, async (reader) => {
-    const task = await findTask(reader, id);
-    if (task === null) return failed("not-found", `job ${params.job} not found`);
-    return reply(200, await readLog(reader, id));
-  });
-}
-
-async function listQueues(context: Context): Promise<ApiReply> {
-  const nowMs = context.env.clock.now();
-  const body = await read(context, async (reader) => {
-    const queues: ApiJobQueue[] = [];
-    for (const kind of queuesOf(context)) {
-      const status = await context.jobs.readQueue(reader, kind, nowMs);
-      const latency = Math.floor(status.latencyMs / 1_000);
-      queues.push({ job_type: kind, count: status.count, latency, paused: status.isPaused });
-    }
-    return queues;
-  });
-  return reply(200, body);
 }
 
 const queuesOf = ({ jobs }: Context): readonly string[] => [...jobs.kinds, schedulerQueue];
@@ -291,32 +306,4 @@ async function actOnQueue(
   }
   jobs.wake();
   return reply(200, null);
-}
-
-async function schedules(
-  context: Context,
-  { query, url }: ApiRequest<unknown, PageQuery>,
-): Promise<ApiReply> {
-  const found = await read(context, listSchedules);
-  const body = pageOf(found, query).map(
-    ({ id, vendor, cron, updateMs }): ApiSchedule => ({
-      id,
-      vendor_type: vendor.type === scheduleJob ? preheatJob : vendor.type,
-      vendor_id: vendor.id === 0 ? -1 : vendor.id,
-      cron,
-      update_time: isoTime(updateMs),
-    }),
-  );
-  return pagedReply(url, query, { total: found.length, body });
-}
-
-async function arePaused(
-  context: Context,
-  { params }: ApiRequest<{ readonly queue: string }>,
-): Promise<ApiReply> {
-  if (params.queue.toLowerCase() !== all) {
-    return failed("bad-request", 'schedules can only be paused together; use the job type "all"');
-  }
-  const paused = await read(context, (reader) => isPaused(reader, schedulerQueue));
-  return reply(200, { paused });
 }

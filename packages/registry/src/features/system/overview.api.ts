@@ -9,8 +9,8 @@ import type { ReachableProject } from "../../auth/permissions/visible-projects.t
 import { countArtifacts } from "../../content/manifests/push-times.ts";
 import { pageRepositories, pageRepositoryNames } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import type { ApiSearch, ApiSearchRepository, ApiStatistic } from "../../schema/index.ts";
 import { searchSchema, statisticSchema } from "../../schema/index.ts";
 import { listRoles } from "../members/roles.store.ts";
@@ -29,30 +29,41 @@ export interface OverviewDeps {
   readonly storageTotal: StorageTotal;
 }
 
-export const overviewRoutes: readonly Route<OverviewDeps>[] = [
-  {
+export const overviewRoutes = [
+  route({
     operation: "getStatistic",
     method: "GET",
     path: "/api/v2.0/statistics",
     access: "user",
     schema: { reply: statisticSchema },
     handle: statistics,
-  },
-  {
+  }),
+  route({
     operation: "search",
     method: "GET",
     path: "/api/v2.0/search",
     access: "anyone",
     schema: { query: searchQuery, reply: searchSchema },
-    handle: search,
-  },
+    async handle(context, request) {
+      const { identity, query } = request;
+      return read(context, async (reader) => {
+        const seen = await seenProjects(reader, identity);
+        const projects = seen.filter(({ name }) => name.includes(query.q)).slice(0, foundMax);
+        const body: ApiSearch = {
+          project: await apiProjects(reader, projects, identity),
+          repository: await findRepositories(reader, seen, request),
+        };
+        return reply(200, body);
+      });
+    },
+  }),
 ];
 
 async function statistics(
   context: Context,
   { identity }: ApiRequest,
   { storageTotal }: OverviewDeps,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiStatistic>> {
   const admin = isAdmin(identity);
   const storage = admin ? await storageTotal.bytes() : 0;
   return read(context, async (reader) => {
@@ -102,22 +113,6 @@ async function countIn(
 
 /** Results per kind. A client that reaches the limit must narrow its search. */
 const foundMax = 1_000;
-
-async function search(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof searchQuery>>,
-): Promise<ApiReply> {
-  const { identity, query } = request;
-  return read(context, async (reader) => {
-    const seen = await seenProjects(reader, identity);
-    const projects = seen.filter(({ name }) => name.includes(query.q)).slice(0, foundMax);
-    const body: ApiSearch = {
-      project: await apiProjects(reader, projects, identity),
-      repository: await findRepositories(reader, seen, request),
-    };
-    return reply(200, body);
-  });
-}
 
 async function findRepositories(
   reader: Snapshot,

@@ -4,8 +4,8 @@ import { errorMessage } from "@sampan/env";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiHealth, ApiSystemInfo, ApiVolumes } from "../../schema/index.ts";
 import { healthSchema, systemInfoSchema, volumesSchema } from "../../schema/index.ts";
@@ -23,70 +23,78 @@ export interface SystemDeps {
   readonly rootCertificate?: (() => Promise<string | null>) | undefined;
 }
 
-export const systemRoutes: readonly Route<SystemDeps>[] = [
-  {
+export const systemRoutes = [
+  route({
     operation: "sampanApiVersion",
     method: "GET",
     path: "/api/version",
     access: "open",
     schema: { reply: { type: "object", properties: { version: { type: "string" } } } },
-    handle: version,
-  },
-  {
+    handle: async () => reply<{ version: string }>(200, { version: "v2.0" }),
+  }),
+  route({
     operation: "getPing",
     method: "GET",
     path: "/api/v2.0/ping",
     access: "open",
     schema: {},
-    handle: ping,
-  },
-  {
+    handle: async () => reply(200, "Pong"),
+  }),
+  route({
     operation: "getHealth",
     method: "GET",
     path: "/api/v2.0/health",
     access: "open",
     schema: { reply: healthSchema },
-    handle: health,
-  },
-  {
+    async handle(context) {
+      const component = await storeHealth(context);
+      const body: ApiHealth = { status: component.status, components: [component] };
+      return reply(200, body);
+    },
+  }),
+  route({
     operation: "getSystemInfo",
     method: "GET",
     path: "/api/v2.0/systeminfo",
     access: "anyone",
     schema: { reply: systemInfoSchema },
     handle: systemInfo,
-  },
-  {
+  }),
+  route({
     operation: "getVolumes",
     method: "GET",
     path: "/api/v2.0/systeminfo/volumes",
     access: { system: "system-volumes:read" },
     schema: { reply: volumesSchema },
-    handle: volumes,
-  },
-  {
+    async handle(_context, _request, { blobs }: SystemDeps) {
+      const space = await blobs.space();
+      const storage = space === null ? [] : [{ total: space.totalBytes, free: space.freeBytes }];
+      const body: ApiVolumes = { storage };
+      return reply(200, body);
+    },
+  }),
+  route({
     operation: "getCert",
     method: "GET",
     path: "/api/v2.0/systeminfo/getcert",
     access: "open",
     schema: {},
-    handle: getCertificate,
-  },
+    async handle(_context, _request, { rootCertificate }: SystemDeps) {
+      const pem = (await rootCertificate?.()) ?? null;
+      if (pem === null) {
+        return failed(
+          "not-found",
+          "the registry's TLS certificate file contains no root certificate",
+        );
+      }
+      const headers = {
+        "Content-Type": "application/octet-stream",
+        "Content-Disposition": "attachment; filename=ca.crt",
+      };
+      return { status: 200, headers, body: pem };
+    },
+  }),
 ];
-
-async function version(): Promise<ApiReply> {
-  return reply(200, { version: "v2.0" });
-}
-
-async function ping(): Promise<ApiReply> {
-  return reply(200, "Pong");
-}
-
-async function health(context: Context): Promise<ApiReply> {
-  const component = await storeHealth(context);
-  const body: ApiHealth = { status: component.status, components: [component] };
-  return reply(200, body);
-}
 
 async function storeHealth(context: Context): Promise<ApiHealth["components"][number]> {
   try {
@@ -98,38 +106,11 @@ async function storeHealth(context: Context): Promise<ApiHealth["components"][nu
   }
 }
 
-async function volumes(
-  _context: Context,
-  _request: ApiRequest,
-  { blobs }: SystemDeps,
-): Promise<ApiReply> {
-  const space = await blobs.space();
-  const storage = space === null ? [] : [{ total: space.totalBytes, free: space.freeBytes }];
-  const body: ApiVolumes = { storage };
-  return reply(200, body);
-}
-
-async function getCertificate(
-  _context: Context,
-  _request: ApiRequest,
-  { rootCertificate }: SystemDeps,
-): Promise<ApiReply> {
-  const pem = (await rootCertificate?.()) ?? null;
-  if (pem === null) {
-    return failed("not-found", "the registry's TLS certificate file contains no root certificate");
-  }
-  const headers = {
-    "Content-Type": "application/octet-stream",
-    "Content-Disposition": "attachment; filename=ca.crt",
-  };
-  return { status: 200, headers, body: pem };
-}
-
 async function systemInfo(
   context: Context,
   request: ApiRequest,
   { blobs, rootCertificate }: SystemDeps,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiSystemInfo>> {
   const configuration = await read(context, readFullConfiguration);
   const open: ApiSystemInfo = {
     auth_mode: configuration.auth_mode,

@@ -2,7 +2,7 @@
 // send them or a released version accepted them. If such a field has a value that asks for
 // something, the reply names it in a `Warning` header.
 
-import type { ApiReply, ApiRequest } from "../../management/route.ts";
+import type { AnyReply, ApiRequest } from "../../management/route.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { ApiProjectUpdate } from "../../schema/index.ts";
 import { findProjectSetting } from "../../schema/project-settings.ts";
@@ -77,7 +77,7 @@ const checks: Readonly<Record<string, Check>> = {
 };
 
 /** Adds the warnings for the operation's request to a successful reply. */
-export function warnOfUnapplied(operation: string, request: ApiRequest, reply: ApiReply): ApiReply {
+export function warnOfUnapplied(operation: string, request: ApiRequest, reply: AnyReply): AnyReply {
   const check = checks[operation];
   if (check === undefined || reply.status >= 300) return reply;
   return withWarnings(reply, check(fieldsOf(request.body), request));

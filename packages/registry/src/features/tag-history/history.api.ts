@@ -5,14 +5,13 @@ import { parsePrintedDate } from "@sampan/env/parse";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseTag, type RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
-import { decodeTag } from "../../content/manifests/manifest-records.ts";
+import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
 import { authorize } from "../../management/authorization.ts";
 import { failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, read } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { projectIn, read, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
-import { manifestKey, tagKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import {
   arrayOf,
@@ -56,14 +55,40 @@ const listQuery = {
   },
 } as const;
 
-export const historyRoute: Route = {
+export const historyRoute = route({
   operation: "sampanListTagHistory",
   method: "GET",
   path: `${repositoryPath}/tags/:tag/history`,
   access: { project: "tag:list" },
   schema: { params: historyParams, query: listQuery, reply: arrayOf(tagHistoryEntrySchema) },
-  handle: list,
-};
+  async handle(context, request) {
+    const { query, url } = request;
+    const showsUsers = await maySeeUsers(context, request);
+    return read(context, async (reader) => {
+      const history = await historyAt(reader, request);
+      if (!history.ok) return history.error;
+      const at = query.at === undefined ? null : await stateAtTime(reader, history.value, query.at);
+      if (at?.ok === false) return at.error;
+      const { states, total } =
+        at === null
+          ? await readPage(reader, history.value, query)
+          : { states: [at.value], total: 1 };
+      const body: TagHistoryEntry[] = [];
+      for (const { sinceMs, action, digest, change } of states) {
+        body.push({
+          time: isoTime(sinceMs),
+          action,
+          digest,
+          previous_digest: change?.previous?.digest ?? null,
+          user: showsUsers ? (change?.actor ?? null) : null,
+          cause: change && changeCauseOf(change.cause),
+          artifact: digest && (await locate(reader, history.value, digest)),
+        });
+      }
+      return pagedReply(url, query, { total, body });
+    });
+  },
+});
 
 export interface History extends ProjectTag {
   readonly repository: RepositoryName;
@@ -84,8 +109,8 @@ export async function historyAt(
   if (repository === null) return err(failed("bad-request", "the repository name is not valid"));
   const tag = parseTag(request.params.tag);
   if (!tag.ok) return err(failed("bad-request", "the tag name is not valid"));
-  const value = await reader.get(tagKey(repository, tag.value));
-  const record = readable(value, decodeTag);
+  const value = await reader.get(tagRecords.key({ repository, tag: tag.value }));
+  const record = readable(value, tagRecords.decode);
   const of = { projectId: project.id, path: pathOf(repository), tag: tag.value };
   const timeline = () => timelineOf(record, readChanges(reader, of));
   const name = `${repository}:${tag.value}`;
@@ -112,35 +137,6 @@ export async function stateAtTime(
       ? `the digest of ${name} at ${at} is unknown: its history begins at ${isoTime(found.knownSinceMs)}`
       : `tag ${name} did not exist yet at ${at}`;
   return err(failed("not-found", message));
-}
-
-async function list(
-  context: Context,
-  request: ApiRequest<HistoryParams, XStatic<typeof listQuery>>,
-): Promise<ApiReply> {
-  const { query, url } = request;
-  const showsUsers = await maySeeUsers(context, request);
-  return read(context, async (reader) => {
-    const history = await historyAt(reader, request);
-    if (!history.ok) return history.error;
-    const at = query.at === undefined ? null : await stateAtTime(reader, history.value, query.at);
-    if (at?.ok === false) return at.error;
-    const { states, total } =
-      at === null ? await readPage(reader, history.value, query) : { states: [at.value], total: 1 };
-    const body: TagHistoryEntry[] = [];
-    for (const { sinceMs, action, digest, change } of states) {
-      body.push({
-        time: isoTime(sinceMs),
-        action,
-        digest,
-        previous_digest: change?.previous?.digest ?? null,
-        user: showsUsers ? (change?.actor ?? null) : null,
-        cause: change && changeCauseOf(change.cause),
-        artifact: digest && (await locate(reader, history.value, digest)),
-      });
-    }
-    return pagedReply(url, query, { total, body });
-  });
 }
 
 /** A public project does not reveal the names of its users. */
@@ -171,7 +167,7 @@ async function readPage(reader: Snapshot, history: History, { page, page_size }:
 }
 
 async function locate(reader: Reader, { projectId, path, repository }: History, digest: Digest) {
-  if ((await reader.get(manifestKey(repository, digest))) !== null) return "present";
+  if ((await reader.get(manifestLinks.key({ repository, digest }))) !== null) return "present";
   const entry = await findNewestEntry(reader, { projectId, path, digest, orChild: true });
   return entry === null ? "gone" : "trash";
 }

@@ -6,8 +6,8 @@ import type { Reader } from "@sampan/kv/txn";
 import { type Digest, digestHex } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { projectIn, read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import {
   type TagRollback,
@@ -29,20 +29,21 @@ import {
   stateAtTime,
 } from "./history.api.ts";
 
-export const rollbackRoute: Route<ArtifactContent> = {
+export const rollbackRoute = route({
   operation: "sampanRollbackTag",
   method: "POST",
   path: `${repositoryPath}/tags/:tag/rollback`,
   access: { project: "repository:push" },
+  audit: "tag",
   schema: { params: historyParams, body: tagRollbackRequestSchema, reply: tagRollbackSchema },
   handle: rollBack,
-};
+});
 
 async function rollBack(
   context: Context,
   request: ApiRequest<HistoryParams, unknown, TagRollbackRequest>,
   artifactContent: ArtifactContent,
-): Promise<ApiReply> {
+): Promise<ApiReply<TagRollback>> {
   const { body } = request;
   const project = projectIn(request);
   if (project.registryId !== undefined) {
@@ -68,7 +69,7 @@ async function rollBack(
   if (!plan.ok) return plan.error;
   const { repository, tag, name, current, digest } = plan.value;
   const done = (outcome: Pick<TagRollback, "changed" | "restored" | "warnings">) =>
-    reply(200, { repository, tag, digest, previous_digest: current, ...outcome });
+    reply<TagRollback>(200, { repository, tag, digest, previous_digest: current, ...outcome });
   if (digest === current) return done({ changed: false, restored: false, warnings: [] });
   if (body.expected_digest !== undefined && body.expected_digest !== (current ?? "")) {
     return failed(

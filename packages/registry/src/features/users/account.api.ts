@@ -7,11 +7,12 @@ import { newPasswordWeakness } from "../../auth/passwords/passwords.ts";
 import { subjectIn } from "../../auth/permissions/permissions.ts";
 import { mayInSystem, permissionsOfRole, repositoriesFor } from "../../core/rbac.ts";
 import { systemCatalogue } from "../../core/robot-permissions.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { findAsked } from "../../management/authorization.ts";
 import { denyIfExpiringToken, denyTakeover } from "../../management/delegation.ts";
 import { authFailed, commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import type { ApiPasswordRequest, ApiPermission, ApiUser } from "../../schema/index.ts";
 import {
   arrayOf,
@@ -31,46 +32,45 @@ const permissionQuery = {
   properties: { scope: { type: "string", maxLength: 512 }, relative: { type: "boolean" } },
 } as const;
 
-export const accountRoutes: readonly Route[] = [
-  {
+export const accountRoutes = [
+  route({
     operation: "getCurrentUserInfo",
     method: "GET",
     path: `${base}/current`,
     access: "user",
     schema: { reply: userSchema },
-    handle: current,
-  },
-  {
+    async handle(context, { identity }) {
+      if (identity.type !== "user")
+        return failed("precondition", "this operation requires a user account, not a robot");
+      const user = await read(context, (reader) => findUserById(reader, identity.id));
+      if (user === null) return failed("not-found", "the user was deleted");
+      const secret = await ownCliSecret(context, identity, user);
+      if (secret === null) return reply(200, apiUser(user));
+      return {
+        status: 200,
+        headers: { "Cache-Control": "no-store" },
+        body: withCliSecret(apiUser(user), secret),
+      };
+    },
+  }),
+  route({
     operation: "getCurrentUserPermissions",
     method: "GET",
     path: `${base}/current/permissions`,
     access: "user",
     schema: { query: permissionQuery, reply: arrayOf(permissionSchema) },
     handle: permissions,
-  },
-  {
+  }),
+  route({
     operation: "updateUserPassword",
     method: "PUT",
     path: `${base}/:user/password`,
     access: "user",
+    audit: { resource: "user", state: viaRoute("getUser") },
     schema: { params: userParams, body: passwordRequestSchema },
     handle: changePassword,
-  },
+  }),
 ];
-
-async function current(context: Context, { identity }: ApiRequest): Promise<ApiReply> {
-  if (identity.type !== "user")
-    return failed("precondition", "this operation requires a user account, not a robot");
-  const user = await read(context, (reader) => findUserById(reader, identity.id));
-  if (user === null) return failed("not-found", "the user was deleted");
-  const secret = await ownCliSecret(context, identity, user);
-  if (secret === null) return reply(200, apiUser(user));
-  return {
-    status: 200,
-    headers: { "Cache-Control": "no-store" },
-    body: withCliSecret(apiUser(user), secret),
-  };
-}
 
 function withCliSecret(user: ApiUser, secret: string): ApiUser {
   return { ...user, oidc_user_meta: { ...user.oidc_user_meta, secret } };
@@ -85,7 +85,7 @@ function withCliSecret(user: ApiUser, secret: string): ApiUser {
 async function permissions(
   context: Context,
   { identity, query }: ApiRequest<unknown, XStatic<typeof permissionQuery>>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiPermission>> {
   const { scope = "", relative = false } = query;
   const match = /^(\/system|\/project\/([^/]+))(?:\/(.*?))?\/?$/.exec(scope);
   if (match === null) return reply(200, []);
@@ -108,7 +108,7 @@ async function permissions(
     const all = [...permissionsOfRole("projectAdmin")];
     const held = all.flatMap((permission) => {
       const { none, patterns } = repositoriesFor(subject, project, permission);
-      const limit = patterns.length === 0 ? {} : { repositories: patterns };
+      const limit = patterns.length === 0 ? {} : { repositories: [...patterns] };
       return none ? [] : shown([permission]).map((each) => ({ ...each, ...limit }));
     });
     return reply(200, held);

@@ -5,10 +5,11 @@ import type { Result } from "@sampan/env";
 import { actorOf, type Identity } from "../../auth/auth.ts";
 import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { makeRobotSecret, robotSecretWeakness } from "../../auth/robots/robot-secrets.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
 import { authFailed, commitFailed, failed } from "../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
+import { reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { type ApiCliSecretRequest, cliSecretRequestSchema } from "../../schema/index.ts";
 import { openSecret, sealSecret } from "../keys/sealed-secrets.ts";
@@ -16,15 +17,16 @@ import { type CliSecretSetting, cliSecretAddress, saveCliSecret } from "./extern
 import { type UserParams, userFor, userParams } from "./users.api.ts";
 import type { ExternalUser, User } from "./users.store.ts";
 
-export const cliSecretRoutes: readonly Route[] = [
-  {
+export const cliSecretRoutes = [
+  route({
     operation: "setCliSecret",
     method: "PUT",
     path: "/api/v2.0/users/:user/cli_secret",
     access: "user",
+    audit: { resource: "user", state: viaRoute("getUser") },
     schema: { params: userParams, body: cliSecretRequestSchema },
     handle: setCliSecret,
-  },
+  }),
 ];
 
 const notOidc = failed(

@@ -8,17 +8,17 @@ import { newPasswordWeakness } from "../../auth/passwords/passwords.ts";
 import { isAdmin, subjectIn } from "../../auth/permissions/permissions.ts";
 import type { SystemPermission } from "../../core/permission.ts";
 import { mayInSystem } from "../../core/rbac.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { denyIfExpiring, denyIfExpiringToken } from "../../management/delegation.ts";
 import { authFailed, commitFailed, failed, unauthorized } from "../../management/failure.ts";
 import type { Condition, Filtered } from "../../management/filter.ts";
 import { type Listing, listed } from "../../management/listing.ts";
-import { type PageQuery, pagedReply, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { read, reply } from "../../management/route.ts";
+import { pagedReply, pageQuery } from "../../management/paging.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type {
-  ApiAdminRequest,
   ApiFoundUser,
   ApiProfileRequest,
   ApiUser,
@@ -76,82 +76,140 @@ const searchQuery = {
   properties: { ...pageQuery, username: { type: "string", maxLength: 255 } },
 } as const;
 
-export const userRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "user", state: viaRoute("getUser") };
+
+export const userRoutes = [
+  route({
     operation: "listUsers",
     method: "GET",
     path: base,
     access: { system: "user:list" },
     schema: { query: listQuery, reply: arrayOf(userSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const { query, url } = request;
+      return read(context, async (reader) => {
+        const page = await listed(usersOf(reader), query, conditionsOf(query));
+        if (!page.ok) return page.error;
+        const { items, total } = page.value;
+        return pagedReply(url, query, { total, body: items.map(apiUser) });
+      });
+    },
+  }),
+  route({
     operation: "searchUsers",
     method: "GET",
     path: `${base}/search`,
     access: "user",
     schema: { query: searchQuery, reply: arrayOf(foundUserSchema) },
-    handle: search,
-  },
-  {
+    /** Finds users to add as members. Returns only names and ids. */
+    async handle(context, request) {
+      const { query } = request;
+      // `q` and `sort` are ignored: they would reveal fields that this caller may not read.
+      const page = { page: query.page, page_size: query.page_size };
+      const byName = { field: "username", type: "has", value: query.username } as const;
+      const found = await read(context, (reader) => listed(usersOf(reader), page, [byName]));
+      if (!found.ok) return found.error;
+      const { items, total } = found.value;
+      const body: ApiFoundUser[] = items.map(({ id, name }) => ({ user_id: id, username: name }));
+      return pagedReply(request.url, query, { total, body });
+    },
+  }),
+  route({
     operation: "createUser",
     method: "POST",
     path: base,
     access: "anyone",
+    audit: "user",
     schema: { body: userRequestSchema },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "getUser",
     method: "GET",
     path: one,
     access: "user",
     schema: { params: userParams, reply: userSchema },
-    handle: get,
-  },
-  {
+    async handle(context, request) {
+      const user = await userFor(context, request, "user:read");
+      return user.ok ? reply(200, apiUser(user.value)) : user.error;
+    },
+  }),
+  route({
     operation: "updateUserProfile",
     method: "PUT",
     path: one,
     access: "user",
+    audit,
     schema: { params: userParams, body: profileRequestSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const user = await userFor(context, request, "user:update");
+      if (!user.ok) return user.error;
+      const fields = profileOf(request.body);
+      if (user.value.external !== undefined) {
+        const problem = externalProfileProblem(user.value, fields);
+        if (problem !== null) return failed("bad-request", problem);
+        return change(context, request, { comment: fields.comment });
+      }
+      const problem = profileProblem(fields);
+      if (problem !== null) return failed("bad-request", problem);
+      return change(context, request, fields);
+    },
+  }),
+  route({
     operation: "deleteUser",
     method: "DELETE",
     path: one,
     access: { system: "user:delete" },
+    audit,
     schema: { params: userParams },
-    handle: remove,
-  },
-  {
+    async handle(context, request) {
+      const { params, identity } = request;
+      const isSelf = identity.type === "user" && identity.id === params.user;
+      if (isSelf || params.user === adminId) {
+        return failed("forbidden", "cannot delete your own account or the initial administrator");
+      }
+      const user = await userFor(context, request, "user:delete");
+      if (!user.ok) return user.error;
+      const by = changeBy(context, identity);
+      const removed = await deleteUser(context.store, { id: params.user, ...by });
+      return removed.ok ? reply(200, null) : userFailed(removed.error, params.user);
+    },
+  }),
+  route({
     operation: "setUserSysAdmin",
     method: "PUT",
     path: `${one}/sysadmin`,
     access: { system: "user:update" },
+    audit,
     schema: { params: userParams, body: adminRequestSchema },
-    handle: setAdmin,
-  },
-  {
+    async handle(context, request) {
+      const { sysadmin_flag: admin = false } = request.body;
+      // Otherwise a robot with `user:update` could create an administrator for itself.
+      if (!isAdmin(request.identity))
+        return failed(
+          "forbidden",
+          "only an administrator can grant or revoke the administrator role",
+        );
+      if (request.params.user === adminId && !admin) {
+        return failed(
+          "forbidden",
+          "cannot revoke the administrator role of the initial administrator",
+        );
+      }
+      const denied = admin ? denyIfExpiring(request.identity, "appoint an administrator") : null;
+      return denied ?? change(context, request, { admin });
+    },
+  }),
+  route({
     operation: "sampanSetUserDisabled",
     method: "PUT",
     path: `${one}/disabled`,
     access: { system: "user:update" },
+    audit,
     schema: { params: userParams, body: userDisabledRequestSchema },
     handle: setDisabled,
-  },
+  }),
 ];
-
-async function list(context: Context, request: ApiRequest<unknown, ListQuery>): Promise<ApiReply> {
-  const { query, url } = request;
-  return read(context, async (reader) => {
-    const page = await listed(usersOf(reader), query, conditionsOf(query));
-    if (!page.ok) return page.error;
-    const { items, total } = page.value;
-    return pagedReply(url, query, { total, body: items.map(apiUser) });
-  });
-}
 
 function usersOf(reader: Snapshot): Listing<User> {
   return {
@@ -206,22 +264,6 @@ function conditionsOf({ username = "", email = "" }: ListQuery): Condition[] {
   return Object.entries({ username, email }).flatMap(([field, value]) =>
     value === "" ? [] : [{ field, type: "has", value }],
   );
-}
-
-/** Finds users to add as members. Returns only names and ids. */
-async function search(
-  context: Context,
-  request: ApiRequest<unknown, PageQuery & { readonly username: string }>,
-): Promise<ApiReply> {
-  const { query } = request;
-  // `q` and `sort` are ignored: they would reveal fields that this caller may not read.
-  const page = { page: query.page, page_size: query.page_size };
-  const byName = { field: "username", type: "has", value: query.username } as const;
-  const found = await read(context, (reader) => listed(usersOf(reader), page, [byName]));
-  if (!found.ok) return found.error;
-  const { items, total } = found.value;
-  const body: ApiFoundUser[] = items.map(({ id, name }) => ({ user_id: id, username: name }));
-  return pagedReply(request.url, query, { total, body });
 }
 
 /** Harbor's `subiss` is the subject followed by the issuer. */
@@ -328,28 +370,6 @@ function unknownUser(id: number): ApiReply {
   return failed("not-found", `user ${id} not found`);
 }
 
-async function get(context: Context, request: ApiRequest<UserParams>): Promise<ApiReply> {
-  const user = await userFor(context, request, "user:read");
-  return user.ok ? reply(200, apiUser(user.value)) : user.error;
-}
-
-async function update(
-  context: Context,
-  request: ApiRequest<UserParams, unknown, ApiProfileRequest>,
-): Promise<ApiReply> {
-  const user = await userFor(context, request, "user:update");
-  if (!user.ok) return user.error;
-  const fields = profileOf(request.body);
-  if (user.value.external !== undefined) {
-    const problem = externalProfileProblem(user.value, fields);
-    if (problem !== null) return failed("bad-request", problem);
-    return change(context, request, { comment: fields.comment });
-  }
-  const problem = profileProblem(fields);
-  if (problem !== null) return failed("bad-request", problem);
-  return change(context, request, fields);
-}
-
 async function change(
   context: Context,
   request: ApiRequest<UserParams>,
@@ -367,34 +387,6 @@ async function change(
 function changeBy(context: Context, identity: Identity) {
   const by = { actor: actorOf(identity), nowMs: context.env.clock.now() };
   return identity.type === "user" ? { ...by, actorId: identity.id } : by;
-}
-
-async function remove(context: Context, request: ApiRequest<UserParams>): Promise<ApiReply> {
-  const { params, identity } = request;
-  const isSelf = identity.type === "user" && identity.id === params.user;
-  if (isSelf || params.user === adminId) {
-    return failed("forbidden", "cannot delete your own account or the initial administrator");
-  }
-  const user = await userFor(context, request, "user:delete");
-  if (!user.ok) return user.error;
-  const by = changeBy(context, identity);
-  const removed = await deleteUser(context.store, { id: params.user, ...by });
-  return removed.ok ? reply(200, null) : userFailed(removed.error, params.user);
-}
-
-async function setAdmin(
-  context: Context,
-  request: ApiRequest<UserParams, unknown, ApiAdminRequest>,
-): Promise<ApiReply> {
-  const { sysadmin_flag: admin = false } = request.body;
-  // Otherwise a robot with `user:update` could create an administrator for itself.
-  if (!isAdmin(request.identity))
-    return failed("forbidden", "only an administrator can grant or revoke the administrator role");
-  if (request.params.user === adminId && !admin) {
-    return failed("forbidden", "cannot revoke the administrator role of the initial administrator");
-  }
-  const denied = admin ? denyIfExpiring(request.identity, "appoint an administrator") : null;
-  return denied ?? change(context, request, { admin });
 }
 
 async function setDisabled(

@@ -6,8 +6,8 @@ import type { Reader } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import { failed } from "../../management/failure.ts";
 import { type PageQuery, pageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectParams, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
+import { projectParams, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import { arrayOf } from "../../schema/index.ts";
@@ -25,8 +25,8 @@ import type { Delivery } from "./delivery.core.ts";
 import { bodyOf } from "./formats.core.ts";
 import { deliveryUnknown, redeliver, stopDelivery } from "./manual.store.ts";
 import {
+  audit,
   locationOf,
-  type PolicyParams,
   policyParams,
   policyPath,
   type WebhookDeps,
@@ -54,68 +54,67 @@ const taskParams = {
 
 const jobsQuery = {
   type: "object",
-  required: ["policy_id"],
+  required: ["policy_id", "page", "page_size"],
   properties: {
     ...pageQuery,
     policy_id: id,
     status: { type: "array", maxItems: 10, items: { type: "string", maxLength: 255 } },
   },
 } as const;
-type JobsQuery = PageQuery & { readonly policy_id: number; readonly status?: readonly string[] };
 
-export const deliveryRoutes: readonly Route<WebhookDeps>[] = [
-  {
+export const deliveryRoutes = [
+  route({
     operation: "ListExecutionsOfWebhookPolicy",
     method: "GET",
     path: `${policyPath}/executions`,
     access: { project: "notification-policy:read" },
     schema: { params: policyParams, query: listQuery, reply: arrayOf(webhookExecutionSchema) },
-    handle: (context, request: ApiRequest<PolicyParams, PageQuery>) =>
-      list(context, request, { statuses: [], render: apiExecution }),
-  },
-  {
+    handle: (context, request) => list(context, request, { statuses: [], render: apiExecution }),
+  }),
+  route({
     operation: "ListTasksOfWebhookExecution",
     method: "GET",
     path: `${executionPath}/tasks`,
     access: { project: "notification-policy:read" },
     schema: { params, query: listQuery, reply: arrayOf(webhookTaskSchema) },
-    handle: (context, request: ApiRequest<Params, PageQuery>) =>
+    handle: (context, request) =>
       withDelivery(context, request, (delivery) =>
         listReply(request, [apiTask(delivery)], ["id", "status", "start_time", "end_time"]),
       ),
-  },
-  {
+  }),
+  route({
     operation: "GetLogsOfWebhookTask",
     method: "GET",
     path: `${executionPath}/tasks/:task/log`,
     access: { project: "notification-policy:read" },
     schema: { params: taskParams },
-    handle: (context, request: ApiRequest<XStatic<typeof taskParams>>) =>
+    handle: (context, request) =>
       withDelivery(context, request, ({ id, log }) => {
         const { task } = request.params;
         if (task !== id) return failed("not-found", `execution ${id} has no task ${task}`);
         return reply(200, log.map((line) => `${line}\n`).join(""));
       }),
-  },
-  {
+  }),
+  route({
     operation: "ListWebhookJobs",
     method: "GET",
     path: `${webhookPath}/jobs`,
     access: { project: "notification-policy:list" },
     schema: { params: projectParams, query: jobsQuery, reply: arrayOf(webhookJobSchema) },
-    handle: (context, request: ApiRequest<unknown, JobsQuery>) => {
+    handle: (context, request) => {
       const { policy_id: policy, status = [] } = request.query;
       const statuses = status.flatMap((each) => each.toLowerCase().split(","));
       return list(context, { ...request, params: { policy } }, { statuses, render: apiJob });
     },
-  },
-  {
+  }),
+  route({
     operation: "sampanRedeliverWebhook",
     method: "POST",
     path: `${executionPath}/redeliver`,
     access: { project: "notification-policy:update" },
+    audit,
     schema: { params },
-    handle: (context, request: ApiRequest<Params>, { wake }) =>
+    handle: (context, request, { wake }: WebhookDeps) =>
       withPolicy(context, request, async (_, policy) => {
         const by = { ...requestActor(context, request.identity), uuid: context.env.random.uuid() };
         const ref = { policy, id: request.params.execution };
@@ -123,27 +122,28 @@ export const deliveryRoutes: readonly Route<WebhookDeps>[] = [
         if (!queued.ok) return replyTo(queued);
         return replyTo(queued, `${locationOf(request, policy.id)}/executions/${queued.value}`);
       }),
-  },
-  {
+  }),
+  route({
     operation: "sampanStopWebhookDelivery",
     method: "POST",
     path: `${executionPath}/stop`,
     access: { project: "notification-policy:update" },
+    audit,
     schema: { params },
-    handle: (context, request: ApiRequest<Params>, { wake }) =>
+    handle: (context, request, { wake }: WebhookDeps) =>
       withPolicy(context, request, async (_, policy) => {
         const by = requestActor(context, request.identity);
         const ref = { policy, id: request.params.execution };
         return replyTo(await stopDelivery(context.store, ref, by).finally(wake));
       }),
-  },
+  }),
 ];
 
-function withDelivery(
+function withDelivery<Body = never>(
   context: Context,
   request: ApiRequest<Params>,
-  answer: (delivery: Delivery) => ApiReply,
-): Promise<ApiReply> {
+  answer: (delivery: Delivery) => ApiReply<Body>,
+): Promise<ApiReply<Body>> {
   const id = request.params.execution;
   return withPolicy(context, request, async (reader, policy) => {
     const delivery = await findDelivery(reader, policy, id);
@@ -163,14 +163,14 @@ function summaryOf({ id, status, eventType, trigger, createdMs, updatedMs }: Del
   };
 }
 
-type Render = (delivery: Delivery, payload: string, policy: Policy) => object;
+type Render<Shown> = (delivery: Delivery, payload: string, policy: Policy) => Shown;
 
 /** Lists deliveries, newest first. Only those of the requested page are held whole. */
-function list(
+function list<Shown>(
   context: Context,
   request: ApiRequest<{ readonly policy: number }, PageQuery>,
-  { statuses, render }: { readonly statuses: readonly string[]; readonly render: Render },
-): Promise<ApiReply> {
+  { statuses, render }: { readonly statuses: readonly string[]; readonly render: Render<Shown> },
+): Promise<ListReply<Shown>> {
   return withPolicy(context, request, async (reader, policy) => {
     const summaries: ReturnType<typeof summaryOf>[] = [];
     for await (const delivery of scanDeliveries(reader, policy)) {
@@ -181,8 +181,9 @@ function list(
     const fields = ["id", "status", "event_type", "trigger", "start_time", "end_time"] as const;
     summaries.sort((a, b) => b.id - a.id);
     const page = listReply(request, summaries, fields);
-    if (!Array.isArray(page.body)) return page;
-    const body: object[] = [];
+    // Without a list, it is a failure.
+    if (!Array.isArray(page.body)) return page as ApiReply;
+    const body: Shown[] = [];
     let bytes = 0;
     for (const { id } of page.body as typeof summaries) {
       const found = await readWhole(reader, policy, id);

@@ -4,13 +4,13 @@ import { err, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { XStatic } from "typebox/schema";
 import type { IsWithin } from "../../http/networks.ts";
+import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
-import type { PageQuery } from "../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
-import { projectIn, projectParams, read, reply } from "../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
+import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
-import { arrayOf } from "../../schema/index.ts";
+import { type ApiWebhookEvents, arrayOf, type Sent } from "../../schema/index.ts";
 import {
   type ApiWebhookLastTrigger,
   type ApiWebhookPolicy,
@@ -57,55 +57,79 @@ export const policyParams = {
 } as const;
 export type PolicyParams = XStatic<typeof policyParams>;
 
-export const policyRoutes: readonly Route<WebhookDeps>[] = [
-  {
+export const audit: Audit = {
+  resource: "webhook-policy",
+  state: viaRoute("GetWebhookPolicyOfProject"),
+};
+
+export const policyRoutes = [
+  route({
     operation: "ListWebhookPoliciesOfProject",
     method: "GET",
     path: `${webhookPath}/policies`,
     access: { project: "notification-policy:list" },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(webhookPolicySchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const items = await read(context, async (reader) => {
+        const policies = await listPolicies(reader, scopeOf(request));
+        return await Promise.all(
+          policies.reverse().map((policy) => apiPolicy(context, reader, policy)),
+        );
+      });
+      const times = ["creation_time", "update_time"] as const;
+      return listReply(request, items, [
+        "id",
+        "name",
+        "description",
+        "creator",
+        "enabled",
+        ...times,
+      ]);
+    },
+  }),
+  route({
     operation: "CreateWebhookPolicyOfProject",
     method: "POST",
     path: `${webhookPath}/policies`,
     access: { project: "notification-policy:create" },
+    audit: "webhook-policy",
     schema: { params: projectParams, body: webhookPolicyRequestSchema },
     handle: save,
-  },
-  {
+  }),
+  route({
     operation: "GetWebhookPolicyOfProject",
     method: "GET",
     path: policyPath,
     access: { project: "notification-policy:read" },
     schema: { params: policyParams, reply: webhookPolicySchema },
-    handle: (context, request: ApiRequest<PolicyParams>) =>
+    handle: (context, request) =>
       withPolicy(context, request, async (reader, policy) =>
         reply(200, await apiPolicy(context, reader, policy)),
       ),
-  },
-  {
+  }),
+  route({
     operation: "UpdateWebhookPolicyOfProject",
     method: "PUT",
     path: policyPath,
     access: { project: "notification-policy:update" },
+    audit,
     schema: { params: policyParams, body: webhookPolicyRequestSchema },
     handle: save,
-  },
-  {
+  }),
+  route({
     operation: "DeleteWebhookPolicyOfProject",
     method: "DELETE",
     path: policyPath,
     access: { project: "notification-policy:delete" },
+    audit,
     schema: { params: policyParams },
-    handle: (context, request: ApiRequest<PolicyParams>, { wake }) =>
+    handle: (context, request, { wake }: WebhookDeps) =>
       withPolicy(context, request, async (_, policy) => {
         const by = requestActor(context, request.identity);
         return replyTo(await deletePolicy(context.store, policy, by).finally(wake));
       }),
-  },
-  {
+  }),
+  route({
     operation: "LastTrigger",
     method: "GET",
     path: `${webhookPath}/lasttrigger`,
@@ -113,31 +137,31 @@ export const policyRoutes: readonly Route<WebhookDeps>[] = [
     schema: { params: projectParams, reply: arrayOf(webhookLastTriggerSchema) },
     handle: async (context, request) =>
       reply(200, await read(context, (reader) => lastTriggers(reader, projectIn(request).id))),
-  },
-  {
+  }),
+  route({
     operation: "GetSupportedEventTypes",
     method: "GET",
     path: `${webhookPath}/events`,
     access: { project: "notification-policy:read" },
     schema: { params: projectParams, reply: webhookEventsSchema },
     handle: async () =>
-      reply(200, {
+      reply<Sent<ApiWebhookEvents>>(200, {
         event_type: webhookEventTypes,
         notify_type: webhookNotifyTypes,
         payload_formats: [{ notify_type: "http", formats: webhookPayloadFormats }],
       }),
-  },
+  }),
 ];
 
 /** The routes of the system's webhooks have no project. */
 const scopeOf = ({ project }: Pick<ApiRequest, "project">): number => project?.id ?? systemScope;
 
 /** Answers 404 unless the policy belongs to the request's project. */
-export function withPolicy(
+export function withPolicy<Body = never>(
   context: Context,
   request: Pick<ApiRequest<{ readonly policy: number }>, "project" | "params">,
-  answer: (reader: Snapshot, policy: Policy) => Promise<ApiReply>,
-): Promise<ApiReply> {
+  answer: (reader: Snapshot, policy: Policy) => Promise<ApiReply<Body>>,
+): Promise<ApiReply<Body>> {
   const id = request.params.policy;
   return read(context, async (reader) => {
     const policy = await findPolicy(reader, { id, projectId: scopeOf(request) });
@@ -186,17 +210,6 @@ async function apiPolicy(
   };
 }
 
-async function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
-  const items = await read(context, async (reader) => {
-    const policies = await listPolicies(reader, scopeOf(request));
-    return await Promise.all(
-      policies.reverse().map((policy) => apiPolicy(context, reader, policy)),
-    );
-  });
-  const times = ["creation_time", "update_time"] as const;
-  return listReply(request, items, ["id", "name", "description", "creator", "enabled", ...times]);
-}
-
 async function lastTriggers(reader: Reader, projectId: number): Promise<ApiWebhookLastTrigger[]> {
   const triggers: ApiWebhookLastTrigger[] = [];
   for (const policy of await listPolicies(reader, projectId)) {
@@ -217,7 +230,11 @@ async function lastTriggers(reader: Reader, projectId: number): Promise<ApiWebho
 
 async function save(
   context: Context,
-  request: ApiRequest<{ readonly policy?: number }, unknown, ApiWebhookPolicyRequest>,
+  request: ApiRequest<
+    { readonly project?: string; readonly policy?: number },
+    unknown,
+    ApiWebhookPolicyRequest
+  >,
   { mayReach, wake }: WebhookDeps,
 ): Promise<ApiReply> {
   const parsed = parsePolicy(request.body, request.project === null);

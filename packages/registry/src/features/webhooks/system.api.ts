@@ -1,7 +1,15 @@
 // The webhooks of the system, which have the handlers of a project's under /api/v2.0/system/webhook.
 
-import type { Route } from "../../management/route.ts";
-import { systemWebhookPath, type WebhookDeps, webhookPath } from "./policies.api.ts";
+import { viaRoute } from "../../management/audit-state.ts";
+import type { Audit, Route, Typed } from "../../management/route.ts";
+import type { deliveryRoutes } from "./deliveries.api.ts";
+import {
+  audit,
+  type policyRoutes,
+  systemWebhookPath,
+  type WebhookDeps,
+  webhookPath,
+} from "./policies.api.ts";
 
 const operations: Readonly<Record<string, string>> = {
   ListWebhookPoliciesOfProject: "sampanListSystemWebhooks",
@@ -18,6 +26,21 @@ const operations: Readonly<Record<string, string>> = {
 /** Their deliveries show every project's events, so reading them needs an administrator too. */
 const access = { system: "configuration:update" } as const;
 
+const stateOfPolicy: Audit = {
+  resource: "webhook-policy",
+  state: viaRoute("sampanGetSystemWebhook"),
+};
+
+/** The system's route for a project's route, if `operations` has one. Only the path's type differs. */
+type ForSystem<Of> =
+  Of extends Typed<infer Method, `${typeof webhookPath}/policies${infer Rest}`, infer Shape, never>
+    ? Rest extends `${string}/tasks`
+      ? never
+      : Typed<Method, `${typeof systemWebhookPath}/policies${Rest}`, Shape, WebhookDeps>
+    : never;
+
+export type SystemWebhookRoute = ForSystem<(typeof policyRoutes | typeof deliveryRoutes)[number]>;
+
 export function systemRoutesOf(routes: readonly Route<WebhookDeps>[]): Route<WebhookDeps>[] {
   return routes.flatMap((route) => {
     const operation = operations[route.operation];
@@ -27,6 +50,14 @@ export function systemRoutesOf(routes: readonly Route<WebhookDeps>[]): Route<Web
     ).properties;
     const params = { type: "object", required: Object.keys(properties), properties };
     const path = route.path.replace(webhookPath, systemWebhookPath);
-    return { ...route, operation, path, access, schema: { ...route.schema, params } };
+    const schema = { ...route.schema, params };
+    return {
+      ...route,
+      operation,
+      path,
+      access,
+      schema,
+      ...(route.audit === audit && { audit: stateOfPolicy }),
+    };
   });
 }

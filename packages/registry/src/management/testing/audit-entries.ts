@@ -1,8 +1,8 @@
 // Reads the audit log in tests, after the sequencer has moved every pending event into it.
 
-import { outboxRows } from "../../events/tables.ts";
 import { equal, ok } from "node:assert/strict";
 import { createSequencer } from "../../events/sequencer.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
 import type { ApiEvent } from "../../schema/index.ts";
 import type { Api } from "./api-world.ts";

@@ -45,6 +45,7 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanPostToken: () => ({ body: { grant_type: "other" } }),
   setCliSecret: () => ({ body: { secret: "Chosen-123" } }),
   sampanImportUser: () => ({ body: { origin: "other", username: "admin" } }),
+  sampanRepairRecord: () => ({ body: { key: "U3g" } }),
   sampanLogin: () => ({ body: login }),
   sampanCreateAuthenticatorKey: () => ({ body: login }),
   sampanEnableSecondFactor: () => ({ body: { ...login, secret: "A".repeat(32), code: "wrong" } }),

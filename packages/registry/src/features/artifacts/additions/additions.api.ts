@@ -2,13 +2,12 @@
 // chart's values, README and dependencies, an SBOM's document, and a model's card, licence and files.
 
 import type { Descriptor, Manifest } from "@sampan/oci/model";
-import type { XStatic } from "typebox/schema";
 import { readModelFormats } from "../../../content/manifests/model-formats.ts";
 import { failed } from "../../../management/failure.ts";
 import { comparatorOf, matches, parseFilter } from "../../../management/filter.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../../management/route.ts";
+import { read, reply, route } from "../../../management/route.ts";
 import type { ApiAccessory, ApiLayer } from "../../../schema/index.ts";
 import { accessorySchema, arrayOf, layerSchema } from "../../../schema/index.ts";
 import { sbomAddition } from "../../sbom/sbom.api.ts";
@@ -33,7 +32,6 @@ const additionParams = {
   required: [...artifactParams.required, "addition"],
   properties: { ...artifactParams.properties, addition: { type: "string", maxLength: 64 } },
 } as const;
-type AdditionParams = XStatic<typeof additionParams>;
 
 export interface AdditionDeps {
   readonly artifactContent: ArtifactContent;
@@ -41,8 +39,8 @@ export interface AdditionDeps {
   readonly models: ModelReader;
 }
 
-export const additionRoutes: readonly Route<AdditionDeps>[] = [
-  {
+export const additionRoutes = [
+  route({
     operation: "listAccessories",
     method: "GET",
     path: `${artifactPath}/accessories`,
@@ -53,24 +51,57 @@ export const additionRoutes: readonly Route<AdditionDeps>[] = [
       reply: arrayOf(accessorySchema),
     },
     handle: listAccessories,
-  },
-  {
+  }),
+  route({
     operation: "sampanListLayers",
     method: "GET",
     path: `${artifactPath}/layers`,
     access: { project: "artifact-addition:read" },
     schema: { params: artifactParams, reply: arrayOf(layerSchema) },
-    handle: listLayers,
-  },
-  {
+    /** The size limit of a manifest bounds the list. An index has no layers. */
+    handle: async (context, request, { artifactContent }: AdditionDeps) =>
+      read(context, async (reader) => {
+        const source = await artifactAt(reader, request);
+        if (!source.ok) return source.error;
+        const layers = await artifactContent.manifest(reader, source.value, (manifest) =>
+          manifest.type === "index" ? [] : manifest.layers.map(apiLayer),
+        );
+        if (layers !== null) return reply(200, layers);
+        return failed("not-found", "cannot read the layers: the manifest is missing or damaged");
+      }),
+  }),
+  route({
     operation: "getAddition",
     method: "GET",
     path: `${artifactPath}/additions/:addition`,
     access: { project: "artifact-addition:read" },
     // The response is text or JSON, depending on the addition.
     schema: { params: additionParams, reply: {} },
-    handle: getAddition,
-  },
+    handle: async (context, request, { artifactContent, charts, models }: AdditionDeps) =>
+      read(context, async (reader) => {
+        const source = await artifactAt(reader, request);
+        if (!source.ok) return source.error;
+        const [format = null] = await readModelFormats(reader, [source.value]);
+        const addition = request.params.addition.toLowerCase();
+        if (!additionsOf(source.value, format).includes(addition)) {
+          return failed("bad-request", `the artifact has no addition ${addition}`);
+        }
+        if (format !== null) return models.addition(reader, { ...source.value, format }, addition);
+        if (addition === "sbom")
+          return sbomAddition(reader, artifactContent, source.value, request);
+        const blob = await artifactContent.manifest(reader, source.value, (it) =>
+          blobOf(it, addition),
+        );
+        if (blob !== null && blob.size > additionBytesMax) {
+          return failed("bad-request", `the artifact is too large to read its ${addition}`);
+        }
+        const content = blob === null ? null : await artifactContent.blob(reader, blob);
+        const found = content === null ? null : await additionIn(charts, content, addition);
+        return (
+          found ?? failed("not-found", `cannot read ${addition}: the content is missing or damaged`)
+        );
+      }),
+  }),
 ];
 
 const sortFields = {
@@ -82,7 +113,7 @@ const sortFields = {
 async function listAccessories(
   context: Context,
   request: ApiRequest<ArtifactParams, PageQuery>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiAccessory>> {
   const { url, query } = request;
   const filter = parseFilter(query.q, ["type", "digest"]);
   if (!filter.ok) return failed("bad-request", filter.error);
@@ -101,53 +132,9 @@ async function listAccessories(
   });
 }
 
-/** The size limit of a manifest bounds the list. An index has no layers. */
-async function listLayers(
-  context: Context,
-  request: ApiRequest<ArtifactParams>,
-  { artifactContent }: AdditionDeps,
-): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const source = await artifactAt(reader, request);
-    if (!source.ok) return source.error;
-    const layers = await artifactContent.manifest(reader, source.value, (manifest) =>
-      manifest.type === "index" ? [] : manifest.layers.map(apiLayer),
-    );
-    if (layers !== null) return reply(200, layers);
-    return failed("not-found", "cannot read the layers: the manifest is missing or damaged");
-  });
-}
-
 function apiLayer({ digest, mediaType, size, annotations }: Descriptor): ApiLayer {
   const title = annotations["org.opencontainers.image.title"];
   return { digest, media_type: mediaType, size, ...(title === undefined ? {} : { title }) };
-}
-
-async function getAddition(
-  context: Context,
-  request: ApiRequest<AdditionParams>,
-  { artifactContent, charts, models }: AdditionDeps,
-): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const source = await artifactAt(reader, request);
-    if (!source.ok) return source.error;
-    const [format = null] = await readModelFormats(reader, [source.value]);
-    const addition = request.params.addition.toLowerCase();
-    if (!additionsOf(source.value, format).includes(addition)) {
-      return failed("bad-request", `the artifact has no addition ${addition}`);
-    }
-    if (format !== null) return models.addition(reader, { ...source.value, format }, addition);
-    if (addition === "sbom") return sbomAddition(reader, artifactContent, source.value, request);
-    const blob = await artifactContent.manifest(reader, source.value, (it) => blobOf(it, addition));
-    if (blob !== null && blob.size > additionBytesMax) {
-      return failed("bad-request", `the artifact is too large to read its ${addition}`);
-    }
-    const content = blob === null ? null : await artifactContent.blob(reader, blob);
-    const found = content === null ? null : await additionIn(charts, content, addition);
-    return (
-      found ?? failed("not-found", `cannot read ${addition}: the content is missing or damaged`)
-    );
-  });
 }
 
 /** The size limit of a config or a packed chart. */
@@ -172,7 +159,7 @@ async function additionIn(
   charts: ChartReader,
   content: Uint8Array,
   addition: string,
-): Promise<ApiReply | null> {
+): Promise<ApiReply<Buffer> | null> {
   const type = chartFiles[addition];
   if (type === undefined) {
     const config = parseConfig(content) ?? {};

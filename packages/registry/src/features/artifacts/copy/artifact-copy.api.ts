@@ -9,8 +9,8 @@ import type { Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
 import { type BlobMountFailure, findBlob, mountBlob } from "../../../content/blobs/blob-links.ts";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
 import {
-  decodeOutline,
   type ManifestContent,
+  manifestOutlines,
   outlineOf,
 } from "../../../content/manifests/content-records.ts";
 import type { ManifestPushFailure } from "../../../content/manifests/manifest-push.ts";
@@ -23,7 +23,6 @@ import {
   withReleasedQuota,
 } from "../../../content/repositories/repository-removal.ts";
 import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
-import { outlineKey } from "../../../meta/keys.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import type { ArtifactContent } from "../artifact-content.store.ts";
@@ -90,8 +89,8 @@ async function planCopy(store: Store, { from, digest: root }: ArtifactCopy): Pro
   for (const digest of plan.keys()) {
     const of = { repository: from, digest };
     await read(async (reader) => {
-      const outline = await reader.get(outlineKey(digest));
-      const children = outline === null ? [] : decodeOutline(outline).children;
+      const outline = await reader.get(manifestOutlines.key(digest));
+      const children = outline === null ? [] : manifestOutlines.decode(outline).children;
       for (const child of await presentOf(reader, from, children)) add(child);
       for (const attached of await accessoryTagsOf(reader, of)) add(attached.digest, attached.tag);
     });

@@ -12,8 +12,8 @@ import type { ProjectPermission } from "../../../core/permission.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { authorize } from "../../../management/authorization.ts";
 import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectIn, read } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { projectIn, read, route } from "../../../management/route.ts";
 import { describeExcess } from "../../quotas/quota.core.ts";
 import { denyRepositoryName } from "../../routing/refusals.api.ts";
 import type { RepositoryParams } from "../path-params.api.ts";
@@ -29,15 +29,16 @@ const copyQuery = {
 
 type CopyRequest = ApiRequest<RepositoryParams, XStatic<typeof copyQuery>>;
 
-export const copyRoutes: readonly Route<CopyDeps>[] = [
-  {
+export const copyRoutes = [
+  route({
     operation: "CopyArtifact",
     method: "POST",
     path: artifactsPath,
     access: { project: "artifact:create" },
+    audit: "artifact",
     schema: { params: repositoryParams, query: copyQuery },
     handle: copy,
-  },
+  }),
 ];
 
 async function copy(context: Context, request: CopyRequest, deps: CopyDeps): Promise<ApiReply> {

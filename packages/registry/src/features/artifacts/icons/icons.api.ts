@@ -1,10 +1,8 @@
 // The route that returns the picture for the `icon` digest of an artifact.
 
 import { crc32, deflateSync } from "node:zlib";
-import type { XStatic } from "typebox/schema";
 import { failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { reply } from "../../../management/route.ts";
+import { reply, route } from "../../../management/route.ts";
 import { findIcon, type Icon } from "./icons.core.ts";
 
 const iconParams = {
@@ -19,25 +17,20 @@ const iconSchema = {
   properties: { "content-type": { type: "string" }, content: { type: "string" } },
 } as const;
 
-export const iconRoutes: readonly Route[] = [
-  {
+export const iconRoutes = [
+  route({
     operation: "getIcon",
     method: "GET",
     path: "/api/v2.0/icons/:digest",
     access: "anyone",
     schema: { params: iconParams, reply: iconSchema },
-    handle: getIcon,
-  },
+    async handle(_context, { params }) {
+      const icon = findIcon(params.digest);
+      if (icon === null) return failed("not-found", `icon ${params.digest} not found`);
+      return reply(200, { "content-type": "image/png", content: pngOf(icon).toString("base64") });
+    },
+  }),
 ];
-
-async function getIcon(
-  _context: Context,
-  { params }: ApiRequest<XStatic<typeof iconParams>>,
-): Promise<ApiReply> {
-  const icon = findIcon(params.digest);
-  if (icon === null) return failed("not-found", `icon ${params.digest} not found`);
-  return reply(200, { "content-type": "image/png", content: pngOf(icon).toString("base64") });
-}
 
 /** The size of Harbor's icons, in pixels. */
 const size = 50;

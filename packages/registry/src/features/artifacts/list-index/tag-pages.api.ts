@@ -3,15 +3,10 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { findAnyTags } from "../../../content/manifests/salvage.ts";
-import {
-  decodeTagRow,
-  shownMark,
-  type TagRow,
-  tagRowsRange,
-} from "../../../content/tags/tag-rows.ts";
+import { type TagRow, tagRows } from "../../../content/tags/tag-rows.ts";
+import { manifestTags } from "../../../content/tags/tag-times.ts";
 import { type TimedTag, timedTags } from "../../../content/tags/tags.ts";
 import type { Page } from "../../../management/sorted-page.ts";
-import { manifestTagKey } from "../../../meta/keys.ts";
 import type { ListIndex } from "./list-index.job.ts";
 
 /** The most tags with one push time that are sorted for a page. */
@@ -34,9 +29,12 @@ export async function pageTagsByIndex(
   const { repository, descending, compareNames, skip, limit } = request;
   if (!(await index.hasTags(reader, repository))) return null;
   const count = async (page: { skip: number; limit: number }, pushedMs?: number) => {
-    const range = tagRowsRange(repository, pushedMs);
-    const { total, keys } = await reader.count(range, { ...page, valueStart: shownMark });
-    return { total, rows: keys.map(decodeTagRow) };
+    const range = tagRows.range(pushedMs === undefined ? { repository } : { repository, pushedMs });
+    const { total, keys } = await reader.count(range, {
+      ...page,
+      valueStart: tagRows.encode(true),
+    });
+    return { total, rows: keys.map(tagRows.idOf) };
   };
   const { total } = await count({ skip: 0, limit: 0 });
   const length = Math.min(limit, total - skip);
@@ -74,7 +72,9 @@ async function readTags(
   const records = await findAnyTags(reader, rows);
   const keys = rows.flatMap(({ tag, pushedMs }, place) => {
     const record = records[place];
-    return record?.pushedMs === pushedMs ? [manifestTagKey(repository, record.digest, tag)] : [];
+    return record?.pushedMs === pushedMs
+      ? [manifestTags.key({ repository, digest: record.digest, tag })]
+      : [];
   });
   const values = await reader.getMany(keys);
   const entries = keys.flatMap((key, place) =>

@@ -22,7 +22,7 @@ export interface ModelReader {
     reader: Reader,
     model: ListedManifest & { readonly format: ModelFormat },
     name: string,
-  ): Promise<ApiReply>;
+  ): Promise<ApiReply<Buffer>>;
 }
 
 /** Leaves room for a tar archive's headers and padding. */

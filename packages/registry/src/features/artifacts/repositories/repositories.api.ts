@@ -1,7 +1,6 @@
 // The repository routes. Lists cover one project, or all projects that the caller may see.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import type { XStatic } from "typebox/schema";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
 import { isAdmin } from "../../../auth/permissions/permissions.ts";
 import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
@@ -11,10 +10,17 @@ import { jsonList, jsonTexts } from "../../../management/json-list.ts";
 import { listed } from "../../../management/listing.ts";
 import { numberOf } from "../../../management/number.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectIn, projectParams, reachedIn, read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../../management/route.ts";
+import {
+  projectIn,
+  projectParams,
+  reachedIn,
+  read,
+  reply,
+  route,
+} from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
-import type { ApiRepository, ApiRepositoryUpdate } from "../../../schema/index.ts";
+import type { ApiPurged, ApiRepository } from "../../../schema/index.ts";
 import { arrayOf, repositorySchema, repositoryUpdateSchema } from "../../../schema/index.ts";
 import { purgedSchema } from "../../../schema/trash.ts";
 import { seenProjects } from "../../projects/projects.api.ts";
@@ -44,65 +50,82 @@ const listQuery = {
   properties: pageQuery,
 } as const;
 
-export const repositoryRoutes: readonly Route[] = [
-  {
+const audit: Audit = {
+  resource: "repository",
+  async state(reader, { request }) {
+    const name = repositoryIn(projectIn(request), (request.params as RepositoryParams).repository);
+    return name === null ? null : { description: (await readDescriptions(reader, [name]))[0] };
+  },
+};
+
+export const repositoryRoutes = [
+  route({
     operation: "listRepositories",
     method: "GET",
     path: repositoriesPath,
     access: { project: "repository:list", filtered: true },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(repositorySchema) },
-    handle: list,
-  },
-  {
+    handle: async (context, request) =>
+      read(context, (reader) => answer(reader, [reachedIn(request)], request)),
+  }),
+  route({
     operation: "listAllRepositories",
     method: "GET",
     path: "/api/v2.0/repositories",
     access: "anyone",
     schema: { query: listQuery, reply: arrayOf(repositorySchema) },
-    handle: listAll,
-  },
-  {
+    handle: async (context, request) =>
+      read(context, async (reader) => {
+        const projects = await projectsSeen(reader, request.identity);
+        return answer(reader, projects, request);
+      }),
+  }),
+  route({
     operation: "getRepository",
     method: "GET",
     path: repositoryPath,
     access: { project: "repository:read" },
     schema: { params: repositoryParams, reply: repositorySchema },
-    handle: get,
-  },
-  {
+    handle: async (context, request) =>
+      read(context, async (reader) => {
+        const resolved = await resolveRepository(reader, request);
+        if (!resolved.ok) return resolved.error;
+        const [shown = null] = await apiRepositories(reader, [resolved.value.repository]);
+        return reply(200, shown);
+      }),
+  }),
+  route({
     operation: "updateRepository",
     method: "PUT",
     path: repositoryPath,
     access: { project: "repository:update" },
+    audit,
     schema: { params: repositoryParams, body: repositoryUpdateSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const resolved = await read(context, (reader) => resolveRepository(reader, request));
+      if (!resolved.ok) return resolved.error;
+      const { name } = resolved.value.repository;
+      const changed = await setDescription(context.store, {
+        repository: name,
+        text: request.body.description ?? "",
+        actor: actorOf(request.identity),
+        nowMs: context.env.clock.now(),
+      });
+      if (changed.ok) return reply(200, null);
+      if (changed.error.code !== "repository-unknown") return commitFailed(changed.error);
+      return failed("not-found", `repository ${name} not found`);
+    },
+  }),
+  route({
     operation: "deleteRepository",
     method: "DELETE",
     path: repositoryPath,
     access: { project: "repository:delete" },
+    audit,
     schema: { params: repositoryParams, query: permanentQuery, reply: purgedSchema },
     handle: remove,
-  },
+  }),
 ];
-
-async function list(
-  context: Context,
-  request: ApiRequest<XStatic<typeof projectParams>, PageQuery>,
-): Promise<ApiReply> {
-  return read(context, (reader) => answer(reader, [reachedIn(request)], request));
-}
-
-async function listAll(
-  context: Context,
-  request: ApiRequest<unknown, PageQuery>,
-): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const projects = await projectsSeen(reader, request.identity);
-    return answer(reader, projects, request);
-  });
-}
 
 /** Returns the projects that the caller may see, or null if the caller may see all. */
 export async function projectsSeen(
@@ -116,7 +139,7 @@ async function answer(
   reader: Snapshot,
   projects: readonly ReachableProject[] | null,
   request: ApiRequest<unknown, PageQuery>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiRepository>> {
   const { url, query } = request;
   const page = await listed(repositoriesOf(reader, projects), query);
   if (!page.ok) return page.error;
@@ -152,37 +175,10 @@ async function apiRepositories(
   });
 }
 
-async function get(context: Context, request: ApiRequest<RepositoryParams>): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const resolved = await resolveRepository(reader, request);
-    if (!resolved.ok) return resolved.error;
-    const [shown = null] = await apiRepositories(reader, [resolved.value.repository]);
-    return reply(200, shown);
-  });
-}
-
-async function update(
-  context: Context,
-  request: ApiRequest<RepositoryParams, unknown, ApiRepositoryUpdate>,
-): Promise<ApiReply> {
-  const resolved = await read(context, (reader) => resolveRepository(reader, request));
-  if (!resolved.ok) return resolved.error;
-  const { name } = resolved.value.repository;
-  const changed = await setDescription(context.store, {
-    repository: name,
-    text: request.body.description ?? "",
-    actor: actorOf(request.identity),
-    nowMs: context.env.clock.now(),
-  });
-  if (changed.ok) return reply(200, null);
-  if (changed.error.code !== "repository-unknown") return commitFailed(changed.error);
-  return failed("not-found", `repository ${name} not found`);
-}
-
 async function remove(
   context: Context,
   request: ApiRequest<RepositoryParams, PermanentQuery>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiPurged>> {
   const denied = await denyPermanent(context, request);
   if (denied !== null) return denied;
   const isPermanent = request.query.permanent === true;

@@ -4,14 +4,8 @@ import { parseDigest } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { allowedRepositories } from "../../../auth/permissions/permissions.ts";
 import { failed } from "../../../management/failure.ts";
-import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  read,
-  reply,
-} from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { read, reply, route } from "../../../management/route.ts";
 import { type ApiRepositorySize, repositorySizeSchema } from "../../../schema/index.ts";
 import {
   type RepositoryParams,
@@ -28,19 +22,19 @@ const query = {
   properties: { cursor: { type: "string", maxLength: 255 } },
 } as const;
 
-export const sizeRoute: Route = {
+export const sizeRoute = route({
   operation: "sampanGetRepositorySize",
   method: "GET",
   path: `${repositoryPath}/size`,
   access: { project: "artifact:list" },
   schema: { params: repositoryParams, query, reply: repositorySizeSchema },
   handle: measure,
-};
+});
 
 function measure(
   context: Context,
   request: ApiRequest<RepositoryParams, XStatic<typeof query>>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRepositorySize>> {
   return read(context, async (reader) => {
     let position = parseCursor(request.query.cursor || "blob");
     if (position === null)

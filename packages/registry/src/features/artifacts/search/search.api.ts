@@ -4,19 +4,12 @@ import { Semaphore } from "@sampan/env/async";
 import type { XStatic } from "typebox/schema";
 import { isAdmin } from "../../../auth/permissions/permissions.ts";
 import { reachableProjects } from "../../../auth/permissions/visible-projects.ts";
-import { describeManifest } from "../../../content/manifests/manifest-records.ts";
+import { describeManifest, manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
 import { failed } from "../../../management/failure.ts";
-import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
-  type Route,
-  read,
-  reply,
-} from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { read, reply, route } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
-import { manifestKey } from "../../../meta/keys.ts";
 import {
   type ApiArtifactSearch,
   type ApiFoundArtifact,
@@ -46,24 +39,27 @@ const searchQuery = {
 
 type SearchRequest = ApiRequest<unknown, XStatic<typeof searchQuery>>;
 
-export function createSearchRoute(): Route {
+export function createSearchRoute() {
   const slots = new Semaphore(runningMax);
-  return {
+  return route({
     operation: "sampanSearchArtifacts",
     method: "GET",
     path: "/api/v2.0/search/artifacts",
     access: "anyone",
     schema: { query: searchQuery, reply: artifactSearchSchema },
-    async handle(context, request: SearchRequest) {
+    async handle(context, request) {
       if (slots.waiting < waitingMax) return slots.run(1, () => search(context, request));
       return failed("too-many-requests", "too many searches are in progress; try again later", {
         "Retry-After": "5",
       });
     },
-  };
+  });
 }
 
-async function search(context: Context, { identity, query }: SearchRequest): Promise<ApiReply> {
+async function search(
+  context: Context,
+  { identity, query }: SearchRequest,
+): Promise<ApiReply<ApiArtifactSearch>> {
   const { digestStartsOf, findArtifacts } = await import("./search.store.ts");
   const { by, project, repository = "", limit = limitDefault } = query;
   const text = query.q.trim();
@@ -85,9 +81,7 @@ async function search(context: Context, { identity, query }: SearchRequest): Pro
       limit,
       budget: keysPerPass,
     });
-    const records = await reader.getMany(
-      matches.map((each) => manifestKey(each.repository, each.digest)),
-    );
+    const records = await reader.getMany(matches.map((each) => manifestLinks.key(each)));
     const artifacts: ApiFoundArtifact[] = [];
     for (const [index, { repository: name, digest, match, value }] of matches.entries()) {
       const record = records[index];
@@ -105,6 +99,6 @@ async function search(context: Context, { identity, query }: SearchRequest): Pro
         push_time: isoTime(pushedMs),
       });
     }
-    return reply(200, { artifacts, complete: isComplete } satisfies ApiArtifactSearch);
+    return reply(200, { artifacts, complete: isComplete });
   });
 }

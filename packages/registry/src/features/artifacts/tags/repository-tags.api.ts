@@ -16,9 +16,10 @@ import {
 import { jsonList } from "../../../management/json-list.ts";
 import { scanBatch } from "../../../management/listing.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { read } from "../../../management/route.ts";
+import type { ApiRequest, Context, Encoded, ListReply } from "../../../management/route.ts";
+import { read, route } from "../../../management/route.ts";
 import { sortedPage } from "../../../management/sorted-page.ts";
+import type { ApiArtifact, ApiRepositoryTag, ApiTag } from "../../../schema/index.ts";
 import { arrayOf, repositoryTagSchema } from "../../../schema/index.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
 import { reportTypeOf } from "../../scanning/reports/scan-overview.api.ts";
@@ -36,15 +37,15 @@ const listQuery = {
   properties: { ...pageQuery, ...options },
 } as const;
 
-export const repositoryTagRoutes: readonly Route<ArtifactDeps>[] = [
-  {
+export const repositoryTagRoutes = [
+  route({
     operation: "sampanListRepositoryTags",
     method: "GET",
     path: `${repositoryPath}/tags`,
     access: { project: "artifact:list" },
     schema: { params: repositoryParams, query: listQuery, reply: arrayOf(repositoryTagSchema) },
     handle: list,
-  },
+  }),
 ];
 
 interface Row extends TimedTag {
@@ -74,7 +75,7 @@ async function list(
   context: Context,
   request: ApiRequest<RepositoryParams, PageQuery & ArtifactOptions>,
   deps: ArtifactDeps,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiRepositoryTag>> {
   const { query } = request;
   const filter = parseFilter(query.q, ["name", "label_id"]);
   if (!filter.ok) return failed("bad-request", filter.error);
@@ -119,7 +120,8 @@ async function list(
         const source = sources[index];
         if (source === undefined) return [];
         const json = JSON.stringify(tagIn(source, immutable)(tag));
-        return `${json.slice(0, -1)},"artifact":${texts[index]}}`;
+        const text = `${json.slice(0, -1)},"artifact":${texts[index]}}`;
+        return [text as Encoded<ApiTag & { artifact: ApiArtifact }, string>];
       });
     });
     return pagedReply(request.url, query, { total, body });

@@ -2,8 +2,8 @@
 
 import { countMatches, findRuleProblem } from "../../../content/tags/rule-matches.ts";
 import type { Selector } from "../../../core/doublestar.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectParams, read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { projectParams, read, reply, route } from "../../../management/route.ts";
 import {
   type ApiRuleMatches,
   type ApiRuleMatchesQuery,
@@ -13,8 +13,8 @@ import {
 
 const schema = { query: ruleMatchesQuerySchema, reply: ruleMatchesSchema };
 
-export const ruleMatchesRoutes: readonly Route[] = [
-  {
+export const ruleMatchesRoutes = [
+  route({
     operation: "sampanCountRuleMatches",
     method: "GET",
     path: "/api/v2.0/projects/:project/rule-matches",
@@ -22,21 +22,21 @@ export const ruleMatchesRoutes: readonly Route[] = [
     access: { project: "tag-retention:read" },
     schema: { params: projectParams, ...schema },
     handle: count,
-  },
-  {
+  }),
+  route({
     operation: "sampanCountReplicationMatches",
     method: "GET",
     path: "/api/v2.0/replication/rule-matches",
     access: { system: "replication-policy:create" },
     schema,
     handle: count,
-  },
+  }),
 ];
 
 async function count(
   context: Context,
   { project, query }: ApiRequest<unknown, ApiRuleMatchesQuery>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRuleMatches>> {
   const rule = {
     repositories: selectorsOf(query.repositories, query.except_repositories),
     tags: selectorsOf(query.tags, query.except_tags),

@@ -12,9 +12,9 @@ import { commitFailed, failed, tagImmutable } from "../../../management/failure.
 import { type Listing, listed } from "../../../management/listing.ts";
 import { numberOf } from "../../../management/number.ts";
 import { pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { read, reply } from "../../../management/route.ts";
-import { arrayOf, tagSchema } from "../../../schema/index.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../../management/route.ts";
+import { read, reply, route } from "../../../management/route.ts";
+import { type ApiTag, arrayOf, tagSchema } from "../../../schema/index.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
 import { whyNotDeletable } from "../../lazy-pull/explanations.ts";
 import { type ApiArtifactSource, tagIn } from "../artifact.api.ts";
@@ -39,31 +39,33 @@ const tagBody = {
   properties: { name: { type: "string", maxLength: 255 } },
 } as const;
 
-export const tagRoutes: readonly Route[] = [
-  {
+export const tagRoutes = [
+  route({
     operation: "listTags",
     method: "GET",
     path: tags,
     access: { project: "tag:list" },
     schema: { params: artifactParams, query: listQuery, reply: arrayOf(tagSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "createTag",
     method: "POST",
     path: tags,
     access: { project: "tag:create" },
+    audit: "artifact",
     schema: { params: artifactParams, body: tagBody },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "deleteTag",
     method: "DELETE",
     path: `${tags}/:tag`,
     access: { project: "tag:delete" },
+    audit: "artifact",
     schema: { params: tagParams },
     handle: remove,
-  },
+  }),
 ];
 
 function tagsOf(reader: Snapshot, { repository, digest }: ApiArtifactSource): Listing<TimedTag> {
@@ -95,7 +97,7 @@ function tagsOf(reader: Snapshot, { repository, digest }: ApiArtifactSource): Li
 async function list(
   context: Context,
   request: ApiRequest<ArtifactParams, XStatic<typeof listQuery>>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiTag>> {
   const { query, url } = request;
   return read(context, async (reader) => {
     const source = await artifactAt(reader, request);

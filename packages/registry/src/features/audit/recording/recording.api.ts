@@ -11,23 +11,26 @@ import type { EventSource, OutboxEvent } from "../../../events/event.ts";
 import { projectOfEvent } from "../../../events/event-index.ts";
 import { addEvents } from "../../../events/outbox.ts";
 import { recordingStore } from "../../../events/recording-store.ts";
-import type { ApiReply, ApiRequest, Route } from "../../../management/route.ts";
+import type {
+  AnyReply,
+  ApiRequest,
+  ReadState,
+  Route,
+  RouteCall,
+} from "../../../management/route.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { apiBase } from "../../../schema/index.ts";
 import { sessionSource } from "../../logins/sessions.store.ts";
 import { changesBetween, isRecord, truncate } from "./changes.ts";
 import { hidden, isSecretField } from "./redaction.ts";
-import type { ReadState, RouteCall } from "./states.api.ts";
-import { findSubject, unaudited } from "./subjects.api.ts";
 
 const nameCharsMax = 512;
 
 /** Returns the routes, with the handlers of those that can change something wrapped. */
 export function withRecording(routes: readonly Route[]): Route[] {
   return routes.map((route) => {
-    // Browsers sign in and out with GET. The token service is on the path of every pull.
-    const isRead = route.method === "GET" || route.method === "HEAD";
-    if ((isRead && !route.path.startsWith("/c/")) || route.path === "/service/token") return route;
+    // The token service is on the path of every pull.
+    if (route.audit === undefined || route.path === "/service/token") return route;
     return {
       ...route,
       handle: (context, request) => handleRecorded({ context, request, route, routes }),
@@ -35,9 +38,9 @@ export function withRecording(routes: readonly Route[]): Route[] {
   });
 }
 
-async function handleRecorded(call: RouteCall): Promise<ApiReply> {
+async function handleRecorded(call: RouteCall): Promise<AnyReply> {
   const { context, request, route } = call;
-  const state = findSubject(route)?.state;
+  const state = typeof route.audit === "string" ? undefined : route.audit?.state;
   const source = sourceOfRequest(request);
   const seen = { commits: false, writes: false, events: false };
   const store = recordingStore(context.store, {
@@ -57,7 +60,7 @@ async function handleRecorded(call: RouteCall): Promise<ApiReply> {
   // A handler that ran no transaction here may have acted in another way.
   const mayHaveActed = reply.status < 300 && (seen.writes || !(seen.commits || isDryRun));
   // An anonymous client must not be able to fill the log.
-  const isAudited = request.identity.type !== "anonymous" && !unaudited.has(route.operation);
+  const isAudited = request.identity.type !== "anonymous" && route.audit !== null;
   if (mayHaveActed && isAudited && !seen.events) await logRequest(call, source);
   return reply;
 }
@@ -97,7 +100,7 @@ function withChanges(
     return changes.length === 0 ? [] : [{ ...requestEvent(call), changes }];
   }
   // The values must not reach the log of a project that the change only touches.
-  const resource = findSubject(route)?.resource;
+  const resource = typeof route.audit === "string" ? route.audit : route.audit?.resource;
   const main =
     events.find((event) => auditTermsOf(event).resourceType === resource) ??
     events.find((event) => isFirst && projectOfEvent(event) === (request.project?.name ?? null));
@@ -114,7 +117,7 @@ function withChanges(
 
 /** Leaves out the fields that the route does not declare, which had no effect. Logins have no values. */
 function sentFields({ route, request }: RouteCall): Record<string, unknown> {
-  if (route.access === "open" || unaudited.has(route.operation)) return {};
+  if (route.access === "open" || route.audit === null) return {};
   const declared = (schema: object | undefined, value: unknown) => {
     if (schema === undefined || !isRecord(value)) return [];
     const known = "properties" in schema && isRecord(schema.properties) ? schema.properties : value;

@@ -1,6 +1,6 @@
 // Every changing route is audited, and none can put a secret into the log.
 
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, ok } from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -9,38 +9,27 @@ import type { AddressInfo } from "node:net";
 import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { withAuth } from "../../../auth/testing/auth-world.ts";
-import { decodeEvent } from "../../../events/outbox.ts";
+import { outboxRows } from "../../../events/tables.ts";
 import { type ApiRequest, type Context, type Route, reply } from "../../../management/route.ts";
 import { admin } from "../../../management/testing/api-world.ts";
 import { withRegistry } from "../../../management/testing/matrix-world.ts";
 import { routes } from "../../../management/testing/routes.ts";
-import { outboxRange } from "../../../meta/keys.ts";
 import { type ApiEvent, apiBase, changeText } from "../../../schema/index.ts";
 import { fullEvent } from "../event.api.ts";
 import { withRecording } from "./recording.api.ts";
-import { findSubject, unaudited } from "./subjects.api.ts";
 
-const changing = routes.filter(({ method }) => method !== "GET" && method !== "HEAD");
-const audited = changing.filter(({ operation }) => !unaudited.has(operation));
+const audited = routes.filter(({ method, audit }) => method !== "GET" && audit);
 
 /** Empties the outbox, and returns its events. */
 async function takeEntries(store: Store): Promise<ApiEvent[]> {
   const outcome = await store.transact(async (transaction) => {
-    const rows = await transaction.scan(outboxRange(0n), { limit: 1_000 });
+    const rows = await transaction.scan(outboxRows.range(), { limit: 1_000 });
     for (const { key } of rows) transaction.delete(key);
-    return rows.map(({ value }) => fullEvent({ ...decodeEvent(value), seq: 0 }));
+    return rows.map(({ value }) => fullEvent({ ...outboxRows.decode(value), seq: 0 }));
   });
   ok(outcome.type === "committed");
   return outcome.value;
 }
-
-test("subjects.api.ts covers every changing route, and exempts only routes that exist", () => {
-  deepEqual(
-    audited.filter((route) => findSubject(route) === null).map(({ path }) => path),
-    [],
-  );
-  equal(changing.length - audited.length, unaudited.size);
-});
 
 interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>;

@@ -2,8 +2,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
-import type { XStatic } from "typebox/schema";
 import { parseProjectName } from "../../../core/project-name.ts";
+import { viaRoute } from "../../../management/audit-state.ts";
 import { failed } from "../../../management/failure.ts";
 import {
   comparatorOf,
@@ -13,8 +13,8 @@ import {
   parseFilter,
 } from "../../../management/filter.ts";
 import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../../management/route.ts";
+import { read, reply, route } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { withWarnings } from "../../../management/unapplied.ts";
 import {
@@ -43,7 +43,6 @@ const base = "/api/v2.0/replication/policies";
 const one = `${base}/:policy`;
 
 const params = { type: "object", required: ["policy"], properties: { policy: idSchema } } as const;
-type Params = XStatic<typeof params>;
 
 const listQuery = {
   type: "object",
@@ -63,64 +62,129 @@ const statusQuery = {
   },
 } as const;
 
-export const policyRoutes: readonly Route<Replication>[] = [
-  {
+const audit: Audit = { resource: "replication-policy", state: viaRoute("getReplicationPolicy") };
+
+export const policyRoutes = [
+  route({
     operation: "listReplicationPolicies",
     method: "GET",
     path: base,
     access: { system: "replication-policy:list" },
     schema: { query: listQuery, reply: arrayOf(replicationPolicySchema) },
-    handle: listPolicies,
-  },
-  {
+    async handle(context, request, replication: Replication) {
+      const { query } = request;
+      const filter = parseFilter(query.q, filterFields);
+      if (!filter.ok) return failed("bad-request", filter.error);
+      const isMatch = matcherOf(filter.value);
+      const found = (await replication.listPolicies())
+        .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
+        .filter((policy) => isMatch(filteredOf(policy)))
+        .sort(comparatorOf(query.sort, sortFields, "id"));
+      const body = await Promise.all(
+        pageOf(found, query).map((policy) => describe(context, request, policy)),
+      );
+      return pagedReply(request.url, query, { total: found.length, body });
+    },
+  }),
+  route({
     operation: "createReplicationPolicy",
     method: "POST",
     path: base,
     access: { system: "replication-policy:create" },
+    audit: "replication-policy",
     schema: { body: replicationPolicyRequestSchema },
-    handle: createPolicy,
-  },
-  {
+    async handle(context, { body, headers, identity }, replication: Replication) {
+      const checked = await checkRequest(context, { body, headers }, null);
+      if (!checked.ok) return checked.error;
+      const { fields, warnings } = checked.value;
+      const created = await replication.createPolicy(fields, requestActor(context, identity));
+      if (!created.ok) return replicationFailed(created.error);
+      const location = { Location: `${base}/${created.value.id}` };
+      return withNotices(
+        context,
+        withWarnings({ status: 201, headers: location, body: null }, warnings),
+        fields,
+      );
+    },
+  }),
+  route({
     operation: "getReplicationPolicy",
     method: "GET",
     path: one,
     access: { system: "replication-policy:read" },
     schema: { params, reply: replicationPolicySchema },
-    handle: getPolicy,
-  },
-  {
+    async handle(context, request, replication: Replication) {
+      const policy = await replication.findPolicy(request.params.policy);
+      if (policy === null) return policyUnknown(request.params.policy);
+      return reply(200, await describe(context, request, policy));
+    },
+  }),
+  route({
     operation: "updateReplicationPolicy",
     method: "PUT",
     path: one,
     access: { system: "replication-policy:update" },
+    audit,
     schema: { params, body: replicationPolicyRequestSchema },
-    handle: updatePolicy,
-  },
-  {
+    async handle(context, request, replication: Replication) {
+      const id = request.params.policy;
+      const before = await replication.findPolicy(id);
+      if (before === null) return policyUnknown(id);
+      const checked = await checkRequest(context, request, before);
+      if (!checked.ok) return checked.error;
+      const { fields, warnings } = checked.value;
+      const by = requestActor(context, request.identity);
+      const updated = await replication.updatePolicy(id, fields, by);
+      return updated.ok
+        ? withNotices(context, withWarnings(reply(200, null), warnings), fields)
+        : replicationFailed(updated.error);
+    },
+  }),
+  route({
     operation: "deleteReplicationPolicy",
     method: "DELETE",
     path: one,
     access: { system: "replication-policy:delete" },
+    audit,
     schema: { params },
-    handle: deletePolicy,
-  },
-  {
+    async handle(context, request, replication: Replication) {
+      const by = requestActor(context, request.identity);
+      const deleted = await replication.deletePolicy(request.params.policy, by);
+      return deleted.ok ? reply(200, null) : replicationFailed(deleted.error);
+    },
+  }),
+  route({
     operation: "sampanDryRunReplication",
     method: "POST",
     path: `${one}/dry-run`,
     access: { system: "replication:create" },
+    audit: null,
     evenReadOnly: true,
     schema: { params, reply: replicationDryRunSchema },
-    handle: dryRun,
-  },
-  {
+    async handle(_context, request, replication: Replication) {
+      const result = await replication.dryRun(request.params.policy);
+      return result.ok ? reply(200, apiDryRun(result.value)) : replicationFailed(result.error);
+    },
+  }),
+  route({
     operation: "sampanListReplicationStatus",
     method: "GET",
     path: "/api/v2.0/replication/status",
     access: { system: "replication:list" },
     schema: { query: statusQuery, reply: arrayOf(replicationStatusSchema) },
-    handle: listStatus,
-  },
+    async handle(_context, { query, url }, replication: Replication) {
+      const policies = await replication.listPolicies();
+      const found = policies
+        .filter(({ id }) => id === (query.policy_id ?? id))
+        .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
+        .sort(comparatorOf(query.sort, sortFields, "id"));
+      const statuses = await Promise.all(
+        pageOf(found, query).map(({ id }) => replication.status(id)),
+      );
+      const body = statuses.filter((status) => status !== null).map(apiStatus);
+      return pagedReply(url, query, { total: found.length, body });
+    },
+  }),
 ];
 
 const sortFields = {
@@ -158,25 +222,6 @@ function filteredOf(policy: Policy): Filtered {
   };
 }
 
-async function listPolicies(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof listQuery>>,
-  replication: Replication,
-): Promise<ApiReply> {
-  const { query } = request;
-  const filter = parseFilter(query.q, filterFields);
-  if (!filter.ok) return failed("bad-request", filter.error);
-  const isMatch = matcherOf(filter.value);
-  const found = (await replication.listPolicies())
-    .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
-    .filter((policy) => isMatch(filteredOf(policy)))
-    .sort(comparatorOf(query.sort, sortFields, "id"));
-  const body = await Promise.all(
-    pageOf(found, query).map((policy) => describe(context, request, policy)),
-  );
-  return pagedReply(request.url, query, { total: found.length, body });
-}
-
 async function describe(
   context: Context,
   { headers }: ApiRequest,
@@ -187,16 +232,6 @@ async function describe(
 }
 
 const policyUnknown = (id: number) => failed("not-found", `replication policy ${id} not found`);
-
-async function getPolicy(
-  context: Context,
-  request: ApiRequest<Params>,
-  replication: Replication,
-): Promise<ApiReply> {
-  const policy = await replication.findPolicy(request.params.policy);
-  if (policy === null) return policyUnknown(request.params.policy);
-  return reply(200, await describe(context, request, policy));
-}
 
 async function checkRequest(
   context: Context,
@@ -246,74 +281,4 @@ async function withNotices(
   const names = await read(context, (at) => listLocalRepositories(at, compileFilters(filters)));
   const collisions = findCollisions(fields, names).map(({ message }) => message);
   return withWarnings(noted, collisions, "collision");
-}
-
-async function createPolicy(
-  context: Context,
-  { body, headers, identity }: ApiRequest<unknown, unknown, ApiReplicationPolicyRequest>,
-  replication: Replication,
-): Promise<ApiReply> {
-  const checked = await checkRequest(context, { body, headers }, null);
-  if (!checked.ok) return checked.error;
-  const { fields, warnings } = checked.value;
-  const created = await replication.createPolicy(fields, requestActor(context, identity));
-  if (!created.ok) return replicationFailed(created.error);
-  const location = { Location: `${base}/${created.value.id}` };
-  return withNotices(
-    context,
-    withWarnings({ status: 201, headers: location, body: null }, warnings),
-    fields,
-  );
-}
-
-async function updatePolicy(
-  context: Context,
-  request: ApiRequest<Params, unknown, ApiReplicationPolicyRequest>,
-  replication: Replication,
-): Promise<ApiReply> {
-  const id = request.params.policy;
-  const before = await replication.findPolicy(id);
-  if (before === null) return policyUnknown(id);
-  const checked = await checkRequest(context, request, before);
-  if (!checked.ok) return checked.error;
-  const { fields, warnings } = checked.value;
-  const by = requestActor(context, request.identity);
-  const updated = await replication.updatePolicy(id, fields, by);
-  return updated.ok
-    ? withNotices(context, withWarnings(reply(200, null), warnings), fields)
-    : replicationFailed(updated.error);
-}
-
-async function deletePolicy(
-  context: Context,
-  request: ApiRequest<Params>,
-  replication: Replication,
-): Promise<ApiReply> {
-  const by = requestActor(context, request.identity);
-  const deleted = await replication.deletePolicy(request.params.policy, by);
-  return deleted.ok ? reply(200, null) : replicationFailed(deleted.error);
-}
-
-async function dryRun(
-  _context: Context,
-  request: ApiRequest<Params>,
-  replication: Replication,
-): Promise<ApiReply> {
-  const result = await replication.dryRun(request.params.policy);
-  return result.ok ? reply(200, apiDryRun(result.value)) : replicationFailed(result.error);
-}
-
-async function listStatus(
-  _context: Context,
-  { query, url }: ApiRequest<unknown, XStatic<typeof statusQuery>>,
-  replication: Replication,
-): Promise<ApiReply> {
-  const policies = await replication.listPolicies();
-  const found = policies
-    .filter(({ id }) => id === (query.policy_id ?? id))
-    .filter(({ name }) => containsIgnoringCase(name, query.name ?? ""))
-    .sort(comparatorOf(query.sort, sortFields, "id"));
-  const statuses = await Promise.all(pageOf(found, query).map(({ id }) => replication.status(id)));
-  const body = statuses.filter((status) => status !== null).map(apiStatus);
-  return pagedReply(url, query, { total: found.length, body });
 }

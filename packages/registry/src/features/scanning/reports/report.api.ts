@@ -3,11 +3,9 @@
 import type { Digest } from "@sampan/oci/model";
 import type { Coverage } from "@sampan/scanner/coverage";
 import { severityRank } from "@sampan/scanner/model";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectIn, read, reply } from "../../../management/route.ts";
+import { projectIn, read, reply, route } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
 import { type ApiReport, type ApiReportItem, reportsSchema } from "../../../schema/index.ts";
-import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../../artifacts/path-params.api.ts";
 import { markFindings } from "../../vulnerability-policy/exemptions.store.ts";
 import type { Exemption } from "../../vulnerability-policy/policy.core.ts";
@@ -17,82 +15,79 @@ import type { Reports } from "../scan-services.ts";
 import { findingKey, worseOf } from "./index-scan.core.ts";
 import { apiCoverage, reportTypeOf } from "./scan-overview.api.ts";
 
-export const reportRoutes: readonly Route<Reports>[] = [
-  {
+export const reportRoutes = [
+  route({
     operation: "getVulnerabilitiesAddition",
     method: "GET",
     path: `${artifactPath}/additions/vulnerabilities`,
     access: { project: "artifact-addition:read" },
     schema: { params: artifactParams, reply: reportsSchema },
-    handle: getReport,
-  },
+    /** Returns an empty object if there is no report, as Harbor does. */
+    handle: async (context, request, reports: Reports) =>
+      read(context, async (reader) => {
+        const source = await artifactAt(reader, request);
+        if (!source.ok) return source.error;
+        const { repository, digest } = source.value;
+        const type = reportTypeOf(request.headers);
+        const [scan = null] = await reports.scans(reader, repository, [digest]);
+        if (type === null || scan === null || scan.result === null) return reply(200, {});
+        const items = new Map<string | ReportedFinding, Item>();
+        const nowMs = context.env.clock.now();
+        const coverages: Coverage[] = [];
+        const warnings = new Set<string>();
+        const images = scan.children ?? [digest];
+        let bytes = 0;
+        for (const image of images) {
+          const report = await reports.report(reader, { repository, digest: image });
+          if (report === null) return reply(200, {});
+          const marked = await markFindings(reader, report.findings, {
+            project: projectIn(request),
+            image: { repository, digest: image },
+            nowMs,
+          });
+          for (const finding of marked) {
+            // One image lists a package at each of its paths; several images are merged.
+            const key = images.length === 1 ? finding : findingKey(finding);
+            const item = items.get(key) ?? {
+              finding,
+              images: new Set(),
+              exemption: finding.exemption,
+            };
+            // A merged finding is exempt only if it is exempt in every image.
+            if (finding.exemption === null) item.exemption = null;
+            bytes += items.has(key) ? image.length : itemBytes + finding.summary.length;
+            item.finding = worseOf(item.finding, finding);
+            item.images.add(image);
+            items.set(key, item);
+          }
+          const { covered, notCovered, unratedDistribution } = report;
+          const notes = [...upcomingGapsAt(notCovered, nowMs), ...report.notes];
+          coverages.push({ covered, notCovered, notes, unratedDistribution });
+          for (const warning of report.inventory?.warnings ?? []) warnings.add(warning);
+          request.reserve(bytes);
+        }
+        const sorted = [...items.values()].sort((a, b) => compareFindings(a.finding, b.finding));
+        const findings = sorted.map(({ finding }) => finding);
+        const summary = summarize(
+          findings,
+          coverages.flatMap(({ notCovered }) => notCovered),
+        );
+        const body: ApiReport = {
+          generated_at: isoTime(scan.result.generatedMs),
+          scanner: scan.result.scanner,
+          severity: severityOf(summary, nowMs),
+          vulnerabilities: sorted.map(apiItem),
+          coverage: apiCoverage(gapsOf(summary), nowMs),
+          examined: apiExamined(coverages),
+          warnings: [...warnings],
+        };
+        return reply(200, { [type]: body });
+      }),
+  }),
 ];
 
 /** An estimate of a finding's JSON besides its description. */
 const itemBytes = 600;
-
-/** Returns an empty object if there is no report, as Harbor does. */
-async function getReport(
-  context: Context,
-  request: ApiRequest<ArtifactParams>,
-  reports: Reports,
-): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const source = await artifactAt(reader, request);
-    if (!source.ok) return source.error;
-    const { repository, digest } = source.value;
-    const type = reportTypeOf(request.headers);
-    const [scan = null] = await reports.scans(reader, repository, [digest]);
-    if (type === null || scan === null || scan.result === null) return reply(200, {});
-    const items = new Map<string | ReportedFinding, Item>();
-    const nowMs = context.env.clock.now();
-    const coverages: Coverage[] = [];
-    const warnings = new Set<string>();
-    const images = scan.children ?? [digest];
-    let bytes = 0;
-    for (const image of images) {
-      const report = await reports.report(reader, { repository, digest: image });
-      if (report === null) return reply(200, {});
-      const marked = await markFindings(reader, report.findings, {
-        project: projectIn(request),
-        image: { repository, digest: image },
-        nowMs,
-      });
-      for (const finding of marked) {
-        // One image lists a package at each of its paths; several images are merged.
-        const key = images.length === 1 ? finding : findingKey(finding);
-        const item = items.get(key) ?? { finding, images: new Set(), exemption: finding.exemption };
-        // A merged finding is exempt only if it is exempt in every image.
-        if (finding.exemption === null) item.exemption = null;
-        bytes += items.has(key) ? image.length : itemBytes + finding.summary.length;
-        item.finding = worseOf(item.finding, finding);
-        item.images.add(image);
-        items.set(key, item);
-      }
-      const { covered, notCovered, unratedDistribution } = report;
-      const notes = [...upcomingGapsAt(notCovered, nowMs), ...report.notes];
-      coverages.push({ covered, notCovered, notes, unratedDistribution });
-      for (const warning of report.inventory?.warnings ?? []) warnings.add(warning);
-      request.reserve(bytes);
-    }
-    const sorted = [...items.values()].sort((a, b) => compareFindings(a.finding, b.finding));
-    const findings = sorted.map(({ finding }) => finding);
-    const summary = summarize(
-      findings,
-      coverages.flatMap(({ notCovered }) => notCovered),
-    );
-    const body: ApiReport = {
-      generated_at: isoTime(scan.result.generatedMs),
-      scanner: scan.result.scanner,
-      severity: severityOf(summary, nowMs),
-      vulnerabilities: sorted.map(apiItem),
-      coverage: apiCoverage(gapsOf(summary), nowMs),
-      examined: apiExamined(coverages),
-      warnings: [...warnings],
-    };
-    return reply(200, { [type]: body });
-  });
-}
 
 /** For an index, a part has the packages of all its images. */
 function apiExamined(coverages: readonly Coverage[]): NonNullable<ApiReport["examined"]> {

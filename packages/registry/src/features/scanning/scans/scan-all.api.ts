@@ -2,11 +2,12 @@
 
 import { listExecutions, stopExecution } from "../../../jobs/executions.ts";
 import { isFinal } from "../../../jobs/jobs.core.ts";
-import { findSchedule, type Trigger } from "../../../jobs/records.ts";
+import { jobSchedules, type Trigger } from "../../../jobs/records.store.ts";
 import { removeSchedule, setSchedule } from "../../../jobs/schedules.ts";
+import { scheduleState } from "../../../management/audit-state.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Audit, Context } from "../../../management/route.ts";
+import { read, reply, route } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { isoTime } from "../../../management/time.ts";
 import type { ApiScanAllStats, ApiScheduleRequest } from "../../../schema/index.ts";
@@ -26,72 +27,87 @@ import {
 
 const schedulePath = `${apiBase}/system/scanAll/schedule`;
 
-export const scanAllRoutes: readonly Route[] = [
-  {
+const audit: Audit = { resource: "schedule", state: scheduleState("getScanAllSchedule") };
+
+export const scanAllRoutes = [
+  route({
     operation: "getScanAllSchedule",
     method: "GET",
     path: schedulePath,
     access: { system: "scan-all:read" },
     schema: { reply: scanAllScheduleSchema },
-    handle: getSchedule,
-  },
-  {
+    /** The body is empty if there is no schedule, as in Harbor. */
+    async handle(context) {
+      const schedule = await read(context, (reader) => jobSchedules.get(reader, scanAllVendor));
+      if (schedule === null) {
+        return { status: 200, headers: { "Content-Type": "application/json" }, body: null };
+      }
+      const { id, type, cron, nextMs, createdMs, updateMs } = schedule;
+      return reply(200, {
+        id,
+        status: "Scheduled",
+        schedule: { type, cron, next_scheduled_time: isoTime(nextMs) },
+        creation_time: isoTime(createdMs),
+        update_time: isoTime(updateMs),
+      });
+    },
+  }),
+  route({
     operation: "createScanAllSchedule",
     method: "POST",
     path: schedulePath,
     access: { system: "scan-all:create" },
+    audit,
     schema: { body: scheduleRequestSchema },
     handle: create,
-  },
-  {
+  }),
+  route({
     operation: "updateScanAllSchedule",
     method: "PUT",
     path: schedulePath,
     access: { system: "scan-all:update" },
+    audit,
     schema: { body: scheduleRequestSchema },
-    handle: update,
-  },
-  {
+    async handle(context, request) {
+      const { type } = request.body.schedule;
+      if (type === "Manual") {
+        return failed(
+          "bad-request",
+          "Manual is not a schedule; use POST to scan all artifacts now",
+        );
+      }
+      if (type !== "None") return (await schedule(context, request)) ?? reply(200, null);
+      const by = requestActor(context, request.identity);
+      const removed = await removeSchedule(context.store, scanAllVendor, by);
+      return removed.ok ? reply(200, null) : commitFailed(removed.error);
+    },
+  }),
+  route({
     operation: "stopScanAll",
     method: "POST",
     path: `${apiBase}/system/scanAll/stop`,
     access: { system: "scan-all:stop" },
+    audit: "job",
     schema: {},
     handle: stop,
-  },
-  {
+  }),
+  route({
     operation: "getLatestScanAllMetrics",
     method: "GET",
     path: `${apiBase}/scans/all/metrics`,
     access: { system: "scan-all:read" },
     schema: { reply: scanAllStatsSchema },
     handle: (context) => getStats(context, null),
-  },
-  {
+  }),
+  route({
     operation: "getLatestScheduledScanAllMetrics",
     method: "GET",
     path: `${apiBase}/scans/schedule/metrics`,
     access: { system: "scan-all:read" },
     schema: { reply: scanAllStatsSchema },
     handle: (context) => getStats(context, "SCHEDULE"),
-  },
+  }),
 ];
-
-/** The body is empty if there is no schedule, as in Harbor. */
-async function getSchedule(context: Context): Promise<ApiReply> {
-  const schedule = await read(context, (reader) => findSchedule(reader, scanAllVendor));
-  if (schedule === null) {
-    return { status: 200, headers: { "Content-Type": "application/json" }, body: null };
-  }
-  const { id, type, cron, nextMs, createdMs, updateMs } = schedule;
-  return reply(200, {
-    id,
-    status: "Scheduled",
-    schedule: { type, cron, next_scheduled_time: isoTime(nextMs) },
-    creation_time: isoTime(createdMs),
-    update_time: isoTime(updateMs),
-  });
-}
 
 type ScheduleCall = ApiRequest<unknown, unknown, ApiScheduleRequest>;
 
@@ -107,21 +123,10 @@ async function create(context: Context, request: ScheduleCall): Promise<ApiReply
     if (started.error.code !== "in-progress") return commitFailed(started.error);
     return failed("conflict", "a scan of all artifacts is already in progress");
   }
-  if ((await read(context, (reader) => findSchedule(reader, scanAllVendor))) !== null) {
+  if ((await read(context, (reader) => jobSchedules.get(reader, scanAllVendor))) !== null) {
     return failed("precondition", "a scan-all schedule already exists; use PUT to change it");
   }
   return (await schedule(context, request)) ?? created;
-}
-
-async function update(context: Context, request: ScheduleCall): Promise<ApiReply> {
-  const { type } = request.body.schedule;
-  if (type === "Manual") {
-    return failed("bad-request", "Manual is not a schedule; use POST to scan all artifacts now");
-  }
-  if (type !== "None") return (await schedule(context, request)) ?? reply(200, null);
-  const by = requestActor(context, request.identity);
-  const removed = await removeSchedule(context.store, scanAllVendor, by);
-  return removed.ok ? reply(200, null) : commitFailed(removed.error);
 }
 
 /** Sets the schedule. Returns an error response, or null. */
@@ -159,7 +164,10 @@ async function stop(context: Context, { identity }: ApiRequest): Promise<ApiRepl
 
 const triggerNames = { MANUAL: "Manual", SCHEDULE: "Schedule", EVENT: "Event" } as const;
 
-async function getStats(context: Context, trigger: Trigger | null): Promise<ApiReply> {
+async function getStats(
+  context: Context,
+  trigger: Trigger | null,
+): Promise<ApiReply<ApiScanAllStats>> {
   const stats = await read(context, async (reader): Promise<ApiScanAllStats> => {
     const executions = await listExecutions(reader, scanAllVendor);
     const latest = executions.find((each) => trigger === null || each.trigger === trigger);

@@ -1,12 +1,11 @@
 // Harbor's operations that start and stop the scan of an artifact and return its log.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { XStatic } from "typebox/schema";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { authorize } from "../../../management/authorization.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectIn, read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { projectIn, read, reply, route } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { type ApiScanType, scanTypeSchema } from "../../../schema/index.ts";
 import type { ArtifactParams } from "../../artifacts/path-params.api.ts";
@@ -33,31 +32,63 @@ const logParams = {
   properties: { ...artifactParams.properties, report: { type: "string", maxLength: 255 } },
 } as const;
 
-export const scanRoutes: readonly Route<ScanApiDeps>[] = [
-  {
+export const scanRoutes = [
+  route({
     operation: "scanArtifact",
     method: "POST",
     path: `${artifactPath}/scan`,
     access: { project: "scan:create" },
+    audit: "job",
     schema: { params: artifactParams, body: optionalBody },
-    handle: start,
-  },
-  {
+    async handle(context, request, deps: ScanApiDeps) {
+      const resolved = await resolve(context, request, deps, "create");
+      if (!resolved.ok) return resolved.error;
+      const { manifest, sbom } = resolved.value;
+      const { actor } = requestActor(context, request.identity);
+      const scan = { ...manifest, trigger: "MANUAL" } as const;
+      const outcome = await (sbom?.start({ ...scan, actor }, context.store) ??
+        deps.scans.start({ ...scan, operator: actor }, context.store));
+      context.jobs.wake();
+      return replyTo(outcome);
+    },
+  }),
+  route({
     operation: "stopScanArtifact",
     method: "POST",
     path: `${artifactPath}/scan/stop`,
     access: { project: "scan:stop" },
+    audit: "job",
     schema: { params: artifactParams, body: optionalBody },
-    handle: stop,
-  },
-  {
+    async handle(context, request, deps: ScanApiDeps) {
+      const resolved = await resolve(context, request, deps, "stop");
+      if (!resolved.ok) return resolved.error;
+      const { manifest, sbom } = resolved.value;
+      const by = requestActor(context, request.identity);
+      if (sbom !== null)
+        return replyTo(await sbom.stop({ ...manifest, actor: by.actor }, context.store));
+      return replyTo(await stopScan(context.store, manifest, by));
+    },
+  }),
+  route({
     operation: "getReportLog",
     method: "GET",
     path: `${artifactPath}/scan/:report/log`,
     access: { project: "scan:read" },
     schema: { params: logParams },
-    handle: getLog,
-  },
+    async handle(context, request, { sbom }: ScanApiDeps) {
+      const { report } = request.params;
+      return read(context, async (reader) => {
+        const source = await artifactAt(reader, request);
+        if (!source.ok) return source.error;
+        const log =
+          (await readScanLog(reader, source.value, report)) ??
+          (await sbom?.log(reader, source.value, report));
+        return typeof log === "string"
+          ? reply(200, log)
+          : failed("not-found", `report ${report} not found`);
+      });
+    },
+  }),
 ];
 
 type ScanCall = ApiRequest<ArtifactParams, unknown, ApiScanType | null | undefined>;
@@ -84,28 +115,6 @@ async function resolve(
   return ok({ manifest: { repository, digest }, sbom: isSbom ? sbom : null });
 }
 
-async function start(context: Context, request: ScanCall, deps: ScanApiDeps): Promise<ApiReply> {
-  const resolved = await resolve(context, request, deps, "create");
-  if (!resolved.ok) return resolved.error;
-  const { manifest, sbom } = resolved.value;
-  const { actor } = requestActor(context, request.identity);
-  const scan = { ...manifest, trigger: "MANUAL" } as const;
-  const outcome = await (sbom?.start({ ...scan, actor }, context.store) ??
-    deps.scans.start({ ...scan, operator: actor }, context.store));
-  context.jobs.wake();
-  return replyTo(outcome);
-}
-
-async function stop(context: Context, request: ScanCall, deps: ScanApiDeps): Promise<ApiReply> {
-  const resolved = await resolve(context, request, deps, "stop");
-  if (!resolved.ok) return resolved.error;
-  const { manifest, sbom } = resolved.value;
-  const by = requestActor(context, request.identity);
-  if (sbom !== null)
-    return replyTo(await sbom.stop({ ...manifest, actor: by.actor }, context.store));
-  return replyTo(await stopScan(context.store, manifest, by));
-}
-
 const refusals = {
   "manifest-unknown": "not-found",
   "not-scannable": "bad-request",
@@ -118,22 +127,4 @@ function replyTo(outcome: ScanOutcome): ApiReply {
   if (outcome.ok) return reply(202, null);
   const { error } = outcome;
   return "message" in error ? failed(refusals[error.code], error.message) : commitFailed(error);
-}
-
-async function getLog(
-  context: Context,
-  request: ApiRequest<XStatic<typeof logParams>>,
-  { sbom }: ScanApiDeps,
-): Promise<ApiReply> {
-  const { report } = request.params;
-  return read(context, async (reader) => {
-    const source = await artifactAt(reader, request);
-    if (!source.ok) return source.error;
-    const log =
-      (await readScanLog(reader, source.value, report)) ??
-      (await sbom?.log(reader, source.value, report));
-    return typeof log === "string"
-      ? reply(200, log)
-      : failed("not-found", `report ${report} not found`);
-  });
 }

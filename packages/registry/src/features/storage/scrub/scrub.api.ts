@@ -1,6 +1,6 @@
 // Shows and starts the scrub.
 
-import { type ApiReply, type Route, reply } from "../../../management/route.ts";
+import { type ApiReply, reply, route } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
 import { type ApiScrub, scrubSchema } from "../../../schema/index.ts";
 import { currentPass, nextStartMs, type Pass } from "./scrub.core.ts";
@@ -8,26 +8,28 @@ import { readScrub, requestScrub, type ScrubRecordDeps } from "./scrub.store.ts"
 
 const path = "/api/v2.0/system/store/scrub";
 
-export const scrubRoutes: readonly Route<ScrubRecordDeps>[] = [
-  {
+export const scrubRoutes = [
+  route({
     operation: "sampanGetScrub",
     method: "GET",
     path,
     access: { system: "garbage-collection:read" },
     schema: { reply: scrubSchema },
-    handle: (_context, _request, deps) => status(deps),
-  },
-  {
+    handle: (_context, _request, deps: ScrubRecordDeps) => status(deps),
+  }),
+  route({
     operation: "sampanStartScrub",
     method: "POST",
     path,
     access: { system: "garbage-collection:create" },
+    audit: "job",
     schema: { reply: scrubSchema },
-    handle: (_context, _request, deps) => requestScrub(deps).then(() => status(deps)),
-  },
+    handle: (_context, _request, deps: ScrubRecordDeps) =>
+      requestScrub(deps).then(() => status(deps)),
+  }),
 ];
 
-async function status(deps: ScrubRecordDeps): Promise<ApiReply> {
+async function status(deps: ScrubRecordDeps): Promise<ApiReply<ApiScrub>> {
   const { state, settings, nowMs } = await readScrub(deps);
   const { last } = state;
   const running = currentPass(state);

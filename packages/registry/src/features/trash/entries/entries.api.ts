@@ -5,22 +5,20 @@ import type { Reader, Snapshot } from "@sampan/kv/txn";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { failed } from "../../../management/failure.ts";
 import { listedMax, type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../../management/route.ts";
 import {
-  type ApiReply,
-  type ApiRequest,
-  type Context,
   projectIn,
   projectParams,
-  type Route,
   reachedIn,
   read,
   reply,
+  route,
 } from "../../../management/route.ts";
 import { isoTime } from "../../../management/time.ts";
 import { Ages } from "../../../meta/ages/ages.ts";
-import { manifestKey } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { arrayOf } from "../../../schema/api.ts";
 import { changeCauseOf } from "../../../schema/tag-history.ts";
@@ -35,15 +33,14 @@ import {
 import { findLabels } from "../../labels/labels.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { keptMsOf, periodStartMs, readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
-import { entriesRange, entryTagsRange } from "./keys.store.ts";
 import { purgeAccess, purgeReply } from "./permanent.api.ts";
 import { entriesToPurge } from "./purge.store.ts";
 import {
-  decodeRecord,
+  entryTags,
   findEntry,
+  listedEntries,
   repositoryOf,
   type TrashEntry,
-  type TrashTag,
 } from "./records.store.ts";
 import { completeDigest, type EntryFilter, entriesOf, readEntries } from "./search.store.ts";
 
@@ -61,6 +58,7 @@ const filters = trashFilterSchema.properties;
 const { page, page_size } = pageQuery;
 const listQuery = {
   type: "object",
+  required: ["page", "page_size"],
   properties: { ...filters, page, page_size, purge: { type: "boolean" } },
 } as const;
 /** A purge takes only the filters that match exactly. */
@@ -73,45 +71,74 @@ const purgeQuery = {
 /** Those who can restore an entry can see it. A public project's bin is not public. */
 const readAccess = { project: "repository:push", filtered: true } as const;
 
-export const entryRoutes: readonly Route[] = [
-  {
+export const entryRoutes = [
+  route({
     operation: "sampanListTrash",
     method: "GET",
     path: trashPath,
     access: readAccess,
     schema: { params: projectParams, query: listQuery, reply: arrayOf(trashEntrySchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "sampanGetTrashEntry",
     method: "GET",
     path: entryPath,
     access: readAccess,
     schema: { params: entryParams, reply: trashEntrySchema },
-    handle: show,
-  },
-  {
+    handle: (context, request) =>
+      read(context, async (reader) => {
+        const entry = await entryAt(reader, request);
+        if (!entry.ok) return entry.error;
+        return reply(
+          200,
+          (await apiEntries(context, reader, projectIn(request), [entry.value]))[0] ?? null,
+        );
+      }),
+  }),
+  route({
     operation: "sampanPurgeTrashEntry",
     method: "DELETE",
     path: entryPath,
     access: purgeAccess,
+    audit: "artifact",
     schema: { params: entryParams, reply: purgedSchema },
-    handle: purgeOne,
-  },
-  {
+    async handle(context, request) {
+      const entry = await read(context, (reader) => entryAt(reader, request));
+      if (!entry.ok) return entry.error;
+      return purgeReply(context, request, { path: entry.value.path, digest: entry.value.digest });
+    },
+  }),
+  route({
     operation: "sampanPurgeTrash",
     method: "DELETE",
     path: trashPath,
     access: purgeAccess,
+    audit: "artifact",
     schema: { params: projectParams, query: purgeQuery, reply: purgedSchema },
-    handle: purge,
-  },
+    async handle(context, request) {
+      const { query } = request;
+      // A mistyped filter would otherwise purge more than the caller meant.
+      const unknown = Object.keys(query).find(
+        (name) => !Object.hasOwn(purgeQuery.properties, name),
+      );
+      if (unknown !== undefined)
+        return failed("bad-request", `unknown filter "${unknown.slice(0, 64)}"`);
+      if (!isFiltered(query) && query.all !== true) {
+        return failed("bad-request", "give a filter, or all=true to empty the recycle bin");
+      }
+      const filter = await read(context, (reader) => filterOf(reader, reachedIn(request), query));
+      if (!filter.ok) return filter.error;
+      if (filter.value !== null) return purgeReply(context, request, filter.value);
+      return reply(200, { entries: 0, held: [], held_count: 0, complete: true });
+    },
+  }),
 ];
 
 function list(
   context: Context,
   request: ApiRequest<unknown, XStatic<typeof listQuery> & PageQuery>,
-): Promise<ApiReply> {
+): Promise<ListReply<ApiTrashEntry>> {
   const { url, query } = request;
   const project = reachedIn(request);
   return read(context, async (reader) => {
@@ -137,7 +164,7 @@ function list(
 async function readPage(reader: Snapshot, filter: EntryFilter, query: ApiTrashFilter & PageQuery) {
   const skip = (query.page - 1) * query.page_size;
   if (!isFiltered(query) && filter.repositories?.all) {
-    const range = entriesRange(filter.projectId);
+    const range = listedEntries.range({ projectId: filter.projectId });
     const { total } = await reader.count(range, { skip: 0, limit: 0 });
     // The keys are in ascending order, so the page is counted from the end.
     const end = Math.max(0, total - skip);
@@ -158,41 +185,6 @@ async function pageIn(all: AsyncIterable<TrashEntry>, { page, page_size: size }:
     if (ids.add(entry.id).size === listedMax) break;
   }
   return { entries, total: ids.size };
-}
-
-function show(context: Context, request: EntryRequest): Promise<ApiReply> {
-  return read(context, async (reader) => {
-    const entry = await entryAt(reader, request);
-    if (!entry.ok) return entry.error;
-    return reply(
-      200,
-      (await apiEntries(context, reader, projectIn(request), [entry.value]))[0] ?? null,
-    );
-  });
-}
-
-async function purgeOne(context: Context, request: EntryRequest): Promise<ApiReply> {
-  const entry = await read(context, (reader) => entryAt(reader, request));
-  if (!entry.ok) return entry.error;
-  return purgeReply(context, request, { path: entry.value.path, digest: entry.value.digest });
-}
-
-async function purge(
-  context: Context,
-  request: ApiRequest<unknown, XStatic<typeof purgeQuery>>,
-): Promise<ApiReply> {
-  const { query } = request;
-  // A mistyped filter would otherwise purge more than the caller meant.
-  const unknown = Object.keys(query).find((name) => !Object.hasOwn(purgeQuery.properties, name));
-  if (unknown !== undefined)
-    return failed("bad-request", `unknown filter "${unknown.slice(0, 64)}"`);
-  if (!isFiltered(query) && query.all !== true) {
-    return failed("bad-request", "give a filter, or all=true to empty the recycle bin");
-  }
-  const filter = await read(context, (reader) => filterOf(reader, reachedIn(request), query));
-  if (!filter.ok) return filter.error;
-  if (filter.value !== null) return purgeReply(context, request, filter.value);
-  return reply(200, { entries: 0, held: [], held_count: 0, complete: true });
 }
 
 function isFiltered(query: ApiTrashFilter): boolean {
@@ -265,9 +257,12 @@ async function apiEntries(
   for (const entry of entries) {
     const repository = repositoryOf(project, entry);
     const [tags, labels, link] = await Promise.all([
-      reader.scan(entryTagsRange(entry, entry.digest), { limit: trashItemsMax }),
+      reader.scan(
+        entryTags.range({ projectId: entry.projectId, id: entry.id, digest: entry.digest }),
+        { limit: trashItemsMax },
+      ),
       findLabels(reader, entry.labelIds),
-      reader.get(manifestKey(repository, entry.digest)),
+      reader.get(manifestLinks.key({ repository, digest: entry.digest })),
     ]);
     const startMs = periodStartMs(ages, period, entry.deletedMs);
     const keptMs = keptMsOf(period, entry.deletedMs);
@@ -277,7 +272,7 @@ async function apiEntries(
       project_id: project.id,
       repository,
       digest: entry.digest,
-      tags: tags.flatMap(({ value }) => readable(value, decodeRecord<TrashTag>)?.tag ?? []),
+      tags: tags.flatMap(({ value }) => readable(value, entryTags.decode)?.tag ?? []),
       tag_count: entry.tagCount,
       media_type: entry.mediaType,
       artifact_type: entry.artifactType,

@@ -4,6 +4,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../../auth/identity.ts";
+import { blobLinks } from "../../../content/references.ts";
 import {
   finishDeletion,
   finishProjectDeletions,
@@ -17,9 +18,9 @@ import {
   projectIn,
   reply,
 } from "../../../management/route.ts";
-import { blobLinksRange, readKey } from "../../../meta/keys.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import type { ApiPurged } from "../../../schema/index.ts";
 import { resumeDeletion } from "../../artifacts/deletion/artifact-removal.store.ts";
 import { listPendingDeletions } from "../../artifacts/deletion/pending-deletions.store.ts";
 import { checkedBlobsMax, type Purge, purgeEntries } from "./purge.store.ts";
@@ -55,7 +56,7 @@ export async function purgeReply(
   request: ApiRequest,
   filter: Omit<EntryFilter, "projectId">,
   { ifNone, ...deleted }: Pick<Purge, "blobs" | "manifests"> & { readonly ifNone?: ApiReply } = {},
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiPurged>> {
   const project = projectIn(request);
   const { id: projectId, name } = project;
   const { path } = filter;
@@ -85,9 +86,6 @@ export async function purgeReply(
 /** Returns as many of the repository's blobs as a report needs. */
 export async function blobsIn(reader: Reader, repository: RepositoryName): Promise<Digest[]> {
   const options = { limit: checkedBlobsMax + 1, keysOnly: true };
-  return (await reader.scan(blobLinksRange({ repository }), options)).map(({ key }) => {
-    const segments = readKey(key);
-    segments.text();
-    return segments.digest();
-  });
+  const rows = await reader.scan(blobLinks.range({ repository }), options);
+  return rows.map(({ key }) => blobLinks.idOf(key).digest);
 }

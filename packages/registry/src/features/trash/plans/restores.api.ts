@@ -2,12 +2,12 @@
 
 import type { XStatic } from "typebox/schema";
 import { listExecutions, startExecution, stopExecution } from "../../../jobs/executions.ts";
-import { type Execution, findExecution } from "../../../jobs/records.ts";
+import { type Execution, jobExecutions } from "../../../jobs/records.store.ts";
 import { readLog } from "../../../jobs/runs.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectParams, read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { projectParams, read, reply, route } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { isoTime } from "../../../management/time.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
@@ -36,40 +36,58 @@ const query = {
   properties: { page: pageQuery.page, page_size: pageQuery.page_size, ...projectParams.properties },
 } as const;
 
-export const restoreJobRoutes: readonly Route[] = [
-  {
+export const restoreJobRoutes = [
+  route({
     operation: "sampanPlanRestore",
     method: "POST",
     path: `${all}/plan`,
     access,
+    audit: null,
     schema: { body: restoreRequestSchema, reply: restorePlanSchema },
-    handle: plan,
-  },
-  {
+    async handle(context, request) {
+      const selection = await selectionOf(context, request);
+      if (!selection.ok) return selection.error;
+      const { planRestore } = await import("./plan.ts");
+      return reply(200, await read(context, (reader) => planRestore(reader, selection.value)));
+    },
+  }),
+  route({
     operation: "sampanStartRestore",
     method: "POST",
     path: all,
     access,
+    audit: "job",
     schema: { body: restoreRequestSchema, reply: restoreJobSchema },
     handle: start,
-  },
-  {
+  }),
+  route({
     operation: "sampanListRestores",
     method: "GET",
     path: all,
     access,
     schema: { query, reply: arrayOf(restoreJobSchema) },
-    handle: list,
-  },
-  {
+    async handle(context, request) {
+      const allowed = await authorizeRestore(
+        context,
+        request.identity,
+        request.query.project ?? null,
+      );
+      if (!allowed.ok) return allowed.error;
+      const vendor = { type: restoreJob, ...(allowed.value && { id: allowed.value.id }) };
+      const found = await read(context, (reader) => listExecutions(reader, vendor));
+      const body = pageOf(found, request.query).map(apiJob);
+      return pagedReply(request.url, request.query, { total: found.length, body });
+    },
+  }),
+  route({
     operation: "sampanGetRestore",
     method: "GET",
     path: `${all}/:restore`,
     access,
     schema: { params, reply: restoreJobSchema },
-    handle: withJob(async (_, job) => reply(200, apiJob(job))),
-  },
-  {
+    handle: withJob<ApiRestoreJob>(async (_, job) => reply(200, apiJob(job))),
+  }),
+  route({
     operation: "sampanGetRestoreLog",
     method: "GET",
     path: `${all}/:restore/log`,
@@ -78,28 +96,22 @@ export const restoreJobRoutes: readonly Route[] = [
     handle: withJob(async (context, job) =>
       reply(200, await read(context, (reader) => readLog(reader, job.firstTask))),
     ),
-  },
-  {
+  }),
+  route({
     operation: "sampanStopRestore",
     method: "POST",
     path: `${all}/:restore/stop`,
     access,
+    audit: "job",
     schema: { params },
     handle: withJob(stop),
-  },
+  }),
 ];
-
-async function plan(context: Context, request: RestoreRequest): Promise<ApiReply> {
-  const selection = await selectionOf(context, request);
-  if (!selection.ok) return selection.error;
-  const { planRestore } = await import("./plan.ts");
-  return reply(200, await read(context, (reader) => planRestore(reader, selection.value)));
-}
 
 /** For each project. */
 const unfinishedMax = 100;
 
-async function start(context: Context, request: RestoreRequest): Promise<ApiReply> {
+async function start(context: Context, request: RestoreRequest): Promise<ApiReply<ApiRestoreJob>> {
   const selection = await selectionOf(context, request);
   if (!selection.ok) return selection.error;
   const { actor } = requestActor(context, request.identity);
@@ -118,21 +130,14 @@ async function start(context: Context, request: RestoreRequest): Promise<ApiRepl
   };
 }
 
-async function list(context: Context, request: ApiRequest<unknown, XStatic<typeof query>>) {
-  const allowed = await authorizeRestore(context, request.identity, request.query.project ?? null);
-  if (!allowed.ok) return allowed.error;
-  const vendor = { type: restoreJob, ...(allowed.value && { id: allowed.value.id }) };
-  const found = await read(context, (reader) => listExecutions(reader, vendor));
-  const body = pageOf(found, request.query).map(apiJob);
-  return pagedReply(request.url, request.query, { total: found.length, body });
-}
-
-function withJob(
-  handle: (context: Context, job: Execution, request: JobRequest) => Promise<ApiReply>,
+function withJob<Body = never>(
+  handle: (context: Context, job: Execution, request: JobRequest) => Promise<ApiReply<Body>>,
 ) {
-  return async (context: Context, request: JobRequest): Promise<ApiReply> => {
+  return async (context: Context, request: JobRequest): Promise<ApiReply<Body>> => {
     const id = request.params.restore;
-    const found = isSequenceNumber(id) ? await read(context, (at) => findExecution(at, id)) : null;
+    const found = isSequenceNumber(id)
+      ? await read(context, (at) => jobExecutions.get(at, id))
+      : null;
     const job = found?.vendor.type === restoreJob ? found : null;
     const allowed = await authorizeRestore(
       context,

@@ -5,7 +5,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { Identity } from "../../../auth/auth.ts";
 import { finishProjectDeletions } from "../../../content/repositories/repository-removal.ts";
 import type { Cause } from "../../../core/cause.ts";
-import { findExecution } from "../../../jobs/records.ts";
+import { jobExecutions } from "../../../jobs/records.store.ts";
 import { authorize } from "../../../management/authorization.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
 import { type ApiReply, type ApiRequest, type Context, read } from "../../../management/route.ts";
@@ -139,7 +139,7 @@ async function findRun(reader: Reader, body: ApiRestoreRequest) {
   const found =
     body.retention_execution === undefined
       ? null
-      : await findExecution(reader, body.retention_execution);
+      : await jobExecutions.get(reader, body.retention_execution);
   if (found?.vendor.type !== retentionJob) return null;
   const policy = await findPolicy(reader, found.vendor.id);
   return { projectId: policy?.projectId, isRunning: found.endMs === null };

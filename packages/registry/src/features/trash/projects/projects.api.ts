@@ -4,8 +4,8 @@ import type { XStatic } from "typebox/schema";
 import { parseProjectName } from "../../../core/project-name.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
 import { type PageQuery, pagedReply, pageQuery } from "../../../management/paging.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context, ListReply } from "../../../management/route.ts";
+import { read, reply, route } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { isoTime } from "../../../management/time.ts";
 import {
@@ -43,34 +43,55 @@ const query = {
   properties: { page: pageQuery.page, page_size: pageQuery.page_size },
 } as const;
 
-export const deletedProjectRoutes: readonly Route[] = [
-  {
+export const deletedProjectRoutes = [
+  route({
     operation: "sampanListDeletedProjects",
     method: "GET",
     path: all,
     access,
     schema: { query, reply: arrayOf(deletedProjectSchema) },
     handle: list,
-  },
-  {
+  }),
+  route({
     operation: "sampanRestoreProject",
     method: "POST",
     path: `${all}/:id/restore`,
     access,
+    audit: "project",
     schema: { params, body: projectRestoreSchema, reply: restoredProjectSchema },
     handle: restore,
-  },
-  {
+  }),
+  route({
     operation: "sampanPurgeProject",
     method: "DELETE",
     path: `${all}/:id`,
     access,
+    audit: "project",
     schema: { params, reply: purgedSchema },
-    handle: purge,
-  },
+    async handle(context, request) {
+      const { id } = request.params;
+      const deleted = await read(context, (reader) => findDeletedProject(reader, id));
+      if (deleted === null) return notFound(id);
+      const { name } = deleted.project;
+      const by = {
+        ...requestActor(context, request.identity),
+        project: name,
+        isProjectDeleted: true,
+      };
+      const purged = await purgeEntries(context.store, { projectId: id }, by);
+      if (!purged.ok) return commitFailed(purged.error);
+      const forgotten = await forgetProject(context.store, id, (transaction) =>
+        auditPurge(transaction, by, { resource: "project", name }),
+      );
+      return forgotten.ok ? reply(200, purged.value) : commitFailed(forgotten.error);
+    },
+  }),
 ];
 
-function list(context: Context, request: ApiRequest<unknown, PageQuery>): Promise<ApiReply> {
+function list(
+  context: Context,
+  request: ApiRequest<unknown, PageQuery>,
+): Promise<ListReply<ApiDeletedProject>> {
   const { page, page_size: size } = request.query;
   return read(context, async (reader) => {
     const body: ApiDeletedProject[] = [];
@@ -96,7 +117,7 @@ const notFound = (id: number) => failed("not-found", `the recycle bin has no pro
 async function restore(
   context: Context,
   request: ApiRequest<Params, unknown, ApiProjectRestore>,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRestoredProject>> {
   const { id } = request.params;
   const deleted = await read(context, (reader) => findDeletedProject(reader, id));
   if (deleted === null) return notFound(id);
@@ -135,18 +156,4 @@ async function restore(
     job: apiJob(job.value),
     warnings,
   } satisfies ApiRestoredProject);
-}
-
-async function purge(context: Context, request: ApiRequest<Params>): Promise<ApiReply> {
-  const { id } = request.params;
-  const deleted = await read(context, (reader) => findDeletedProject(reader, id));
-  if (deleted === null) return notFound(id);
-  const { name } = deleted.project;
-  const by = { ...requestActor(context, request.identity), project: name, isProjectDeleted: true };
-  const purged = await purgeEntries(context.store, { projectId: id }, by);
-  if (!purged.ok) return commitFailed(purged.error);
-  const forgotten = await forgetProject(context.store, id, (transaction) =>
-    auditPurge(transaction, by, { resource: "project", name }),
-  );
-  return forgotten.ok ? reply(200, purged.value) : commitFailed(forgotten.error);
 }

@@ -16,8 +16,15 @@ import { readTagState } from "../../../content/tags/tag-versions.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { mayUseRepository } from "../../../core/rbac.ts";
 import { commitFailed, failed } from "../../../management/failure.ts";
-import type { ApiReply, ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectIn, projectParams, reachedIn, read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import {
+  projectIn,
+  projectParams,
+  reachedIn,
+  read,
+  reply,
+  route,
+} from "../../../management/route.ts";
 import {
   type ApiEntryRestore,
   type ApiRestored,
@@ -33,22 +40,23 @@ import type { Restorer } from "./restoration.store.ts";
 
 export type RestoreDeps = Pick<Restorer, "artifactContent">;
 
-export const restoreRoutes: readonly Route<RestoreDeps>[] = [
-  {
+export const restoreRoutes = [
+  route({
     operation: "sampanRestoreTrashEntry",
     method: "POST",
     path: "/api/v2.0/projects/:project/trash/restore",
     access: { project: "repository:push", filtered: true },
+    audit: "artifact",
     schema: { params: projectParams, body: entryRestoreSchema, reply: restoredSchema },
     handle: restore,
-  },
+  }),
 ];
 
 async function restore(
   context: Context,
   request: ApiRequest<unknown, unknown, ApiEntryRestore>,
   { artifactContent }: RestoreDeps,
-): Promise<ApiReply> {
+): Promise<ApiReply<ApiRestored>> {
   const { env, store } = context;
   const project = projectIn(request);
   // A repository that is being deleted has not written all its entries yet.

@@ -1,46 +1,46 @@
 // The routes that report the period and the size of a recycle bin.
 
 import { formatTrashPeriod } from "../../../core/trash-period.ts";
-import type { ApiRequest, Context, Route } from "../../../management/route.ts";
-import { projectParams, read, reply } from "../../../management/route.ts";
+import type { ApiReply, ApiRequest, Context } from "../../../management/route.ts";
+import { projectParams, read, reply, route } from "../../../management/route.ts";
 import type { ApiTrashPeriod, ApiTrashStatus } from "../../../schema/index.ts";
 import { trashPeriodSchema, trashStatusSchema } from "../../../schema/index.ts";
 import { readMinAgeMs, readTrashPeriod } from "../period/period.store.ts";
 import type { ReadUsage } from "./usage-cache.ts";
 
-export const statusRoutes: readonly Route<ReadUsage>[] = [
-  {
+export const statusRoutes = [
+  route({
     operation: "sampanGetSystemTrashStatus",
     method: "GET",
     path: "/api/v2.0/system/trash/status",
     access: { system: "garbage-collection:read" },
     schema: { reply: trashStatusSchema },
     handle: getStatus,
-  },
-  {
+  }),
+  route({
     operation: "sampanGetSystemTrashPeriod",
     method: "GET",
     path: "/api/v2.0/system/trash/period",
     access: { system: "garbage-collection:read" },
     schema: { reply: trashPeriodSchema },
     handle: async (context, request) => reply(200, await periodOf(context, request)),
-  },
-  {
+  }),
+  route({
     operation: "sampanGetTrashStatus",
     method: "GET",
     path: "/api/v2.0/projects/:project/trash/status",
     access: { project: "repository:push" },
     schema: { params: projectParams, reply: trashStatusSchema },
     handle: getStatus,
-  },
-  {
+  }),
+  route({
     operation: "sampanGetTrashPeriod",
     method: "GET",
     path: "/api/v2.0/projects/:project/trash/period",
     access: { project: "artifact:list", filtered: true },
     schema: { params: projectParams, reply: trashPeriodSchema },
     handle: async (context, request) => reply(200, await periodOf(context, request)),
-  },
+  }),
 ];
 
 function periodOf(context: Context, { project }: ApiRequest): Promise<ApiTrashPeriod> {
@@ -56,7 +56,11 @@ function periodOf(context: Context, { project }: ApiRequest): Promise<ApiTrashPe
   });
 }
 
-async function getStatus(context: Context, request: ApiRequest, readUsage: ReadUsage) {
+async function getStatus(
+  context: Context,
+  request: ApiRequest,
+  readUsage: ReadUsage,
+): Promise<ApiReply<ApiTrashStatus>> {
   const usage = await readUsage(request.project?.id ?? null);
   const status: ApiTrashStatus = {
     ...(await periodOf(context, request)),

@@ -1,0 +1,201 @@
+// The management API as its clients see it. The types come from the server's routes, but nothing of the
+// server is loaded at run time, so that this file also works in a browser.
+
+import { apiBase, type Sent } from "../schema/api.ts";
+
+/** The typed routes that a file exports: alone, in a list, or from a function. */
+type In<File> = RoutesOf<File[keyof File]>;
+type RoutesOf<Export> = Export extends (...args: never) => infer Made
+  ? Listed<Made>
+  : Listed<Export>;
+type Listed<Value> = Value extends readonly (infer Item)[] ? IfTyped<Item> : IfTyped<Value>;
+type IfTyped<Value> = Value extends { readonly operation: string }
+  ? "shape" extends keyof Value
+    ? Value
+    : never
+  : never;
+
+/** Every file that declares routes, except Helm's /chartrepo. api.test.ts fails if one is missing. */
+type AnyRoute =
+  | In<typeof import("../features/access-report/report.api.ts")>
+  | In<typeof import("../features/account-import/account-import.api.ts")>
+  | In<typeof import("../features/advisories/advisories.api.ts")>
+  | In<typeof import("../features/artifacts/additions/additions.api.ts")>
+  | In<typeof import("../features/artifacts/artifacts.api.ts")>
+  | In<typeof import("../features/artifacts/copy/copy.api.ts")>
+  | In<typeof import("../features/artifacts/icons/icons.api.ts")>
+  | In<typeof import("../features/artifacts/policy-violations.api.ts")>
+  | In<typeof import("../features/artifacts/repositories/repositories.api.ts")>
+  | In<typeof import("../features/artifacts/repositories/size.api.ts")>
+  | In<typeof import("../features/artifacts/search/search.api.ts")>
+  | In<typeof import("../features/artifacts/tags/repository-tags.api.ts")>
+  | In<typeof import("../features/artifacts/tags/rule-matches.api.ts")>
+  | In<typeof import("../features/artifacts/tags/tags.api.ts")>
+  | In<typeof import("../features/audit/audit.api.ts")>
+  | In<typeof import("../features/audit/purge-audit.api.ts")>
+  | In<typeof import("../features/backup/backup.api.ts")>
+  | In<typeof import("../features/backup/status.api.ts")>
+  | In<typeof import("../features/clocks/clocks.api.ts")>
+  | In<typeof import("../features/configuration/configuration.api.ts")>
+  | In<typeof import("../features/damaged-records/repair.api.ts")>
+  | In<typeof import("../features/gc/gc.api.ts")>
+  | In<typeof import("../features/groups/groups.api.ts")>
+  | In<typeof import("../features/health/diagnosis.api.ts")>
+  | In<typeof import("../features/health/health.api.ts")>
+  | In<typeof import("../features/immutability/immutable.api.ts")>
+  | In<typeof import("../features/import-ledger/ledger.api.ts")>
+  | In<typeof import("../features/imported-content/imported-content.api.ts")>
+  | In<typeof import("../features/imported-ids/ids.api.ts")>
+  | In<typeof import("../features/infrastructure/infrastructure.api.ts")>
+  | In<typeof import("../features/keys/keys.api.ts")>
+  | In<typeof import("../features/labels/artifact-labels.api.ts")>
+  | In<typeof import("../features/labels/labels.api.ts")>
+  | In<typeof import("../features/lazy-pull/lazy-pull.api.ts")>
+  | In<typeof import("../features/ldap/ldap.api.ts")>
+  | In<typeof import("../features/logins/access-tokens.api.ts")>
+  | In<typeof import("../features/logins/browser-login.api.ts")>
+  | In<typeof import("../features/logins/token.api.ts")>
+  | In<typeof import("../features/lost-commits/lost-commits.api.ts")>
+  | In<typeof import("../features/members/members.api.ts")>
+  | In<typeof import("../features/oidc/oidc.api.ts")>
+  | In<typeof import("../features/preheat/executions.api.ts")>
+  | In<typeof import("../features/preheat/instances.api.ts")>
+  | In<typeof import("../features/preheat/policies.api.ts")>
+  | In<typeof import("../features/projects/metadatas.api.ts")>
+  | In<typeof import("../features/projects/project-summary.api.ts")>
+  | In<typeof import("../features/projects/projects.api.ts")>
+  | In<typeof import("../features/quotas/quotas.api.ts")>
+  | In<typeof import("../features/registries/registries.api.ts")>
+  | In<typeof import("../features/replication/executions/executions.api.ts")>
+  | In<typeof import("../features/replication/policies/policies.api.ts")>
+  | In<typeof import("../features/retention/executions.api.ts")>
+  | In<typeof import("../features/retention/policies.api.ts")>
+  | In<typeof import("../features/retention/pull-times.api.ts")>
+  | In<typeof import("../features/robots/permissions.api.ts")>
+  | In<typeof import("../features/robots/robots.api.ts")>
+  | In<typeof import("../features/robots/user-robots.api.ts")>
+  | In<typeof import("../features/roles/roles.api.ts")>
+  | In<typeof import("../features/routing/overrides.api.ts")>
+  | In<typeof import("../features/routing/release.api.ts")>
+  | In<typeof import("../features/routing/reserved-hosts.api.ts")>
+  | In<typeof import("../features/routing/reserved-names.api.ts")>
+  | In<typeof import("../features/sbom/sbom.api.ts")>
+  | In<typeof import("../features/scanners/scanners.api.ts")>
+  | In<typeof import("../features/scanning/reports/report.api.ts")>
+  | In<typeof import("../features/scanning/scans/scan-all.api.ts")>
+  | In<typeof import("../features/scanning/scans/scans.api.ts")>
+  | In<typeof import("../features/second-factor/second-factor.api.ts")>
+  | In<typeof import("../features/security-hub/affected.api.ts")>
+  | In<typeof import("../features/security-hub/export.api.ts")>
+  | In<typeof import("../features/security-hub/packages.api.ts")>
+  | In<typeof import("../features/security-hub/security-hub.api.ts")>
+  | In<typeof import("../features/signing/signers.api.ts")>
+  | In<typeof import("../features/storage/scrub/scrub.api.ts")>
+  | In<typeof import("../features/storage/storage.api.ts")>
+  | In<typeof import("../features/system-policy/policies.api.ts")>
+  | In<typeof import("../features/system/job-service.api.ts")>
+  | In<typeof import("../features/system/overview.api.ts")>
+  | In<typeof import("../features/system/system.api.ts")>
+  | In<typeof import("../features/tag-history/history.api.ts")>
+  | In<typeof import("../features/tag-history/rollback.api.ts")>
+  | In<typeof import("../features/trash/entries/entries.api.ts")>
+  | In<typeof import("../features/trash/plans/restores.api.ts")>
+  | In<typeof import("../features/trash/projects/projects.api.ts")>
+  | In<typeof import("../features/trash/restore/restore.api.ts")>
+  | In<typeof import("../features/trash/space/status.api.ts")>
+  | In<typeof import("../features/users/account.api.ts")>
+  | In<typeof import("../features/users/cli-secret.api.ts")>
+  | In<typeof import("../features/users/users.api.ts")>
+  | In<typeof import("../features/vulnerability-policy/allowlist-changes.api.ts")>
+  | In<typeof import("../features/vulnerability-policy/system-allowlist.api.ts")>
+  | In<typeof import("../features/vulnerability-policy/vex.api.ts")>
+  | In<typeof import("../features/webhooks/deliveries.api.ts")>
+  | In<typeof import("../features/webhooks/policies.api.ts")>
+  | import("../features/webhooks/system.api.ts").SystemWebhookRoute
+  | In<typeof import("../features/workload-identity/rules.api.ts")>
+  | In<typeof import("../management/openapi.ts")>;
+
+type Relative<Path> = Path extends `${typeof apiBase}${infer Rest}` ? Rest : Path & string;
+
+type Shapes = {
+  [Each in AnyRoute as `${Each["method"]} ${Relative<Each["path"]>}`]: NonNullable<Each["shape"]>;
+};
+
+/** A method and a path, such as "GET /labels/:label". Paths under /api/v2.0 leave that out. */
+export type Endpoint = keyof Shapes;
+
+type Part<E extends Endpoint, Name extends string> = E extends unknown
+  ? Shapes[E] extends { readonly [Key in Name]: infer Value }
+    ? Value
+    : undefined
+  : never;
+
+type NamesIn<Path> = Path extends `${string}/:${infer Rest}`
+  ? Rest extends `${infer Name}/${infer Tail}`
+    ? Name | NamesIn<`/${Tail}`>
+    : Rest
+  : never;
+
+/** The values of the path's parameters, not encoded. In a path, a number and its text are the same. */
+export type ParamsOf<E extends Endpoint> = { readonly [Name in NamesIn<E>]: string | number };
+/** A field with a default is optional. Like the next two, it is undefined if the route has none. */
+export type QueryOf<E extends Endpoint> = Sent<Part<E, "query">>;
+export type BodyOf<E extends Endpoint> = Sent<Part<E, "body">>;
+export type ReplyOf<E extends Endpoint> = Part<E, "reply">;
+/** An element of a reply that is a list. */
+export type ItemOf<E extends Endpoint> = ElementOf<ReplyOf<E>>;
+type ElementOf<List> = List extends readonly (infer Item)[] ? Item : never;
+
+/** The parts that the route has. The query is optional unless one of its fields is required. */
+export type RequestOf<E extends Endpoint> = ([NamesIn<E>] extends [never]
+  ? { readonly params?: undefined }
+  : { readonly params: ParamsOf<E> }) &
+  (undefined extends QueryOf<E>
+    ? { readonly query?: undefined }
+    : Record<never, never> extends QueryOf<E>
+      ? { readonly query?: QueryOf<E> | undefined }
+      : { readonly query: QueryOf<E> }) &
+  ([BodyOf<E>] extends [undefined]
+    ? { readonly body?: undefined }
+    : null extends BodyOf<E>
+      ? { readonly body?: BodyOf<E> }
+      : { readonly body: BodyOf<E> });
+
+export interface RequestLine {
+  readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
+  /** The whole path, with the query. */
+  readonly path: string;
+}
+
+/** Thrown for a parameter that would make the request address something else. */
+export class InvalidNameError extends Error {}
+
+const outsideBase = /^\/(?:c|service)\//;
+
+/**
+ * Fills in the parameters, and appends the query's fields that are neither undefined nor null. `RequestOf`
+ * gives the types of both.
+ */
+export function requestLine(
+  endpoint: Endpoint,
+  request: { readonly params?: object | undefined; readonly query?: unknown } = {},
+): RequestLine {
+  const [method, pattern] = endpoint.split(" ") as [RequestLine["method"], string];
+  const params = new Map<string, unknown>(Object.entries(request.params ?? {}));
+  const path = pattern.replace(/:(\w+)/g, (_, name: string) => encodeParam(name, params.get(name)));
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(request.query ?? {})) {
+    for (const each of [value ?? []].flat()) query.append(name, String(each));
+  }
+  const base = outsideBase.test(pattern) ? "" : apiBase;
+  return { method, path: `${base}${path}${query.size === 0 ? "" : `?${query}`}` };
+}
+
+function encodeParam(name: string, value: unknown): string {
+  const text = String(value ?? "");
+  // URLs normalize dot segments even if encoded, and an empty name would address the whole list.
+  if (/^\.{0,2}$/.test(text)) throw new InvalidNameError(`invalid name "${text}"`);
+  const once = encodeURIComponent(text);
+  // Harbor requires this, because its router decodes %2F before it splits the path.
+  return name === "repository" ? encodeURIComponent(once) : once;
+}
