@@ -3,7 +3,6 @@
 import { type ApiAccessRow, accessCsvHeader, accessCsvLine } from "@sampan/registry/schema";
 import { rejectUnused } from "../input.ts";
 import { pagesOf, printRows } from "./client/lists.ts";
-import { api, withQuery } from "./client/paths.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 
@@ -20,7 +19,7 @@ const report = verb<{ project?: string; csv?: boolean }>({
   async run(call) {
     const { project, csv, json } = call.options;
     if (json === true) rejectUnused({ "--csv": csv }, "with --json");
-    const pages = pagesOf<ApiAccessRow>(call.server, withQuery(api`/access-report`, { project }));
+    const pages = pagesOf(call.server, "GET /access-report", { query: { project } });
     if (csv === true) {
       // A refused request prints no header, which would look like an empty report.
       let header = accessCsvHeader();
@@ -30,7 +29,7 @@ const report = verb<{ project?: string; csv?: boolean }>({
       }
       return;
     }
-    await printRows<ApiAccessRow>(call, pages, {
+    await printRows(call, pages, {
       plural: "accounts",
       name: (row) => row.name,
       columns: {

@@ -1,15 +1,10 @@
 // `sampan advisories`: shows and updates the advisories that the built-in scanner uses.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type {
-  ApiAdvisoryEcosystem,
-  ApiAdvisoryStatus,
-  ApiAdvisoryUpdateQueued,
-} from "@sampan/registry/schema";
+import type { ApiAdvisoryEcosystem, ApiAdvisoryStatus } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printable, printJson, printTable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
-import { api } from "./client/paths.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { wholeSeconds } from "./client/times.ts";
@@ -60,14 +55,14 @@ is named or already loaded.`,
 };
 
 async function readStatus(server: ServerClient): Promise<ApiAdvisoryStatus> {
-  return (await server.demand("GET", api`/system/advisories`)).body as ApiAdvisoryStatus;
+  return (await server.demand("GET /system/advisories")).body;
 }
 
 async function update(call: Call<UpdateOptions>, named: readonly string[]): Promise<void> {
   const { server, terminal, options } = call;
   const body = { ecosystems: named, full: options.full === true };
-  const response = await server.demand("POST", api`/system/advisories/update`, body);
-  const { ecosystems: queued } = response.body as ApiAdvisoryUpdateQueued;
+  const response = await server.demand("POST /system/advisories/update", { body });
+  const { ecosystems: queued } = response.body;
   if (options.wait === false) {
     if (options.json === true) printJson(terminal, response.body);
     else terminal.out(`queued: ${queued.join(", ") || "no ecosystem is in use"}\n`);

@@ -3,7 +3,6 @@
 import {
   type AllowlistEntry,
   type ApiCveAllowlist,
-  type ApiProject,
   allowlistChangeOf,
   allowlistEntriesMax,
   allowlistEntriesOf,
@@ -18,7 +17,7 @@ import { printable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { readTime } from "../time-input.ts";
 import { readAllowlistFile } from "./allowlist-file.ts";
-import { api } from "./client/paths.ts";
+import { ownerOf } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
 
@@ -198,11 +197,12 @@ async function readAllowlist({ server, options }: Call<ScopeOptions>): Promise<A
     expiresS: list?.expires_at ?? null,
   });
   if (options.project === undefined) {
-    const { body } = await server.demand("GET", api`/system/CVEAllowlist`);
-    return { ...listOf(body as ApiCveAllowlist), isUnused: false };
+    const { body } = await server.demand("GET /system/CVEAllowlist");
+    return { ...listOf(body), isUnused: false };
   }
-  const { body } = await server.demand("GET", api`/projects/${options.project}`);
-  const project = body as Partial<ApiProject>;
+  const { body: project } = await server.demand("GET /projects/:project", {
+    params: { project: options.project },
+  });
   const isUnused = projectSetting(project.metadata, "reuse_sys_cve_allowlist");
   return { ...listOf(project.cve_allowlist), isUnused };
 }
@@ -214,10 +214,13 @@ async function writeAllowlist(
   list: Allowlist,
 ): Promise<void> {
   const { server, options } = call;
-  const owner = options.project === undefined ? api`/system` : api`/projects/${options.project}`;
-  const changed = await server.ask("PATCH", `${owner}/CVEAllowlist`, {
-    ...allowlistChangeOf(before.entries, list.entries),
-    ...(list.expiresS !== before.expiresS && { expires_at: list.expiresS }),
+  const { route, params } = ownerOf(options.project);
+  const changed = await server.ask(`PATCH ${route}/CVEAllowlist`, {
+    params,
+    body: {
+      ...allowlistChangeOf(before.entries, list.entries),
+      ...(list.expiresS !== before.expiresS && { expires_at: list.expiresS }),
+    },
   });
   if (changed.status === 404 || changed.status === 405) {
     // Harbor and Sampan 0.2.0 can only replace the list.
@@ -229,11 +232,12 @@ async function writeAllowlist(
     }
     if (reasons)
       call.terminal.err(`${server.url} cannot store the reasons; they need Sampan 0.3.0\n`);
-    if (options.project === undefined) await server.demand("PUT", `${owner}/CVEAllowlist`, body);
-    else await server.demand("PUT", owner, { cve_allowlist: body });
+    if (options.project === undefined) await server.demand("PUT /system/CVEAllowlist", { body });
+    else await server.demand("PUT /projects/:project", { params, body: { cve_allowlist: body } });
   } else if (changed.status >= 300) throw server.refused(changed);
   if (before.isUnused && !list.isUnused) {
-    await server.demand("PUT", owner, { metadata: { reuse_sys_cve_allowlist: "false" } });
+    const metadata = { reuse_sys_cve_allowlist: "false" } as const;
+    await server.demand("PUT /projects/:project", { params, body: { metadata } });
   }
   printAllowlist(call, list);
 }

@@ -4,8 +4,8 @@ import { type ApiArtifact, modelType } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { artifactPages, listedWord, withoutZeroTimes } from "./client/artifacts.ts";
 import { printRows } from "./client/lists.ts";
-import { artifactPath, parseArtifact } from "./client/names.ts";
-import { withQuery } from "./client/paths.ts";
+import { parseArtifact } from "./client/names.ts";
+import { artifactRoute } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
@@ -17,7 +17,6 @@ import { scanOf, scanText, shortScanText } from "./scanning/severity.ts";
 import { shortSignatureText, signatureFacts, signersText } from "./signing/signature-text.ts";
 import {
   type DeleteOptions,
-  deletionPath,
   permanentOption,
   prepareUndo,
   rejectIfDeleted,
@@ -78,7 +77,7 @@ const list = verb<{ wide?: boolean; type?: string[] }>({
     const q = types && `type={${types.join(" ")}}`;
     const pages = artifactPages(call.server, name, { ...query, q });
     // The server applies no filter to an artifact that is named by its tag or digest.
-    await printRows<ApiArtifact>(call, types === undefined ? pages : ofTypes(pages, types), {
+    await printRows(call, types === undefined ? pages : ofTypes(pages, types), {
       plural: `artifacts${types === undefined ? "" : " of this type"} in ${name}`,
       name: ({ digest }) => digest,
       columns: {
@@ -137,7 +136,9 @@ const remove = verb<DeleteOptions>({
   examples: ["sampan artifact delete team-a/app:1.0 --yes"],
   async run(call, name) {
     const named = parseArtifact(name, call.server.url);
-    await rejectIfDeleted(call, artifactPath(named), name);
+    await rejectIfDeleted(call, name, () =>
+      call.server.ask(`GET ${artifactRoute}`, { params: named }),
+    );
     const artifact = await readArtifact(call.server, name);
     const tags = tagsOf(artifact);
     const undo = await prepareUndo(call, named.project);
@@ -147,10 +148,10 @@ const remove = verb<DeleteOptions>({
     }
     // The tag may have moved while the prompt was open.
     const confirmed = { ...named, reference: artifact.digest ?? named.reference };
-    const { body } = await call.server.demand(
-      "DELETE",
-      deletionPath(call, artifactPath(confirmed)),
-    );
+    const { body } = await call.server.demand(`DELETE ${artifactRoute}`, {
+      params: confirmed,
+      query: { permanent: call.options.permanent },
+    });
     const others = tags.split(" ").filter((tag) => tag !== "" && tag !== named.reference);
     const noun = others.length === 1 ? "tag" : "tags";
     const text = `deleted ${name}${others.length === 0 ? "" : ` with the ${noun} ${others.join(" ")}`}`;
@@ -170,8 +171,11 @@ export const artifactNoun: Noun = {
 };
 
 async function readArtifact(server: ServerClient, name: string): Promise<Partial<ApiArtifact>> {
-  const path = artifactPath(parseArtifact(name, server.url));
-  return (await server.demand("GET", withQuery(path, withDetails))).body as Partial<ApiArtifact>;
+  const { body } = await server.demand(`GET ${artifactRoute}`, {
+    params: parseArtifact(name, server.url),
+    query: withDetails,
+  });
+  return body;
 }
 
 function tagsOf({ tags }: Partial<ApiArtifact>): string {

@@ -3,7 +3,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "@sampan/env";
 import {
-  type ApiAuditCheck,
   type ApiEvent,
   auditOperations,
   auditResourceTypes,
@@ -16,10 +15,9 @@ import { jsonText, openTable, printJson } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { timeOption } from "../time-input.ts";
 import { printList, textOf } from "./client/lists.ts";
-import { api, conditions, withQuery } from "./client/paths.ts";
+import { conditions } from "./client/paths.ts";
 import { recurringVerbs } from "./client/recurring.ts";
 import { printDone } from "./client/results.ts";
-import type { ServerClient } from "./client/server-client.ts";
 import { eventsOf } from "./client/server-events.ts";
 import { parseWholeUnits, wholeSeconds } from "./client/times.ts";
 import { type Call, type Noun, type VerbOption, verb } from "./client/verb.ts";
@@ -39,8 +37,6 @@ interface ListOptions extends Filters {
   readonly limit?: number;
 }
 
-const log = api`/auditlog-exts`;
-const logOf = (project: string) => api`/projects/${project}/auditlog-exts`;
 const limitDefault = 100;
 
 const filterOptions: readonly VerbOption[] = [
@@ -102,10 +98,14 @@ const detailedColumns: typeof columns = {
 
 const columnsFor = ({ details }: ListOptions) => (details === true ? detailedColumns : columns);
 
-/** Returns the path of the log and Harbor's `q` parameter. */
+function logOf(project: string | undefined) {
+  const log = project === undefined ? "/auditlog-exts" : "/projects/:project/auditlog-exts";
+  return { log, params: { project: project ?? "" } } as const;
+}
+
+/** Returns the route of the log and Harbor's `q` parameter. */
 function searchOf(call: Call<Filters>) {
   const { project, by, operation, kind, since, until } = call.options;
-  const path = project === undefined ? log : logOf(project);
   if (since !== undefined && until !== undefined && since > until) {
     warn(call.terminal, "--since is later than --until, so no entry can match");
   }
@@ -115,13 +115,14 @@ function searchOf(call: Call<Filters>) {
     resource_type: kind,
     op_time: rangeOf(since, until),
   });
-  return { path, q };
+  return { ...logOf(project), q };
 }
 
 function past(call: Call<ListOptions>): Promise<void> {
-  const { path, q } = searchOf(call);
-  return printList<ApiEvent>(call, {
-    path: withQuery(path, { q, sort: "-op_time" }),
+  const { log, params, q } = searchOf(call);
+  return printList(call, `GET ${log}`, {
+    params,
+    query: { q, sort: "-op_time" },
     limit: call.options.limit ?? limitDefault,
     plural: "events",
     name: ({ id }) => id,
@@ -129,7 +130,7 @@ function past(call: Call<ListOptions>): Promise<void> {
   });
 }
 
-const exportLog = verb<Filters & { readonly format?: string; readonly after?: number }>({
+const exportLog = verb<Filters & { readonly format?: "csv" | "jsonl"; readonly after?: number }>({
   name: "export",
   description: "Export audit log entries as CSV or JSON lines. The oldest come first.",
   options: [
@@ -154,9 +155,13 @@ const exportLog = verb<Filters & { readonly format?: string; readonly after?: nu
     const { json, after, format = json === true ? "jsonl" : "csv" } = options;
     if (json === true && format === "csv")
       throw new CommandFailure("--json conflicts with --format csv");
-    const { path, q } = searchOf(call);
-    const target = withQuery(`${path}/export`, { format, q, after });
-    const chunks = await server.stream(target, terminal.stopSignal(null));
+    const { log, params, q } = searchOf(call);
+    const signal = terminal.stopSignal(null);
+    const chunks = await server.stream(`GET ${log}/export`, {
+      params,
+      query: { format, q, after },
+      signal,
+    });
     const output = terminal.outputIsTerminal === true ? terminal : (terminal.unescaped ?? terminal);
     // Only whole lines are written, so that --after can continue an interrupted export.
     let rest = "";
@@ -209,14 +214,14 @@ async function follow(call: Call<ListOptions>): Promise<void> {
   const { terminal, options, server } = call;
   const { project, since, until, limit } = options;
   warnUnused(terminal, { "--since": since, "--until": until, "--limit": limit }, "with --follow");
-  const path = project === undefined ? log : logOf(project);
+  const { log, params } = logOf(project);
   const signal = terminal.stopSignal(null);
   const print = eventPrinter(call);
-  let after: string | undefined;
+  let after: number | undefined;
   while (!signal.aborted) {
-    const chunks = streamText(server, withQuery(`${path}/stream`, { after }), signal);
-    for await (const { id, data } of eventsOf(chunks)) {
-      after = id;
+    const opened = server.stream(`GET ${log}/stream`, { params, query: { after }, signal });
+    for await (const { id, data } of eventsOf(streamText(opened, signal))) {
+      if (id !== "") after = Number(id);
       const event: Partial<ApiEvent> = data === "" ? {} : JSON.parse(data);
       if (data !== "" && matchesFilters(event, options)) print(event);
     }
@@ -244,12 +249,11 @@ function eventPrinter({
 
 /** Yields the stream's text. A lost connection ends the stream; an error response throws. */
 async function* streamText(
-  server: ServerClient,
-  path: string,
+  opened: Promise<AsyncIterable<string>>,
   signal: AbortSignal,
 ): AsyncGenerator<string> {
   try {
-    yield* await server.stream(path, signal);
+    yield* await opened;
   } catch (error) {
     if (error instanceof CommandFailure && !signal.aborted) throw error;
   }
@@ -279,8 +283,7 @@ const verify = verb({
     let after = 0;
     let reportedMs = Date.now();
     for (;;) {
-      const path = withQuery(api`/audit/verify`, { after });
-      const page = (await server.demand("GET", path)).body as ApiAuditCheck;
+      const { body: page } = await server.demand("GET /audit/verify", { query: { after } });
       checked += page.checked;
       if (page.broken !== null) {
         if (options.json === true) printJson(terminal, { checked, broken: page.broken });
@@ -332,7 +335,7 @@ const purge: Noun = {
   verbs: recurringVerbs<{ keep?: number; event?: string; dryRun?: boolean }>({
     words: "audit purge",
     what: "purge",
-    path: api`/system/purgeaudit`,
+    path: "/system/purgeaudit",
     queue: "purge_audit_log",
     options: [
       {

@@ -1,8 +1,7 @@
 // `sampan backup status`: the results of a registry's backups, and its schedule.
 
-import type { ApiBackupOutcome, ApiBackupStatus } from "@sampan/registry/schema";
+import type { ApiBackupOutcome } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import { api } from "./client/paths.ts";
 import { printObject } from "./client/results.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Verb, verb } from "./client/verb.ts";
@@ -14,7 +13,7 @@ export const backupStatusVerb: Verb = verb({
     "failed or none has succeeded, and 6 if it lacks blobs. Without a schedule, manual backups count.",
   examples: ["sampan backup status"],
   async run(call) {
-    const status = (await call.server.demand("GET", api`/system/backups`)).body as ApiBackupStatus;
+    const { body: status } = await call.server.demand("GET /system/backups");
     const { schedule, manual, running_since: starts } = status;
     const since = starts.map((time) => `since ${wholeSeconds(time)}`).join(", ");
     const facts = {

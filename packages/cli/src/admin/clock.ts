@@ -3,7 +3,6 @@
 import { printJson } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { readTime } from "../time-input.ts";
-import { api } from "./client/paths.ts";
 import { confirm, yesOption } from "./client/results.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
 
@@ -53,7 +52,7 @@ async function confirmClock({
     await confirm({ options, terminal }, `You confirm that it is ${new Date().toUTCString()}.`);
   }
   const time = options.time ?? new Date().toISOString();
-  await server.demand("POST", api`/system/clock/confirm`, { time });
+  await server.demand("POST /system/clock/confirm", { body: { time } });
   if (options.json === true) printJson(terminal, { confirmed: time });
   else terminal.out(`confirmed that it is ${time}\n`);
 }

@@ -5,7 +5,6 @@ import { CommandFailure } from "../failure.ts";
 import { expectParsed } from "../input.ts";
 import { readPassword } from "./client/credentials.ts";
 import { printRows } from "./client/lists.ts";
-import { api } from "./client/paths.ts";
 import { printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { limitSize, parseLimit } from "./client/sizes.ts";
@@ -36,7 +35,7 @@ const list = verb<{ all?: boolean }>({
   async run(call) {
     const isShown = ({ editable }: Setting) => editable || call.options.all === true;
     const settings = (await readSettings(call.server)).filter(isShown);
-    await printRows<Setting>(call, [settings], {
+    await printRows(call, [settings], {
       plural: "settings",
       name: ({ name }) => name,
       columns: {
@@ -75,7 +74,7 @@ const set = verb<{ yes?: boolean }>({
     }
     const value = valueLike(await readSetting(call.server, name), text);
     if (name === "trash_retention") await confirmPeriod(call, text);
-    await call.server.demand("PUT", api`/configurations`, { [name]: value });
+    await call.server.demand("PUT /configurations", { body: { [name]: value } });
     const shown = name === "storage_per_project" ? limitSize(Number(value)) : value;
     printDone(call, {
       text: `set ${name} to ${shown === "" ? '""' : shown}`,
@@ -108,7 +107,7 @@ const setSecret = verb<{ secretStdin?: boolean }>({
     if (secret === null || secret === "") {
       throw new CommandFailure(`no value for ${name}; type it, or pass --secret-stdin`, 2);
     }
-    await call.server.demand("PUT", api`/configurations`, { [name]: secret });
+    await call.server.demand("PUT /configurations", { body: { [name]: secret } });
     printDone(call, { text: `set ${name}`, json: { name } });
   },
 });
@@ -120,8 +119,8 @@ export const configNoun: Noun = {
 };
 
 async function readSettings(server: ServerClient): Promise<Setting[]> {
-  const { body } = await server.demand("GET", api`/configurations`);
-  const items = Object.entries(body as Readonly<Record<string, Partial<Setting>>>);
+  const { body } = await server.demand("GET /configurations");
+  const items = Object.entries(body);
   return items.map(([name, { value = "", editable = false }]) => ({ name, value, editable }));
 }
 

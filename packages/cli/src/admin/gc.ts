@@ -2,7 +2,6 @@
 
 import type { ApiGcStatus } from "@sampan/registry/schema";
 import { printJson, printTable } from "../output.ts";
-import { api } from "./client/paths.ts";
 import { recurringVerbs } from "./client/recurring.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Noun, verb } from "./client/verb.ts";
@@ -22,7 +21,7 @@ Content in the recycle bin is not garbage yet; see: sampan trash status`,
   examples: ["sampan gc status", "sampan gc status --json | jq .condemned.bytes"],
   async run(call) {
     const { server, terminal, options } = call;
-    const body = (await server.demand("GET", api`/system/gc/status`)).body as ApiGcStatus;
+    const { body } = await server.demand("GET /system/gc/status");
     const trash = await findStatus(call);
     if (options.json === true) {
       printJson(terminal, { ...body, trash: trash ?? undefined });
@@ -74,7 +73,7 @@ export const gcNoun: Noun = {
     ...recurringVerbs<{ dryRun?: boolean; deleteUntagged?: boolean }>({
       words: "gc",
       what: "garbage collection",
-      path: api`/system/gc`,
+      path: "/system/gc",
       queue: "garbage_collection",
       options: [
         { flags: "--dry-run", means: "report what would be freed without deleting it" },

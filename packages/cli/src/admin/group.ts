@@ -1,9 +1,9 @@
 // `sampan group`: the user groups of the LDAP directory or the OIDC provider.
 
+import type { QueryOf } from "@sampan/registry/api";
 import type { ApiGroup } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printList, readAll } from "./client/lists.ts";
-import { api, withQuery } from "./client/paths.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { type Noun, verb } from "./client/verb.ts";
@@ -22,7 +22,7 @@ const create = verb<{ dn?: string }>({
   async run(call, name) {
     const { dn } = call.options;
     const source = dn === undefined ? { group_type: 3 } : { group_type: 1, ldap_group_dn: dn };
-    await call.server.demand("POST", api`/usergroups`, { group_name: name, ...source });
+    await call.server.demand("POST /usergroups", { body: { group_name: name, ...source } });
     const text = `created ${dn === undefined ? "OIDC" : "LDAP"} group ${name}`;
     printDone(call, { text, json: { name, dn }, name });
   },
@@ -35,8 +35,8 @@ const list = verb<{ match?: string }>({
   quiet: "the names",
   examples: ["sampan group list", "sampan group list --match dev"],
   run: (call) =>
-    printList<ApiGroup>(call, {
-      path: withQuery(api`/usergroups`, { group_name: call.options.match }),
+    printList(call, "GET /usergroups", {
+      query: { group_name: call.options.match },
       plural: "groups",
       name: ({ group_name }) => group_name,
       columns: {
@@ -56,7 +56,10 @@ const rename = verb({
   examples: ["sampan group rename platform platform-team"],
   async run(call, group, name) {
     const { id } = await findGroup(call.server, group);
-    await call.server.demand("PUT", api`/usergroups/${id}`, { group_name: name });
+    await call.server.demand("PUT /usergroups/:group", {
+      params: { group: id },
+      body: { group_name: name },
+    });
     printDone(call, { text: `renamed group ${group} to ${name}`, json: { name } });
   },
 });
@@ -69,7 +72,10 @@ const adopt = verb({
   examples: ["sampan group adopt cn=qa,dc=example,dc=com"],
   async run(call, name) {
     const { id, group_name } = await findGroup(call.server, name);
-    await call.server.demand("PUT", api`/usergroups/${id}`, { group_name, sampan_issuer: "" });
+    await call.server.demand("PUT /usergroups/:group", {
+      params: { group: id },
+      body: { group_name, sampan_issuer: "" },
+    });
     printDone(call, { text: `adopted group ${name}`, json: { name } });
   },
 });
@@ -83,7 +89,7 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, name) {
     const { id } = await findGroup(call.server, name);
     await confirm(call, `The group ${name} will lose its roles in all projects.`);
-    await call.server.demand("DELETE", api`/usergroups/${id}`);
+    await call.server.demand("DELETE /usergroups/:group", { params: { group: id } });
     printDone(call, { text: `deleted group ${name}`, json: { name } });
   },
 });
@@ -100,8 +106,8 @@ async function findGroup(
   server: ServerClient,
   text: string,
 ): Promise<Partial<ApiGroup> & { id: number }> {
-  const search = (query: Record<string, string>) =>
-    readAll<ApiGroup>(server, withQuery(api`/usergroups`, query));
+  const search = (query: QueryOf<"GET /usergroups">) =>
+    readAll(server, "GET /usergroups", { query });
   const byDn = text.includes("=") ? await search({ ldap_group_dn: text }) : [];
   // Harbor ignores this filter unless it uses LDAP, and then returns groups without a DN.
   let found = byDn.filter(({ ldap_group_dn: dn = "" }) => dn !== "");

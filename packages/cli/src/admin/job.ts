@@ -1,9 +1,8 @@
 // `sampan job`: background jobs, their queues and their schedules.
 
-import type { ApiJobQueue, ApiSchedule, ApiWorker } from "@sampan/registry/schema";
+import type { ApiWorker } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printList, printRows } from "./client/lists.ts";
-import { api } from "./client/paths.ts";
 import { printLog } from "./client/recurring.ts";
 import { printDone, printObject } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -17,7 +16,7 @@ const list = verb({
   notes: "For finished jobs, see: sampan gc history, sampan audit purge history",
   examples: ["sampan job list"],
   async run(call) {
-    await printRows<ApiWorker>(call, [await readRunning(call.server)], {
+    await printRows(call, [await readRunning(call.server)], {
       plural: "running jobs",
       name: ({ job_id }) => job_id,
       columns: {
@@ -61,7 +60,8 @@ const logs = verb({
   description: "Print the log of a job.",
   examples: ["sampan job logs 12"],
   async run(call, id) {
-    printLog(call, id, (await call.server.demand("GET", api`/jobservice/jobs/${id}/log`)).text);
+    const log = await call.server.demand("GET /jobservice/jobs/:job/log", { params: { job: id } });
+    printLog(call, id, log.text);
   },
 });
 
@@ -71,7 +71,9 @@ const stop = verb({
   description: "Stop a running or pending job.",
   examples: ["sampan job stop 12", "sampan job stop all"],
   async run(call, id) {
-    const { headers } = await call.server.demand("PUT", api`/jobservice/jobs/${id}`);
+    const { headers } = await call.server.demand("PUT /jobservice/jobs/:job", {
+      params: { job: id },
+    });
     const status = headers.get("x-job-status");
     if (id !== "all" && status === null) {
       throw new CommandFailure(`job ${id} not found; see sampan job list`);
@@ -92,8 +94,7 @@ const queues = verb({
   quiet: "the queue names",
   examples: ["sampan job queues"],
   run: (call) =>
-    printList<ApiJobQueue>(call, {
-      path: api`/jobservice/queues`,
+    printList(call, "GET /jobservice/queues", {
       plural: "queues",
       name: ({ job_type }) => job_type?.toLowerCase(),
       columns: {
@@ -110,8 +111,7 @@ const schedules = verb({
   description: "List job schedules.",
   examples: ["sampan job schedules"],
   run: (call) =>
-    printList<ApiSchedule>(call, {
-      path: api`/schedules`,
+    printList(call, "GET /schedules", {
       plural: "schedules",
       name: ({ id }) => id,
       columns: {
@@ -129,8 +129,10 @@ export const jobNoun: Noun = {
 };
 
 async function readRunning(server: ServerClient): Promise<readonly ApiWorker[]> {
-  const { body } = await server.demand("GET", api`/jobservice/pools/${"all"}/workers`);
-  return (body as readonly ApiWorker[]).filter(({ job_id }) => (job_id ?? "") !== "");
+  const { body } = await server.demand("GET /jobservice/pools/:pool/workers", {
+    params: { pool: "all" },
+  });
+  return body.filter(({ job_id }) => (job_id ?? "") !== "");
 }
 
 function queueVerb(action: "pause" | "resume") {
@@ -143,7 +145,10 @@ function queueVerb(action: "pause" | "resume") {
         : "Resume a paused job queue.",
     examples: [`sampan job ${action} purge_audit_log`],
     async run(call, kind) {
-      await call.server.demand("PUT", api`/jobservice/queues/${kind}`, { action });
+      await call.server.demand("PUT /jobservice/queues/:queue", {
+        params: { queue: kind },
+        body: { action },
+      });
       const text = `${action === "pause" ? "paused" : "resumed"} queue ${kind}`;
       printDone(call, { text, json: { kind, paused: action === "pause" } });
     },

@@ -1,9 +1,8 @@
 // `sampan keys`: lists and rotates the keys of an installation.
 
-import { type ApiKey, type KeyKind, keyKinds } from "@sampan/registry/schema";
+import { type KeyKind, keyKinds } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printJson, printTable } from "../output.ts";
-import { api } from "./client/paths.ts";
 import { confirm, yesOption } from "./client/results.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
 
@@ -39,7 +38,7 @@ const revocationEffects: Readonly<Record<KeyKind, string>> = {
 };
 
 async function listKeys({ server, terminal, options }: Call): Promise<void> {
-  const keys = (await server.demand("GET", api`/system/keys`)).body as ApiKey[];
+  const { body: keys } = await server.demand("GET /system/keys");
   if (options.json === true) return printJson(terminal, keys);
   const rows = keys.map((key) =>
     [key.kind, key.id, key.state, key.creation_time, key.end_time, key.waiting_for].map(
@@ -59,6 +58,9 @@ async function rotateKey(
   const revoke = call.options.revoke === true;
   const effect = revoke ? ` ${revocationEffects[kind]}` : "";
   await confirm(call, `This replaces the ${kind} key, and rules out a return to 0.4.0.${effect}`);
-  await call.server.demand("POST", api`/system/keys/${kind}/rotate`, { revoke });
+  await call.server.demand("POST /system/keys/:kind/rotate", {
+    params: { kind },
+    body: { revoke },
+  });
   await listKeys(call);
 }

@@ -4,8 +4,8 @@ import type { ApiLabel } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { warn } from "../ignored-flags.ts";
 import { findIn, printList } from "./client/lists.ts";
-import { artifactPath, parseArtifact } from "./client/names.ts";
-import { api, withQuery } from "./client/paths.ts";
+import { parseArtifact } from "./client/names.ts";
+import { artifactRoute } from "./client/paths.ts";
 import { projectId } from "./client/project-id.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -40,7 +40,7 @@ const create = verb<ScopeOptions & LabelFields>({
   async run(call, name) {
     const { color = "", description = "" } = call.options;
     const scope = await scopeOf(call.server, call.options.project);
-    await call.server.demand("POST", api`/labels`, { name, color, description, ...scope });
+    await call.server.demand("POST /labels", { body: { name, color, description, ...scope } });
     printDone(call, { text: `created label ${name}`, json: { name }, name });
   },
 });
@@ -52,8 +52,8 @@ const list = verb<ScopeOptions>({
   quiet: "the names",
   examples: ["sampan label list", "sampan label list --project team-a"],
   async run(call) {
-    await printList<ApiLabel>(call, {
-      path: withQuery(api`/labels`, await scopeOf(call.server, call.options.project)),
+    await printList(call, "GET /labels", {
+      query: await scopeOf(call.server, call.options.project),
       plural: "labels",
       name: ({ name }) => name,
       columns: {
@@ -78,11 +78,9 @@ const update = verb<ScopeOptions & LabelFields & { name?: string }>({
     }
     const label = await findLabel(server, given, options.project);
     const { name = given, color = label.color, description = label.description } = options;
-    await server.demand("PUT", api`/labels/${label.id ?? 0}`, {
-      ...label,
-      name,
-      color,
-      description,
+    await server.demand("PUT /labels/:label", {
+      params: { label: label.id ?? 0 },
+      body: { ...label, name, color, description },
     });
     printDone(call, { text: `updated label ${name}`, json: { name, color, description } });
   },
@@ -97,7 +95,7 @@ const remove = verb<ScopeOptions & { yes?: boolean }>({
   async run(call, name) {
     const { id = 0 } = await findLabel(call.server, name, call.options.project);
     await confirm(call, `The label ${name} will be removed from all artifacts.`);
-    await call.server.demand("DELETE", api`/labels/${id}`);
+    await call.server.demand("DELETE /labels/:label", { params: { label: id } });
     printDone(call, { text: `deleted label ${name}`, json: { name } });
   },
 });
@@ -117,7 +115,7 @@ const add = verb({
   async run(call, artifact, name) {
     const parsed = parseArtifact(artifact, call.server.url);
     const { id } = await findNearestLabel(call.server, name, parsed.project);
-    await call.server.demand("POST", `${artifactPath(parsed)}/labels`, { id });
+    await call.server.demand(`POST ${artifactRoute}/labels`, { params: parsed, body: { id } });
     printDone(call, {
       text: `added label ${name} to ${artifact}`,
       json: { artifact, label: name },
@@ -133,7 +131,9 @@ const take = verb({
   async run(call, artifact, name) {
     const parsed = parseArtifact(artifact, call.server.url);
     const { id = 0 } = await findNearestLabel(call.server, name, parsed.project);
-    await call.server.demand("DELETE", `${artifactPath(parsed)}/labels/${id}`);
+    await call.server.demand(`DELETE ${artifactRoute}/labels/:label`, {
+      params: { ...parsed, label: id },
+    });
     printDone(call, {
       text: `removed label ${name} from ${artifact}`,
       json: { artifact, label: name },
@@ -177,6 +177,6 @@ async function findNearestLabel(server: ServerClient, name: string, project: str
 
 /** The server matches substrings, so the exact name is picked from its results. */
 async function lookUp(server: ServerClient, name: string, project: string | undefined) {
-  const path = withQuery(api`/labels`, { name, ...(await scopeOf(server, project)) });
-  return findIn<ApiLabel>(server, path, (label) => label.name === name);
+  const query = { name, ...(await scopeOf(server, project)) };
+  return findIn(server, "GET /labels", { query }, (label) => label.name === name);
 }

@@ -2,13 +2,8 @@
 
 import type { ApiLazyPull, ApiLazyPullBatch } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import {
-  artifactPath,
-  parseProject,
-  parseRepositoryOrArtifact,
-  repositoryPath,
-} from "./client/names.ts";
-import { api, withQuery } from "./client/paths.ts";
+import { type ArtifactRef, parseProject, parseRepositoryOrArtifact } from "./client/names.ts";
+import { artifactRoute, repositoryRoute } from "./client/paths.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
@@ -48,7 +43,7 @@ export const convertVerb = verb<Options>({
   ],
   async run(call, name) {
     const { options } = call;
-    const path = `${scopePath(name, call.server.url)}/lazy-pull`;
+    const scope = scopeOf(name, call.server.url);
     if (options.remove === true && (options.wait === false || options.timeout !== undefined)) {
       throw new CommandFailure("--no-wait and --timeout do not apply to --remove", 2);
     }
@@ -58,26 +53,35 @@ export const convertVerb = verb<Options>({
     if (options.wait === false && options.timeout !== undefined) {
       throw new CommandFailure("--timeout does not apply with --no-wait", 2);
     }
-    await (options.remove === true ? remove : convert)(call, name, path);
+    await (options.remove === true ? remove : convert)(call, name, scope);
   },
 });
 
-function scopePath(name: string, url: string): string {
-  const project = parseProject(name, url);
-  if (!/[/:@]/.test(project)) return api`/projects/${project}`;
-  const { reference, ...repository } = parseRepositoryOrArtifact(name, url);
-  return reference === null
-    ? repositoryPath(repository)
-    : artifactPath({ ...repository, reference });
+interface Scope {
+  readonly route: "/projects/:project" | typeof repositoryRoute | typeof artifactRoute;
+  /** The parameters that the route lacks are empty. */
+  readonly params: ArtifactRef;
 }
 
-async function sendAll(server: ServerClient, method: "POST" | "DELETE", path: string) {
+function scopeOf(name: string, url: string): Scope {
+  const project = parseProject(name, url);
+  if (!/[/:@]/.test(project)) {
+    return { route: "/projects/:project", params: { project, repository: "", reference: "" } };
+  }
+  const { reference, ...repository } = parseRepositoryOrArtifact(name, url);
+  const route = reference === null ? repositoryRoute : artifactRoute;
+  return { route, params: { ...repository, reference: reference ?? "" } };
+}
+
+async function sendAll(server: ServerClient, method: "POST" | "DELETE", { route, params }: Scope) {
   const items: Item[] = [];
   let after: string | undefined;
   do {
-    const options = { timeoutMs: pageTimeoutMs };
-    const { body } = await server.demand(method, withQuery(path, { after }), undefined, options);
-    const batch = body as Partial<ApiLazyPullBatch> | null;
+    const request = { params, timeoutMs: pageTimeoutMs };
+    const { body: batch } =
+      route === artifactRoute
+        ? await server.demand(`${method} ${route}/lazy-pull`, request)
+        : await server.demand(`${method} ${route}/lazy-pull`, { ...request, query: { after } });
     items.push(...(batch?.artifacts ?? []));
     after = batch?.next;
   } while (after !== undefined);
@@ -89,9 +93,9 @@ const nameOf = ({ repository, tag, digest }: Item): string =>
 
 const imageCount = (count: number): string => (count === 1 ? "1 image" : `${count} images`);
 
-async function convert(call: Call<Options>, name: string, path: string): Promise<void> {
+async function convert(call: Call<Options>, name: string, scope: Scope): Promise<void> {
   const { server } = call;
-  const items = await sendAll(server, "POST", path);
+  const items = await sendAll(server, "POST", scope);
   if (items.length === 0) {
     printDone(call, { text: `${name} has no tagged images`, json: [] });
     return;
@@ -130,19 +134,20 @@ async function convert(call: Call<Options>, name: string, path: string): Promise
 
 async function readState(server: ServerClient, item: Item): Promise<ApiLazyPull> {
   const [project = "", ...rest] = item.repository.split("/");
-  const path = artifactPath({ project, repository: rest.join("/"), reference: item.digest });
-  const answer = await server.ask("GET", `${path}/lazy-pull`);
+  const answer = await server.ask(`GET ${artifactRoute}/lazy-pull`, {
+    params: { project, repository: rest.join("/"), reference: item.digest },
+  });
   if (answer.status === 404) return { status: "None" };
-  if (answer.status !== 200) throw server.refused(answer);
-  return answer.body as ApiLazyPull;
+  if (!answer.ok) throw server.refused(answer);
+  return answer.body;
 }
 
-async function remove(call: Call<Options>, name: string, path: string): Promise<void> {
+async function remove(call: Call<Options>, name: string, scope: Scope): Promise<void> {
   await confirm(
     call,
     `The eStargz copies of ${name} will be deleted. Containers that read one lazily will fail.`,
   );
-  const items = await sendAll(call.server, "DELETE", path);
+  const items = await sendAll(call.server, "DELETE", scope);
   const lines = items.map((item) =>
     item.outcome === "removed"
       ? `removed the copy of ${nameOf(item)}`

@@ -1,15 +1,9 @@
 // `sampan ldap`: tests the connection to the LDAP directory, searches it and imports its users.
 
-import type {
-  ApiLdapGroup,
-  ApiLdapImportFailure,
-  ApiLdapPingResult,
-  ApiLdapUser,
-} from "@sampan/registry/schema";
+import type { ApiLdapImportFailure } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printable, printJson } from "../output.ts";
 import { printRows } from "./client/lists.ts";
-import { api, withQuery } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Noun, verb } from "./client/verb.ts";
 
@@ -24,8 +18,8 @@ const ping = verb({
   notes: "To change the settings, use sampan config set.",
   examples: ["sampan ldap ping"],
   async run(call) {
-    const { body } = await call.server.demand("POST", api`/ldap/ping`, {}, slow);
-    const { success, message } = (body ?? {}) as Partial<ApiLdapPingResult>;
+    const { body } = await call.server.demand("POST /ldap/ping", { body: {}, ...slow });
+    const { success, message } = body ?? {};
     if (success !== true) throw new CommandFailure(printable(message ?? "the LDAP test failed"));
     printDone(call, { text: message ?? "the LDAP test succeeded", json: body });
   },
@@ -38,9 +32,11 @@ const users = verb({
   quiet: "the names",
   examples: ["sampan ldap users", "sampan ldap users alice"],
   async run(call, username?: string) {
-    const path = withQuery(api`/ldap/users/search`, { username });
-    const { body } = await call.server.demand("GET", path, undefined, slow);
-    await printRows<ApiLdapUser>(call, [Array.isArray(body) ? body : []], {
+    const { body } = await call.server.demand("GET /ldap/users/search", {
+      query: { username },
+      ...slow,
+    });
+    await printRows(call, [Array.isArray(body) ? body : []], {
       plural: "LDAP users",
       whenEmpty: "no LDAP user matches; check ldap_uid, ldap_base_dn and ldap_filter",
       name: (user) => user.username,
@@ -65,9 +61,11 @@ const groups = verb<{ dn?: string }>({
     if (groupname !== undefined && groupdn !== undefined) {
       throw new CommandFailure("pass either a group name or --dn", 2);
     }
-    const path = withQuery(api`/ldap/groups/search`, { groupname, groupdn });
-    const { body } = await call.server.demand("GET", path, undefined, slow);
-    await printRows<ApiLdapGroup>(call, [Array.isArray(body) ? body : []], {
+    const { body } = await call.server.demand("GET /ldap/groups/search", {
+      query: { groupname, groupdn },
+      ...slow,
+    });
+    await printRows(call, [Array.isArray(body) ? body : []], {
       plural: "LDAP groups",
       whenEmpty: "no LDAP group matches; check ldap_group_base_dn and ldap_group_search_filter",
       name: (group) => group.ldap_group_dn,
@@ -86,10 +84,11 @@ const importUsers = verb({
   async run(call, ...words) {
     const names = [...new Set(words.flat())];
     const request = { ldap_uid_list: names };
-    const response = await call.server.ask("POST", api`/ldap/users/import`, request, slow);
+    const response = await call.server.ask("POST /ldap/users/import", { body: request, ...slow });
+    // If some users cannot be imported, the status is 404 and the body lists them.
     const isPartial = response.status === 404 && Array.isArray(response.body);
     if (response.status !== 200 && !isPartial) throw call.server.refused(response);
-    const failed = isPartial ? (response.body as ApiLdapImportFailure[]) : [];
+    const failed: ApiLdapImportFailure[] = Array.isArray(response.body) ? response.body : [];
     const imported = names.filter((name) => !failed.some(({ uid }) => uid === name));
     if (call.options.json === true) printJson(call.terminal, { imported, failed });
     else for (const name of imported) call.terminal.out(`imported user ${printable(name)}\n`);

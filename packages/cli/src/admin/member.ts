@@ -8,7 +8,6 @@ import {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printRows, readAll } from "./client/lists.ts";
-import { api, withQuery } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { append, type Call, type Noun, verb } from "./client/verb.ts";
 import { findRole } from "./role.ts";
@@ -59,7 +58,10 @@ const add = verb<MemberOptions & { role: string }>({
       ? { member_group: { group_name: user } }
       : { member_user: { username: user } };
     const member = { role_id: id, ...who, repositories };
-    await call.server.demand("POST", api`/projects/${project}/members`, member);
+    await call.server.demand("POST /projects/:project/members", {
+      params: { project },
+      body: member,
+    });
     const text = `added ${user} to ${project} as ${role}${limitText(repositories)}`;
     printDone(call, { text, json: { project, ...named(call.options, user), role, repositories } });
   },
@@ -72,8 +74,10 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan member list team-a"],
   async run(call, project) {
-    const members = await readAll<ApiMember>(call.server, api`/projects/${project}/members`);
-    await printRows<ApiMember>(call, [members], {
+    const members = await readAll(call.server, "GET /projects/:project/members", {
+      params: { project },
+    });
+    await printRows(call, [members], {
       plural: `members of ${project}`,
       name: ({ entity_name }) => entity_name,
       columns: {
@@ -121,7 +125,10 @@ const update = verb<MemberOptions & { role?: string; allRepositories?: boolean }
       role_id: wanted?.id ?? member.role_id,
       repositories: allRepositories ? [] : repository,
     };
-    await call.server.demand("PUT", api`/projects/${project}/members/${member.id}`, change);
+    await call.server.demand("PUT /projects/:project/members/:member", {
+      params: { project, member: member.id },
+      body: change,
+    });
     const role = wanted?.name ?? roleName(member);
     const repositories = change.repositories ?? member.repositories;
     const text = `${user} is now ${role} in ${project}${limitText(repositories)}`;
@@ -137,7 +144,9 @@ const remove = verb<MemberOptions>({
   examples: ["sampan member remove team-a alice"],
   async run(call, project, user) {
     const { id } = await findMember(call, project, user);
-    await call.server.demand("DELETE", api`/projects/${project}/members/${id}`);
+    await call.server.demand("DELETE /projects/:project/members/:member", {
+      params: { project, member: id },
+    });
     printDone(call, {
       text: `removed ${user} from ${project}`,
       json: { project, ...named(call.options, user) },
@@ -157,9 +166,10 @@ function named({ group }: MemberOptions, name: string) {
 
 async function findMember(call: Call<MemberOptions>, project: string, name: string) {
   const isGroup = call.options.group === true;
-  const path = withQuery(api`/projects/${project}/members`, { entityname: name });
   // The server compares DNs. Harbor's filter also matches other names that contain this one.
-  const found = (await readAll<ApiMember>(call.server, path)).filter(
+  const request = { params: { project }, query: { entityname: name } };
+  const members = await readAll(call.server, "GET /projects/:project/members", request);
+  const found = members.filter(
     (member) =>
       (member.entity_type === "g") === isGroup &&
       (member.entity_name === name || member.sampan_ldap_group_dn !== undefined),
@@ -182,7 +192,7 @@ async function roleNamed({ server }: Call, given: string): Promise<{ id: number;
 
 /** Limits came with custom roles. A server without them would ignore a limit, and give the whole project. */
 async function demandLimits({ server, options }: Call<MemberOptions>): Promise<void> {
-  if (options.repository && (await server.ask("GET", api`/roles`)).status === 404) {
+  if (options.repository && (await server.ask("GET /roles")).status === 404) {
     throw new CommandFailure(
       `${server.url} cannot limit a member to repositories; nothing was changed`,
     );

@@ -1,19 +1,11 @@
 // `sampan artifact card|license|files`, and what `sampan artifact show` prints about an AI model.
 
-import {
-  type ApiArtifact,
-  type ApiModelFile,
-  type ApiProject,
-  modelFilePaths,
-  modelType,
-  pullCommands,
-} from "@sampan/registry/schema";
+import { type ApiArtifact, modelFilePaths, modelType, pullCommands } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printableLines, printJson } from "../output.ts";
 import { printRows } from "./client/lists.ts";
-import { artifactPath, parseArtifact } from "./client/names.ts";
-import { api } from "./client/paths.ts";
-import type { ApiResponse } from "./client/server-client.ts";
+import { parseArtifact } from "./client/names.ts";
+import { artifactRoute } from "./client/paths.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Call, type Verb, verb } from "./client/verb.ts";
 import { allowsAnonymousPulls } from "./projects/visibility.ts";
@@ -60,23 +52,21 @@ export async function modelFacts(
 
 /** A project that the caller may not read is private. */
 async function isPublic(server: Call["server"], project: string): Promise<boolean> {
-  const { status, body } = await server.ask("GET", api`/projects/${project}`);
-  return status === 200 && allowsAnonymousPulls(server, body as ApiProject);
+  const { ok, body } = await server.ask("GET /projects/:project", { params: { project } });
+  return ok && allowsAnonymousPulls(server, body);
 }
 
 /** Reads the type first, to name it in the error. The digest keeps both requests on one artifact. */
-async function readAddition(
-  { server }: Call,
-  name: string,
-  addition: string,
-): Promise<ApiResponse> {
+async function readAddition({ server }: Call, name: string, addition: string) {
   const named = parseArtifact(name, server.url);
-  const artifact = (await server.demand("GET", artifactPath(named))).body as Partial<ApiArtifact>;
+  const { body: artifact } = await server.demand(`GET ${artifactRoute}`, { params: named });
   if (artifact.type !== modelType) {
     throw new CommandFailure(`${name} is not a model: its type is ${typeName(artifact)}`);
   }
   const reference = artifact.digest ?? named.reference;
-  return server.demand("GET", `${artifactPath({ ...named, reference })}/additions/${addition}`);
+  return server.demand(`GET ${artifactRoute}/additions/:addition`, {
+    params: { ...named, reference, addition },
+  });
 }
 
 function textVerb(name: string, addition: string, description: string): Verb {
@@ -102,8 +92,8 @@ const files = verb({
   examples: ["sampan artifact files team-a/llm:8b"],
   async run(call, model) {
     const { body } = await readAddition(call, model, "files");
-    // Harbor returns null for a model without files.
-    const rows = modelFilePaths((body ?? []) as ApiModelFile[]);
+    // The route's reply depends on the addition, so it has no schema. Harbor returns null for no files.
+    const rows = modelFilePaths(Array.isArray(body) ? body : []);
     await printRows(call, [rows], {
       plural: "files",
       whenEmpty: `no layer of ${model} names a file`,

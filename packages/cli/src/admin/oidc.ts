@@ -1,17 +1,10 @@
 // `sampan oidc`: tests the connection to an OpenID Connect provider, and moves accounts to its new URL.
 
-import type { ApiOidcIssuer, ApiOidcMoveResult } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printable } from "../output.ts";
 import { printRows } from "./client/lists.ts";
-import { api } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Noun, verb } from "./client/verb.ts";
-
-interface Current {
-  readonly oidc_endpoint?: { readonly value: string };
-  readonly oidc_verify_cert?: { readonly value: boolean };
-}
 
 const ping = verb<{ insecure?: boolean }>({
   name: "ping",
@@ -21,16 +14,15 @@ const ping = verb<{ insecure?: boolean }>({
   notes: "The test reads the discovery document. It does not check the client secret.",
   examples: ["sampan oidc ping", "sampan oidc ping https://login.example.com/realms/staff"],
   async run(call, given?: string) {
-    const current: Current =
-      given === undefined
-        ? ((await call.server.demand("GET", api`/configurations`)).body as Current)
-        : {};
-    const url = given ?? current.oidc_endpoint?.value ?? "";
+    const current =
+      given === undefined ? (await call.server.demand("GET /configurations")).body : null;
+    const url = given ?? String(current?.["oidc_endpoint"]?.value ?? "");
     if (url === "") {
       throw new CommandFailure("oidc_endpoint is not set; set it, or give the provider's URL", 2);
     }
-    const verifies = call.options.insecure !== true && current.oidc_verify_cert?.value !== false;
-    await call.server.demand("POST", api`/system/oidc/ping`, { url, verify_cert: verifies });
+    const verifies =
+      call.options.insecure !== true && current?.["oidc_verify_cert"]?.value !== false;
+    await call.server.demand("POST /system/oidc/ping", { body: { url, verify_cert: verifies } });
     printDone(call, { text: `the OIDC provider at ${url} is reachable`, json: { url } });
   },
 });
@@ -41,8 +33,8 @@ const issuers = verb({
   quiet: "the URLs",
   examples: ["sampan oidc issuers"],
   async run(call) {
-    const { body } = await call.server.demand("GET", api`/system/oidc/issuers`);
-    await printRows<ApiOidcIssuer>(call, [Array.isArray(body) ? body : []], {
+    const { body } = await call.server.demand("GET /system/oidc/issuers");
+    await printRows(call, [Array.isArray(body) ? body : []], {
       plural: "OIDC issuers",
       whenEmpty: "no account belongs to an OIDC provider",
       name: ({ url }) => url,
@@ -78,18 +70,22 @@ const moveAccounts = verb<{ dryRun?: boolean; groupsOnly?: boolean }>({
   async run(call, from: string) {
     const { dryRun = false, groupsOnly } = call.options;
     const request = { from, dry_run: dryRun, ...(groupsOnly && { groups_only: true }) };
-    const path = api`/system/oidc/move-accounts`;
     if (groupsOnly) {
       // An older server ignores the field, and would move the accounts.
-      const trial = await call.server.demand("POST", path, { ...request, dry_run: true });
-      if ((trial.body as ApiOidcMoveResult).groups === undefined) {
+      const trial = await call.server.demand("POST /system/oidc/move-accounts", {
+        body: { ...request, dry_run: true },
+      });
+      if (trial.body.groups === undefined) {
         throw new CommandFailure(
           "cannot move the groups: this server does not tie them to an issuer",
         );
       }
     }
-    const { body } = await call.server.demand("POST", path, request, { timeoutMs: moveTimeoutMs });
-    const { to, moved, skipped, conflicts, groups = 0 } = body as ApiOidcMoveResult;
+    const { body } = await call.server.demand("POST /system/oidc/move-accounts", {
+      body: request,
+      timeoutMs: moveTimeoutMs,
+    });
+    const { to, moved, skipped, conflicts, groups = 0 } = body;
     const action = request.dry_run ? "would move" : "moved";
     const counts = [
       ...(groupsOnly ? [] : [`${moved} of ${moved + skipped} accounts`]),

@@ -3,7 +3,6 @@
 import type { ApiQuota } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printList } from "./client/lists.ts";
-import { api, withQuery } from "./client/paths.ts";
 import { projectId } from "./client/project-id.ts";
 import { printDone, printObject } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -18,8 +17,8 @@ const list = verb({
   quiet: "the project names",
   examples: ["sampan quota list", "sampan quota list | head"],
   run: (call) =>
-    printList<ApiQuota>(call, {
-      path: withQuery(api`/quotas`, { reference: "project", sort: "-used.storage" }),
+    printList(call, "GET /quotas", {
+      query: { reference: "project", sort: "-used.storage" },
       plural: "quotas",
       name: projectOf,
       columns: {
@@ -58,7 +57,10 @@ const set = verb({
   async run(call, project, size) {
     const storage = parseLimit(size);
     const quota = await readQuota(call.server, project);
-    await call.server.demand("PUT", api`/quotas/${quota.id ?? 0}`, { hard: { storage } });
+    await call.server.demand("PUT /quotas/:id", {
+      params: { id: quota.id ?? 0 },
+      body: { hard: { storage } },
+    });
     const limit = storage === unlimited ? "unlimited" : limitSize(storage);
     const text = `set the quota of ${project} to ${limit}; ${limitSize(quota.used?.storage)} used`;
     printDone(call, { text, json: { project, storage } });
@@ -73,9 +75,10 @@ export const quotaNoun: Noun = {
 
 async function readQuota(server: ServerClient, project: string): Promise<Partial<ApiQuota>> {
   const id = await projectId(server, project);
-  const path = withQuery(api`/quotas`, { reference: "project", reference_id: id });
-  const { body } = await server.demand("GET", path);
-  const [quota] = body as readonly Partial<ApiQuota>[];
+  const { body } = await server.demand("GET /quotas", {
+    query: { reference: "project", reference_id: String(id) },
+  });
+  const [quota] = body;
   if (quota !== undefined) return quota;
   throw new CommandFailure(`${server.url} has no quota for project ${project}`);
 }

@@ -6,7 +6,6 @@ import { warn, warnUnused } from "../ignored-flags.ts";
 import { readPem, rejectUnused } from "../input.ts";
 import { readPassword } from "./client/credentials.ts";
 import { findIn, printList } from "./client/lists.ts";
-import { api, withQuery } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
@@ -70,11 +69,13 @@ const create = verb<EndpointFields & { type?: string }>({
     const { access_key, access_secret, client_key, ...connection } = await connectionOf(call);
     const credential = { type: "basic", access_key, access_secret };
     const registry = { name, type, url: urlOf(address), description, ...connection };
-    await call.server.demand("POST", api`/registries`, {
-      ...registry,
-      client_key,
-      force: call.options.force,
-      ...(access_key === undefined ? {} : { credential }),
+    await call.server.demand("POST /registries", {
+      body: {
+        ...registry,
+        client_key,
+        force: call.options.force,
+        ...(access_key === undefined ? {} : { credential }),
+      },
     });
     printDone(call, { text: `created registry endpoint ${name}`, json: registry, name });
   },
@@ -86,8 +87,7 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan registry list"],
   run: (call) =>
-    printList<ApiRegistry>(call, {
-      path: api`/registries`,
+    printList(call, "GET /registries", {
       plural: "registries",
       name: ({ name }) => name,
       columns: {
@@ -158,12 +158,15 @@ const update = verb<EndpointFields & { name?: string; address?: string }>({
       warn(call.terminal, "nothing to update: see sampan registry update --help");
     }
     const { id = 0 } = await findRegistry(call.server, given);
-    await call.server.demand("PUT", api`/registries/${id}`, {
-      name,
-      description,
-      url: address === undefined ? undefined : urlOf(address),
-      ...(await connectionOf(call)),
-      force: call.options.force,
+    await call.server.demand("PUT /registries/:registry", {
+      params: { registry: id },
+      body: {
+        name,
+        description,
+        url: address === undefined ? undefined : urlOf(address),
+        ...(await connectionOf(call)),
+        force: call.options.force,
+      },
     });
     printDone(call, {
       text: `updated registry endpoint ${name ?? given}`,
@@ -181,7 +184,7 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, name) {
     const { id = 0 } = await findRegistry(call.server, name);
     await confirm(call, `The registry endpoint ${name} and its credentials will be deleted.`);
-    await call.server.demand("DELETE", api`/registries/${id}`);
+    await call.server.demand("DELETE /registries/:registry", { params: { registry: id } });
     printDone(call, { text: `deleted registry endpoint ${name}`, json: { name } });
   },
 });
@@ -193,7 +196,7 @@ const ping = verb({
   examples: ["sampan registry ping quay"],
   async run(call, name) {
     const { id = 0, url = "" } = await findRegistry(call.server, name);
-    await call.server.demand("POST", api`/registries/ping`, { id });
+    await call.server.demand("POST /registries/ping", { body: { id } });
     printDone(call, { text: `${name} is reachable at ${url}`, json: { name, url } });
   },
 });
@@ -260,8 +263,13 @@ export async function findRegistry(
   server: ServerClient,
   name: string,
 ): Promise<Partial<ApiRegistry>> {
-  const path = withQuery(api`/registries`, { name });
-  const registry = await findIn<ApiRegistry>(server, path, (found) => found.name === name);
+  const query = { name };
+  const registry = await findIn(
+    server,
+    "GET /registries",
+    { query },
+    (found) => found.name === name,
+  );
   if (registry !== null) return registry;
   throw new CommandFailure(`registry endpoint ${name} not found; see sampan registry list`);
 }

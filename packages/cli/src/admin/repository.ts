@@ -6,8 +6,8 @@ import {
   sumRepositorySize,
 } from "@sampan/registry/schema";
 import { pagesOf, printRows } from "./client/lists.ts";
-import { parseRepository, parseRepositoryOrArtifact, repositoryPath } from "./client/names.ts";
-import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
+import { parseRepository, parseRepositoryOrArtifact, type RepositoryRef } from "./client/names.ts";
+import { conditions, fuzzy, repositoryRoute } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
@@ -15,7 +15,6 @@ import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
 import {
   type DeleteOptions,
-  deletionPath,
   permanentOption,
   prepareUndo,
   rejectIfDeleted,
@@ -27,14 +26,15 @@ const repositoryWord = { "<REPOSITORY>": "PROJECT/REPOSITORY" } as const;
 type Measured = Partial<ApiRepository & ApiRepositorySize>;
 
 /** Returns no fields if the server has no sizes, or if the user may not read them. */
-async function readSize(server: ServerClient, repository: string): Promise<Measured> {
-  const path = `${repository}/size`;
-  const first = await server.ask("GET", path);
+async function readSize(server: ServerClient, params: RepositoryRef): Promise<Measured> {
+  const first = await server.ask(`GET ${repositoryRoute}/size`, { params });
   if ([403, 404].includes(first.status)) return {};
-  if (first.status !== 200) throw server.refused(first);
+  if (!first.ok) throw server.refused(first);
   return sumRepositorySize(async (cursor) => {
-    const { body } = cursor ? await server.demand("GET", withQuery(path, { cursor })) : first;
-    return (body ?? {}) as ApiRepositorySize;
+    const { body } = cursor
+      ? await server.demand(`GET ${repositoryRoute}/size`, { params, query: { cursor } })
+      : first;
+    return body ?? {};
   });
 }
 
@@ -42,8 +42,8 @@ async function* withSizes(server: ServerClient, pages: AsyncIterable<readonly Me
   for await (const page of pages) {
     const rows: Measured[] = [];
     for (const row of page) {
-      const path = repositoryPath(parseRepository(row.name ?? "", server.url));
-      rows.push({ ...row, ...(await readSize(server, path)) });
+      const named = parseRepository(row.name ?? "", server.url);
+      rows.push({ ...row, ...(await readSize(server, named)) });
     }
     yield rows;
   }
@@ -68,13 +68,12 @@ const list = verb<{ match?: string; wide?: boolean }>({
   quiet: "the names",
   examples: ["sampan repository list team-a", "sampan repository list --match nginx"],
   async run(call, project?: string) {
-    const path =
-      project === undefined ? api`/repositories` : api`/projects/${project}/repositories`;
+    const route = project === undefined ? "/repositories" : "/projects/:project/repositories";
     const { server, options } = call;
-    const pages = pagesOf<Measured>(
-      server,
-      withQuery(path, { q: conditions({ name: fuzzy(options.match) }) }),
-    );
+    const pages = pagesOf(server, `GET ${route}`, {
+      params: { project: project ?? "" },
+      query: { q: conditions({ name: fuzzy(options.match) }) },
+    });
     await printRows<Measured>(call, options.wide ? withSizes(server, pages) : pages, {
       plural: "repositories",
       name: ({ name }) => name,
@@ -95,9 +94,9 @@ const show = verb({
   description: "Show a repository, with its size and what deleting it would free.",
   examples: ["sampan repository show team-a/app"],
   async run(call, name) {
-    const path = repositoryPath(parseRepositoryOrArtifact(name, call.server.url));
-    const { body } = await call.server.demand("GET", path);
-    const repository = { ...(body as Measured), ...(await readSize(call.server, path)) };
+    const params = parseRepositoryOrArtifact(name, call.server.url);
+    const { body } = await call.server.demand(`GET ${repositoryRoute}`, { params });
+    const repository = { ...body, ...(await readSize(call.server, params)) };
     printObject(call, {
       title: repository.name ?? name,
       facts: {
@@ -123,10 +122,11 @@ const remove = verb<DeleteOptions>({
   examples: ["sampan repository delete team-a/app --yes"],
   async run(call, name) {
     const named = parseRepository(name, call.server.url);
-    const path = repositoryPath(named);
-    await rejectIfDeleted(call, path, name);
-    const { body } = await call.server.demand("GET", path);
-    const { artifact_count: count = 0 } = body as Partial<ApiRepository>;
+    await rejectIfDeleted(call, name, () =>
+      call.server.ask(`GET ${repositoryRoute}`, { params: named }),
+    );
+    const { body } = await call.server.demand(`GET ${repositoryRoute}`, { params: named });
+    const { artifact_count: count = 0 } = body;
     const what = count === 1 ? "1 artifact" : `${count} artifacts`;
     const undo = await prepareUndo(call, named.project);
     if (call.options.permanent) {
@@ -136,7 +136,10 @@ const remove = verb<DeleteOptions>({
       );
     } else if (count > 0)
       await confirm(call, `${name} has ${what}, which will be deleted.${undo.notice}`);
-    const deleted = await call.server.demand("DELETE", deletionPath(call, path));
+    const deleted = await call.server.demand(`DELETE ${repositoryRoute}`, {
+      params: named,
+      query: { permanent: call.options.permanent },
+    });
     printDone(call, { text: `deleted ${name} with ${what}`, json: { name, artifacts: count } });
     warnOfHeld(call, deleted.body);
     if (count > 0) undo.print(`${named.project}/${named.repository}`);

@@ -9,7 +9,6 @@ import {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printList } from "./client/lists.ts";
-import { api } from "./client/paths.ts";
 import { appendPermissions, byResource, type Permission } from "./client/permissions.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -58,10 +57,8 @@ const create = verb<RoleOptions>({
     if ((from ?? allow) === undefined)
       throw new CommandFailure("a role needs permissions: pass --from or --allow", 2);
     const permissions = await permissionsAfter(call, []);
-    const { body } = await call.server.demand("POST", api`/roles`, {
-      name,
-      description,
-      permissions,
+    const { body } = await call.server.demand("POST /roles", {
+      body: { name, description, permissions },
     });
     printDone(call, { text: `created role ${name}`, json: body, name });
   },
@@ -73,8 +70,7 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan role list"],
   run: (call) =>
-    printList<ApiRole>(call, {
-      path: api`/roles`,
+    printList(call, "GET /roles", {
       plural: "roles",
       name: ({ name }) => name,
       columns: {
@@ -124,12 +120,10 @@ const update = verb<RoleOptions>({
     const permissions = changesPermissions
       ? await permissionsAfter(call, before.permissions)
       : undefined;
-    const { body } = await call.server.demand("PUT", api`/roles/${before.id}`, {
-      name,
-      description,
-      permissions,
+    const { body: after } = await call.server.demand("PUT /roles/:role", {
+      params: { role: before.id },
+      body: { name, description, permissions },
     });
-    const after = body as ApiRole;
     const added = listing("added", without(after.permissions, before.permissions));
     const removed = listing("removed", without(before.permissions, after.permissions));
     printDone(call, { text: `updated role ${after.name}${added}${removed}`, json: after });
@@ -145,7 +139,7 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, given) {
     const { id, name, built_in } = await findRole(call.server, given);
     if (!built_in) await confirm(call, `The role ${name} will be deleted.`);
-    await call.server.demand("DELETE", api`/roles/${id}`);
+    await call.server.demand("DELETE /roles/:role", { params: { role: id } });
     printDone(call, { text: `deleted role ${name}`, json: { name } });
   },
 });
@@ -162,11 +156,11 @@ export async function findRole(
   given: string,
   exitCode: 1 | 2 = 1,
 ): Promise<ApiRole> {
-  const answer = await server.ask("GET", `${api`/roles`}?page_size=-1`);
+  const answer = await server.ask("GET /roles", { query: { page_size: -1 } });
   // Harbor and earlier releases lack the route.
-  if (answer.status !== 200 && answer.status !== 404) throw server.refused(answer);
+  if (!answer.ok && answer.status !== 404) throw server.refused(answer);
   const wanted = builtInRoleNamed(given) ?? given.trim().toLowerCase();
-  const roles = answer.status === 200 ? (answer.body as ApiRole[]) : [];
+  const roles = answer.ok ? answer.body : [];
   const role = roles.find(({ id, name }) => name === wanted || String(id) === wanted);
   if (role !== undefined) return role;
   const expected = `${builtInRoles.join(", ")} or another name from: sampan role list`;

@@ -1,11 +1,11 @@
 // `sampan sbom`: generates and prints software bills of materials.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type ApiArtifact, sbomFormats } from "@sampan/registry/schema";
+import { sbomFormats } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printJson } from "../output.ts";
-import { type ArtifactRef, artifactPath, parseImage } from "./client/names.ts";
-import { withQuery } from "./client/paths.ts";
+import { type ArtifactRef, parseImage } from "./client/names.ts";
+import { artifactRoute } from "./client/paths.ts";
 import { matchesPlatform, platformText } from "./client/platforms.ts";
 import { printDone } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -24,13 +24,18 @@ const generate = verb({
     const { server } = call;
     const artifact = parseImage(given, server.url);
     // The tag may move while the job runs.
-    const { digest = "" } = (await server.demand("GET", artifactPath(artifact)))
-      .body as ApiArtifact;
-    const path = artifactPath({ ...artifact, reference: digest });
-    await server.demand("POST", `${path}/scan`, { scan_type: "sbom" });
+    const { digest = "" } = (await server.demand(`GET ${artifactRoute}`, { params: artifact }))
+      .body;
+    await server.demand(`POST ${artifactRoute}/scan`, {
+      params: { ...artifact, reference: digest },
+      body: { scan_type: "sbom" },
+    });
     for (;;) {
-      const response = await server.demand("GET", withQuery(path, { with_sbom_overview: true }));
-      const overview = (response.body as ApiArtifact).sbom_overview;
+      const response = await server.demand(`GET ${artifactRoute}`, {
+        params: { ...artifact, reference: digest },
+        query: { with_sbom_overview: true },
+      });
+      const overview = response.body.sbom_overview;
       const status = overview?.scan_status;
       if (status === "Success") {
         printDone(call, { text: `generated the SBOM of ${given}`, json: overview });
@@ -45,7 +50,7 @@ const generate = verb({
   },
 });
 
-const show = verb<{ format?: string; platform?: string }>({
+const show = verb<{ format?: (typeof sbomFormats)[number]; platform?: string }>({
   name: "show",
   words: { "<ARTIFACT>": "an image, as PROJECT/REPOSITORY:TAG or PROJECT/REPOSITORY@DIGEST" },
   description: "Print the SBOM of an image as JSON.",
@@ -70,8 +75,10 @@ const show = verb<{ format?: string; platform?: string }>({
     const { platform } = options;
     const reference =
       platform === undefined ? ref.reference : await platformDigest(server, ref, platform);
-    const path = `${artifactPath({ ...ref, reference })}/sbom`;
-    const response = await server.demand("GET", withQuery(path, { format: options.format }));
+    const response = await server.demand(`GET ${artifactRoute}/sbom`, {
+      params: { ...ref, reference },
+      query: { format: options.format },
+    });
     printJson(terminal, response.body);
   },
 });
@@ -82,7 +89,7 @@ async function platformDigest(
   ref: ArtifactRef,
   wanted: string,
 ): Promise<string> {
-  const artifact = (await server.demand("GET", artifactPath(ref))).body as ApiArtifact;
+  const { body: artifact } = await server.demand(`GET ${artifactRoute}`, { params: ref });
   const children = (artifact.references ?? []).map(({ child_digest, platform }) => ({
     digest: child_digest,
     platform: platformText(platform),

@@ -1,11 +1,10 @@
 // `sampan scanner`: the built-in scanner and external scanners that use Harbor's adapter protocol.
 
-import type { ApiScanner, ApiScannerMetadata } from "@sampan/registry/schema";
+import type { ApiScanner } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { rejectUnused } from "../input.ts";
 import { readPassword } from "./client/credentials.ts";
 import { findIn, printList } from "./client/lists.ts";
-import { api } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { wholeSeconds } from "./client/times.ts";
@@ -35,8 +34,7 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan scanner list"],
   run: (call) =>
-    printList<ApiScanner>(call, {
-      path: api`/scanners`,
+    printList(call, "GET /scanners", {
       plural: "scanners",
       name: ({ name }) => name,
       columns: {
@@ -59,11 +57,15 @@ const show = verb<{ project?: string }>({
     if ((name === undefined) === (project === undefined)) {
       throw new CommandFailure("give either a scanner's name or --project", 2);
     }
-    const path =
+    const { server } = call;
+    const { body: scanner } =
       name === undefined
-        ? api`/projects/${project ?? ""}/scanner`
-        : api`/scanners/${(await findScanner(call.server, name)).uuid}`;
-    const scanner = (await call.server.demand("GET", path)).body as Partial<ApiScanner>;
+        ? await server.demand("GET /projects/:project/scanner", {
+            params: { project: project ?? "" },
+          })
+        : await server.demand("GET /scanners/:scanner", {
+            params: { scanner: (await findScanner(server, name)).uuid },
+          });
     const { adapter, version, vendor } = scanner;
     printObject(call, {
       title: scanner.name ?? "",
@@ -95,7 +97,9 @@ const add = verb<ScannerOptions>({
     if (call.options.auth === undefined) {
       rejectUnused({ "--credential-stdin": call.options.credentialStdin }, "without --auth");
     }
-    await call.server.demand("POST", api`/scanners`, { name, url, ...(await fieldsOf(call, {})) });
+    await call.server.demand("POST /scanners", {
+      body: { name, url, ...(await fieldsOf(call, {})) },
+    });
     printDone(call, { text: `added scanner ${name}`, json: { name, url }, name });
   },
 });
@@ -124,12 +128,15 @@ const update = verb<
     }
     if (disable === true) rejectUnused({ "--enable": enable }, "with --disable");
     const before = await findScanner(call.server, given);
-    await call.server.demand("PUT", api`/scanners/${before.uuid}`, {
-      name: name ?? given,
-      url: address ?? before.url,
-      disabled: disable ?? (enable === true ? false : before.disabled),
-      use_internal_addr: before.use_internal_addr,
-      ...(await fieldsOf(call, before)),
+    await call.server.demand("PUT /scanners/:scanner", {
+      params: { scanner: before.uuid },
+      body: {
+        name: name ?? given,
+        url: address ?? before.url,
+        disabled: disable ?? (enable === true ? false : before.disabled),
+        use_internal_addr: before.use_internal_addr,
+        ...(await fieldsOf(call, before)),
+      },
     });
     printDone(call, { text: `updated scanner ${name ?? given}`, json: { name: name ?? given } });
   },
@@ -144,7 +151,7 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, name) {
     const { uuid } = await findScanner(call.server, name);
     await confirm(call, `The scanner ${name} and its credential will be deleted.`);
-    await call.server.demand("DELETE", api`/scanners/${uuid}`);
+    await call.server.demand("DELETE /scanners/:scanner", { params: { scanner: uuid } });
     printDone(call, { text: `deleted scanner ${name}`, json: { name } });
   },
 });
@@ -156,8 +163,9 @@ const ping = verb({
   examples: ["sampan scanner ping trivy"],
   async run(call, name) {
     const { uuid } = await findScanner(call.server, name);
-    const { body } = await call.server.demand("GET", api`/scanners/${uuid}/metadata`);
-    const json = body as Partial<ApiScannerMetadata>;
+    const { body: json } = await call.server.demand("GET /scanners/:scanner/metadata", {
+      params: { scanner: uuid },
+    });
     const text = `${name} is healthy: ${json.scanner?.name} ${json.scanner?.version}`;
     printDone(call, { text, json });
   },
@@ -170,7 +178,10 @@ const setDefault = verb({
   examples: ["sampan scanner set-default trivy", "sampan scanner set-default Sampan"],
   async run(call, name) {
     const { uuid } = await findScanner(call.server, name);
-    await call.server.demand("PATCH", api`/scanners/${uuid}`, { is_default: true });
+    await call.server.demand("PATCH /scanners/:scanner", {
+      params: { scanner: uuid },
+      body: { is_default: true },
+    });
     printDone(call, { text: `${name} is now the default scanner`, json: { name } });
   },
 });
@@ -183,10 +194,11 @@ const use = verb<{ project: string }>({
   examples: ["sampan scanner use trivy --project team-a"],
   async run(call, name) {
     const { project } = call.options;
-    // A project's administrator may list the candidates, but not the system's scanners.
-    const candidates = api`/projects/${project}/scanner/candidates`;
-    const { uuid } = await findScanner(call.server, name, candidates);
-    await call.server.demand("PUT", api`/projects/${project}/scanner`, { uuid });
+    const { uuid } = await findScanner(call.server, name, project);
+    await call.server.demand("PUT /projects/:project/scanner", {
+      params: { project },
+      body: { uuid },
+    });
     printDone(call, {
       text: `project ${project} now uses scanner ${name}`,
       json: { name, project },
@@ -236,12 +248,20 @@ async function fieldsOf({ terminal, options }: Call<ScannerOptions>, before: Par
   };
 }
 
+/** A project's administrator may list the project's candidates, but not the system's scanners. */
 async function findScanner(
   server: ServerClient,
   name: string,
-  path = api`/scanners`,
-): Promise<Partial<ApiScanner> & { readonly uuid: string }> {
-  const found = await findIn<ApiScanner>(server, path, (scanner) => scanner.name === name);
-  if (found?.uuid !== undefined) return { ...found, uuid: found.uuid };
+  project?: string,
+): Promise<ApiScanner> {
+  const route = project === undefined ? "/scanners" : "/projects/:project/scanner/candidates";
+  const params = { project: project ?? "" };
+  const found = await findIn(
+    server,
+    `GET ${route}`,
+    { params },
+    (scanner) => scanner.name === name,
+  );
+  if (found?.uuid !== undefined) return found;
   throw new CommandFailure(`scanner ${name} not found; see sampan scanner list`);
 }

@@ -2,7 +2,6 @@
 
 import type { ApiScrub } from "@sampan/registry/schema";
 import { printJson, printTable } from "../output.ts";
-import { api } from "./client/paths.ts";
 import { binarySize } from "./client/sizes.ts";
 import { verb } from "./client/verb.ts";
 
@@ -14,7 +13,7 @@ export const scrubVerb = verb<{ start?: boolean }>({
   examples: ["sampan store scrub", "sampan store scrub --start"],
   async run({ server, terminal, options }) {
     const method = options.start === true ? "POST" : "GET";
-    const scrub = (await server.demand(method, api`/system/store/scrub`)).body as ApiScrub;
+    const { body: scrub } = await server.demand(`${method} /system/store/scrub`);
     if (options.json === true) return printJson(terminal, scrub);
     const rows = [scrub.running, scrub.last].flatMap((pass) => (pass ? [row(pass)] : []));
     if (rows.length === 0) terminal.out("no scrub has run yet\n");

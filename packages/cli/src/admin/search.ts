@@ -1,5 +1,6 @@
 // `sampan search`: finds projects and repositories by name, and artifacts by tag, digest or label.
 
+import type { QueryOf } from "@sampan/registry/api";
 import {
   type ApiArtifactSearch,
   type ApiFoundArtifact,
@@ -13,7 +14,6 @@ import { warn } from "../ignored-flags.ts";
 import { printable, printJson, printTable } from "../output.ts";
 import { textOf } from "./client/lists.ts";
 import { withoutHost } from "./client/names.ts";
-import { api, withQuery } from "./client/paths.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Call, verb } from "./client/verb.ts";
 
@@ -21,8 +21,10 @@ import { type Call, verb } from "./client/verb.ts";
 const foundMax = 1_000;
 const kinds = ["name", ...searchKinds];
 
+type Query = QueryOf<"GET /search/artifacts">;
+
 interface Options {
-  readonly by?: string;
+  readonly by?: "name" | NonNullable<Query["by"]>;
   readonly project?: string;
 }
 
@@ -50,9 +52,13 @@ export const searchVerb = verb<Options>({
       options.by ?? (isDigest ? "digest" : options.quiet || text === "" ? "name" : undefined);
     const named =
       (by ?? "name") === "name" ? await findNames(call, text) : { project: [], repository: [] };
-    const query = isDigest || by === "label" ? { q: text, by } : queryOf(text, by);
     const { artifacts = [], complete = true } =
-      by === "name" ? {} : await findArtifacts(call, query);
+      by === "name"
+        ? {}
+        : await findArtifacts(
+            call,
+            isDigest || by === "label" ? { q: text, by } : queryOf(text, by),
+          );
     const rows = rowsOf(named);
     if (options.json) printJson(terminal, { ...named, artifacts, complete });
     else if (options.quiet) {
@@ -84,7 +90,7 @@ async function findNames(
   text: string,
 ): Promise<ApiSearch> {
   const q = text.replace(/[:@].*/, "").toLowerCase();
-  const found = (await server.demand("GET", withQuery(api`/search`, { q }))).body as ApiSearch;
+  const { body: found } = await server.demand("GET /search", { query: { q } });
   if (Math.max(found.project.length, found.repository.length) >= foundMax) {
     terminal.err(`only the first ${foundMax} matches are shown; use a longer text\n`);
   }
@@ -96,7 +102,7 @@ async function findNames(
 }
 
 /** The name in a reference narrows the search for its digest or tag. */
-function queryOf(text: string, by: string | undefined) {
+function queryOf(text: string, by: Query["by"]): Query {
   const [, repository, tag, digest] = /^([^:@]*)(?::([^@]+))?(?:@(.+))?$/.exec(text) ?? [];
   if (digest) return { q: digest, by, repository };
   return tag ? { q: tag, by: by ?? "tag", repository } : { q: text, by };
@@ -104,18 +110,19 @@ function queryOf(text: string, by: string | undefined) {
 
 async function findArtifacts(
   { server, options }: Call<Options>,
-  query: Record<string, string | undefined>,
+  query: Query,
 ): Promise<Partial<ApiArtifactSearch>> {
-  const path = withQuery(api`/search/artifacts`, {
-    ...query,
-    project: options.project,
-    limit: foundMax,
+  const answer = await server.ask("GET /search/artifacts", {
+    query: {
+      ...query,
+      project: options.project,
+      limit: foundMax,
+    },
   });
-  const answer = await server.ask("GET", path);
-  if (answer.status === 200) return answer.body as ApiArtifactSearch;
+  if (answer.ok) return answer.body;
   if (answer.status !== 404) throw server.refused(answer);
   // Harbor and older releases lack the route.
-  if (options.by === undefined && query["by"] !== "digest") return {};
+  if (options.by === undefined && query.by !== "digest") return {};
   throw new CommandFailure(`${server.url} can search only by name`);
 }
 

@@ -1,12 +1,10 @@
 // `sampan second-factor`: one-time passwords and recovery codes for local users.
 
-import type { ApiRecoveryCodes } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { rejectUnused } from "../input.ts";
 import { saveLogin } from "../saved-login.ts";
 import { readSecret } from "../secret-source.ts";
 import { accessTokenIdOf, loginTokenRequest, savedCredentials } from "./client/login-token.ts";
-import { api } from "./client/paths.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import {
   type CodeOptions,
@@ -70,7 +68,7 @@ const disable = verb<CodeOptions>({
   examples: ["sampan second-factor disable"],
   async run(call) {
     const login = await passwordAndCode(call);
-    await call.server.demand("POST", "/c/second-factor/disable", login);
+    await call.server.demand("POST /c/second-factor/disable", { body: login });
     const username = login.principal;
     printDone(call, { text: `disabled the second factor of ${username}`, json: { username } });
   },
@@ -83,9 +81,11 @@ const recoveryCodes = verb<CodeOptions>({
   examples: ["sampan second-factor recovery-codes"],
   async run(call) {
     const login = await passwordAndCode(call);
-    const { body } = await call.server.demand("POST", "/c/second-factor/recovery-codes", login);
+    const { body } = await call.server.demand("POST /c/second-factor/recovery-codes", {
+      body: login,
+    });
     printDone(call, {
-      text: recoveryCodesText((body as ApiRecoveryCodes).recovery_codes),
+      text: recoveryCodesText(body.recovery_codes),
       json: body,
     });
   },
@@ -104,7 +104,7 @@ const reset = verb<{ readonly yes?: boolean }>({
       call,
       `The password of ${username} will be enough to log in or to set up a new factor.`,
     );
-    await call.server.demand("DELETE", api`/users/${id}/second-factor`);
+    await call.server.demand("DELETE /users/:user/second-factor", { params: { user: id } });
     printDone(call, { text: `reset the second factor of ${username}`, json: { username } });
   },
 });

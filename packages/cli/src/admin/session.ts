@@ -13,7 +13,6 @@ import type { Terminal } from "../terminal.ts";
 import { type Credentials, environmentPassword, readPassword } from "./client/credentials.ts";
 import { forgetServer, lastServer, rememberServer } from "./client/known-server.ts";
 import { loginTokenRequest, revokeLoginToken, savedCredentials } from "./client/login-token.ts";
-import { api } from "./client/paths.ts";
 import { printObject } from "./client/results.ts";
 import {
   type CodeOptions,
@@ -95,9 +94,9 @@ async function logIn(
   const { user } = credentials;
   const server = createServerClient(url, credentials, createWarningPrinter(terminal));
   // Every registry serves this path, and it accepts robot accounts and tokens too.
-  const answer = await server.ask("GET", "/v2/");
+  const answer = await server.send("GET", "/v2/");
   const step = answer.status === 401 ? secondFactorStepIn(answer.text) : null;
-  const isAccepted = step !== null || (answer.status >= 200 && answer.status < 300);
+  const isAccepted = step !== null || answer.ok;
   if (isAccepted || answer.status === 401) await diagnose(terminal, url, isAccepted);
   if (!isAccepted) throw server.refused(answer);
   const login = {
@@ -188,10 +187,10 @@ const whoami = verb({
   examples: ["sampan whoami", "sampan whoami --url https://registry.example.com"],
   async run(call) {
     const { server, terminal, options } = call;
-    const answer = await server.ask("GET", api`/users/current`);
+    const answer = await server.ask("GET /users/current");
     // The server returns 412 for a robot account, which has no user record.
-    if (answer.status !== 200 && answer.status !== 412) throw server.refused(answer);
-    const user: Partial<ApiUser> = answer.status === 200 ? (answer.body as ApiUser) : {};
+    if (!answer.ok && answer.status !== 412) throw server.refused(answer);
+    const user: Partial<ApiUser> = answer.ok ? answer.body : {};
     const name = user.username ?? server.user ?? "anonymous";
     const admin = user.sysadmin_flag === true || user.admin_role_in_auth === true;
     if (options.quiet === true) terminal.out(`${name}\n`);

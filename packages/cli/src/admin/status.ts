@@ -4,7 +4,6 @@ import type { ApiHealthReport, ApiSystemInfo } from "@sampan/registry/schema";
 import { requestReport } from "../doctor/server-report.ts";
 import { CommandFailure } from "../failure.ts";
 import { asCalledHere } from "../program-name.ts";
-import { api } from "./client/paths.ts";
 import { printObject } from "./client/results.ts";
 import { type Call, verb } from "./client/verb.ts";
 
@@ -33,11 +32,10 @@ interface Report {
 
 async function status(call: Call): Promise<void> {
   const { server } = call;
-  const ready = await server.ask("GET", "/readyz");
-  const answer = await server.ask("GET", api`/systeminfo`);
+  const ready = await server.send("GET", "/readyz");
+  const answer = await server.ask("GET /systeminfo");
   if (answer.status === 401 || answer.status === 429) throw server.refused(answer);
-  const { body } = answer;
-  const info: Partial<ApiSystemInfo> = typeof body === "object" && body !== null ? body : {};
+  const info: Partial<ApiSystemInfo> = (answer.ok && answer.body) || {};
   const hasChecks = ready.status === 200 && info.sampan_auth !== undefined;
   const health = hasChecks ? await requestReport(server) : null;
   const report: Report = {

@@ -3,6 +3,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { main } from "../main.ts";
+import { scriptedApi } from "../testing/scripted-api.ts";
 import { startScriptedServer } from "../testing/scripted-server.ts";
 import { createTestTerminal } from "../testing/terminal.ts";
 import { binarySize } from "./client/sizes.ts";
@@ -57,4 +58,18 @@ test("store check of an intact store exits with 0", async (context) => {
   const terminal = createTestTerminal({ environment });
   equal(await main(["store", "check", "--url", server.url], terminal), 0);
   equal(terminal.output(), "no damage found: 2 blobs and manifests, 10 B\n");
+});
+
+test("store repair-record needs a confirmation, and reports what it did", async (context) => {
+  const reply = { name: "role 7", outcome: "replaced" };
+  const run = await scriptedApi(context, { "POST /system/store/repair-record": reply });
+  const unconfirmed = await run(["store", "repair-record", "U1Y"]);
+  deepEqual([unconfirmed.code, unconfirmed.asked], [2, []]);
+  const { code, out, asked } = await run(["store", "repair-record", "U1Y", "--yes"]);
+  deepEqual([code, out], [0, "replaced the damaged record: role 7\n"]);
+  deepEqual(asked, ['POST /system/store/repair-record {"key":"U1Y"}']);
+  deepEqual(
+    JSON.parse((await run(["store", "repair-record", "U1Y", "--yes", "--json"])).out),
+    reply,
+  );
 });

@@ -1,10 +1,9 @@
-// `sampan store check`: verifies all stored blobs and manifests and reports the damaged ones.
+// `sampan store`: verifies all stored content, and repairs or gives up what is damaged.
 
 import type { ApiStoreCheck } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printable, printJson } from "../output.ts";
-import { api, withQuery } from "./client/paths.ts";
-import { confirm, yesOption } from "./client/results.ts";
+import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
@@ -29,6 +28,17 @@ The exit code is 0 if nothing is damaged, and 1 otherwise.`,
       run: check,
     }),
     verb({
+      name: "repair-record",
+      words: { "<KEY>": "the record's key, as sampan store check prints it" },
+      description:
+        "Repair a damaged record. This deletes the record, or replaces it with one that allows " +
+        "nothing, so the object's settings are lost. It refuses a record that is readable. " +
+        "Requires an administrator.",
+      options: [yesOption],
+      examples: ["sampan store repair-record U1YSAQAAAAAAAAAH"],
+      run: repairRecord,
+    }),
+    verb({
       name: "accept-loss",
       description:
         "Give up the images that the metadata store lost in a failover or a restore. Their " +
@@ -42,9 +52,19 @@ The exit code is 0 if nothing is damaged, and 1 otherwise.`,
   ],
 };
 
+async function repairRecord(call: Call<{ readonly yes?: boolean }>, key: string): Promise<void> {
+  await confirm(
+    call,
+    "This deletes the damaged record, or replaces it with one that allows nothing. " +
+      "The object's settings are lost.",
+  );
+  const { body } = await call.server.demand("POST /system/store/repair-record", { body: { key } });
+  printDone(call, { text: `${body.outcome} the damaged record: ${body.name}`, json: body });
+}
+
 async function acceptLoss(call: Call<{ readonly yes?: boolean }>): Promise<void> {
   await confirm(call, "This permanently deletes the blobs that only lost commits referenced.");
-  await call.server.demand("POST", api`/system/store/accept-loss`);
+  await call.server.demand("POST /system/store/accept-loss");
   if (call.options.json === true) printJson(call.terminal, { accepted: true });
   else call.terminal.out("accepted the loss; unreferenced blobs are deleted within two hours\n");
 }
@@ -84,11 +104,9 @@ async function checkAll(
   const findings: ApiStoreCheck["findings"][number][] = [];
   let checked = 0;
   let bytes = 0;
-  let after: string | null = null;
+  let after: string | undefined;
   for (;;) {
-    const path = withQuery(api`/system/store/check`, { after: after ?? undefined });
-    const { body } = await server.demand("POST", path);
-    const page = body as ApiStoreCheck;
+    const { body: page } = await server.demand("POST /system/store/check", { query: { after } });
     checked += page.checked;
     bytes += page.bytes;
     for (const finding of page.findings) findings.push(finding);

@@ -1,8 +1,6 @@
 // `sampan swarm overview`: the supernodes that a registry reads, and their traffic.
 
-import type { ApiP2pStatus } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import { api } from "./client/paths.ts";
 import { printObject } from "./client/results.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Verb, verb } from "./client/verb.ts";
@@ -14,7 +12,7 @@ export const overviewVerb: Verb = verb({
     "machine. The exit code is 1 if a supernode cannot be read.",
   examples: ["sampan swarm overview"],
   async run(call) {
-    const status = (await call.server.demand("GET", api`/system/p2p`)).body as ApiP2pStatus;
+    const { body: status } = await call.server.demand("GET /system/p2p");
     const { supernodes, totals } = status;
     if (supernodes === undefined)
       throw new CommandFailure(`${call.server.url} needs Sampan 0.3.0 for this command`);

@@ -1,9 +1,9 @@
 // `sampan policy`: the defaults of new projects, and the minimums of all projects.
 
+import type { BodyOf } from "@sampan/registry/api";
 import { type ApiSystemPolicy, isEnforced, type SystemPolicyName } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { parseId } from "./client/executions.ts";
-import { api } from "./client/paths.ts";
 import { parseSchedule, whens } from "./client/recurring.ts";
 import { printObject } from "./client/results.ts";
 import { type Call, type Noun, type Verb, verb } from "./client/verb.ts";
@@ -22,10 +22,17 @@ import { immutableRuleOf, immutableRuleOptions } from "./tag.ts";
 type Policy = Required<ApiSystemPolicy>;
 
 const titles = { defaults: "defaults for new projects", minimums: "minimums for all projects" };
-const pathOf = (name: SystemPolicyName): string => api`/system/policies/${name}`;
 
 async function readPolicy({ server }: Call, name: SystemPolicyName): Promise<Policy> {
-  return (await server.demand("GET", pathOf(name))).body as Policy;
+  const { body } = await server.demand(`GET /system/policies/${name}`);
+  // The schema is also that of an update, so its fields are optional.
+  const {
+    metadata = {},
+    immutable_rules = [],
+    retention_rules = [],
+    retention_schedule = "",
+  } = body;
+  return { ...body, metadata, immutable_rules, retention_rules, retention_schedule };
 }
 
 async function show(call: Call, name: SystemPolicyName): Promise<void> {
@@ -49,8 +56,13 @@ async function show(call: Call, name: SystemPolicyName): Promise<void> {
   printObject(call, { title: titles[name], facts, json: policy });
 }
 
-async function change(call: Call, name: SystemPolicyName, edit: (policy: Policy) => object) {
-  await call.server.demand("PUT", pathOf(name), edit(await readPolicy(call, name)));
+async function change(
+  call: Call,
+  name: SystemPolicyName,
+  edit: (policy: Policy) => BodyOf<"PUT /system/policies/defaults">,
+) {
+  const body = edit(await readPolicy(call, name));
+  await call.server.demand(`PUT /system/policies/${name}`, { body });
   await show(call, name);
 }
 
@@ -68,7 +80,7 @@ async function warnOfEffects(call: Call, given: Readonly<Record<string, string>>
     }
   }
   if (!Object.keys(given).some((key) => key.includes("trust") && isEnforced(policy, key))) return;
-  const signers = (await call.server.demand("GET", api`/system/signers`)).body as unknown[];
+  const { body: signers } = await call.server.demand("GET /system/signers");
   warn(
     signers.length > 0
       ? "a project's signers no longer count if the system has one for the required format"

@@ -1,21 +1,18 @@
 // `sampan tag history` and `sampan tag rollback`.
 
-import type {
-  ChangeCause,
-  TagHistoryEntry,
-  TagRollback,
-  TagRollbackRequest,
-} from "@sampan/registry/schema";
+import type { ItemOf, RequestOf } from "@sampan/registry/api";
+import type { TagRollbackRequest } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { warn } from "../ignored-flags.ts";
 import type { Terminal } from "../terminal.ts";
 import { timeOption } from "../time-input.ts";
 import { printList } from "./client/lists.ts";
-import { parseArtifact, repositoryPath } from "./client/names.ts";
-import { withQuery } from "./client/paths.ts";
+import { parseArtifact } from "./client/names.ts";
+import { repositoryRoute } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Call, verb } from "./client/verb.ts";
 
+const historyEndpoint = `GET ${repositoryRoute}/tags/:tag/history` as const;
 const words = { "<TAG>": "PROJECT/REPOSITORY:TAG; the tag may have been deleted" } as const;
 const timeNote = `TIME is an age such as 2h or "3 days ago", or a date such as
 "2026-01-31 08:00", which is UTC unless it has a zone.`;
@@ -34,10 +31,10 @@ export const history = verb<{ at?: Date }>({
     "sampan tag history team-a/app:prod --at '2h ago'",
   ],
   async run(call, name) {
-    const path = `${tagPath(call, name)}/history`;
+    const params = parseTag(call, name);
     const at = call.options.at?.toISOString();
     if (at !== undefined) {
-      const entry = await firstEntry(call, withQuery(path, { at }));
+      const entry = await firstEntry(call, { params, query: { at } });
       if (entry.digest === null) {
         throw new CommandFailure(
           `tag ${name} did not exist at ${at}: it was deleted at ${entry.time}`,
@@ -45,8 +42,8 @@ export const history = verb<{ at?: Date }>({
       }
       return printDone(call, { text: entry.digest, json: entry, name: entry.digest });
     }
-    await printList<TagHistoryEntry>(call, {
-      path,
+    await printList(call, historyEndpoint, {
+      params,
       plural: `changes of ${name}`,
       name: ({ digest }) => digest ?? "-",
       columns: {
@@ -82,11 +79,13 @@ export const rollback = verb<{ to?: TagRollbackRequest }>({
     "sampan tag rollback team-a/app:prod --to '2h ago'",
   ],
   async run(call, name) {
-    const path = tagPath(call, name);
-    const newest = await firstEntry(call, `${path}/history?page_size=1`);
+    const params = parseTag(call, name);
+    const newest = await firstEntry(call, { params, query: { page_size: 1 } });
     const request = { ...call.options.to, expected_digest: newest.digest ?? "" };
-    const done = (await call.server.demand("POST", `${path}/rollback`, request))
-      .body as TagRollback;
+    const { body: done } = await call.server.demand(`POST ${repositoryRoute}/tags/:tag/rollback`, {
+      params,
+      body: request,
+    });
     const tag = `${done.repository}:${done.tag}`;
     const lines = done.changed
       ? [`rolled back ${tag} to ${done.digest}`, `it was ${done.previous_digest ?? "deleted"}`]
@@ -97,17 +96,17 @@ export const rollback = verb<{ to?: TagRollbackRequest }>({
   },
 });
 
-function tagPath(call: Call, name: string): string {
+function parseTag(call: Call, name: string) {
   const artifact = parseArtifact(name, call.server.url);
   if (name.includes("@")) {
     throw new CommandFailure(`${name} names a digest; expected PROJECT/REPOSITORY:TAG`, 2);
   }
-  return `${repositoryPath(artifact)}/tags/${encodeURIComponent(artifact.reference)}`;
+  return { ...artifact, tag: artifact.reference };
 }
 
-async function firstEntry({ server }: Call, path: string): Promise<TagHistoryEntry> {
-  const { body } = await server.demand("GET", path);
-  if (Array.isArray(body) && body.length > 0) return body[0];
+async function firstEntry({ server }: Call, request: RequestOf<typeof historyEndpoint>) {
+  const { body } = await server.demand(historyEndpoint, request);
+  if (Array.isArray(body) && body[0] !== undefined) return body[0];
   throw new CommandFailure(`${server.url} returned no tag history`);
 }
 
@@ -119,6 +118,10 @@ function parseTarget(text: string, before: unknown, terminal: Terminal): TagRoll
     : { digest };
 }
 
-export function causeText({ type, execution_id: id, remote }: ChangeCause): string {
+export function causeText({
+  type,
+  execution_id: id,
+  remote,
+}: NonNullable<ItemOf<typeof historyEndpoint>["cause"]>): string {
   return `${remote ? "remote " : ""}${type}${id === undefined ? "" : ` ${id}`}`;
 }

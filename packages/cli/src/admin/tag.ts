@@ -1,17 +1,12 @@
 // `sampan tag`: tags and tag immutability rules.
 
-import {
-  type ApiArtifact,
-  type ApiImmutableRule,
-  type ApiSelector,
-  ruleMatchesQuery,
-} from "@sampan/registry/schema";
+import { type ApiArtifact, type ApiSelector, ruleMatchesQuery } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { warn } from "../ignored-flags.ts";
 import { artifactPages, listedWord } from "./client/artifacts.ts";
 import { printList, printRows } from "./client/lists.ts";
-import { artifactPath, parseArtifact, repositoryPath } from "./client/names.ts";
-import { api } from "./client/paths.ts";
+import { parseArtifact } from "./client/names.ts";
+import { artifactRoute } from "./client/paths.ts";
 import { markNotes, patternOf } from "./client/patterns.ts";
 import { printDone } from "./client/results.ts";
 import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
@@ -34,7 +29,7 @@ const list = verb({
       with_tag: true,
       with_immutable_status: true,
     });
-    await printRows<TagRow>(call, tagPages(artifacts), {
+    await printRows(call, tagPages(artifacts), {
       plural: `tags in ${name}`,
       name: ({ tag }) => tag,
       columns: {
@@ -83,11 +78,14 @@ const create = verb({
       given.includes("/") && given.includes(":")
         ? parseArtifact(given, call.server.url)
         : { ...artifact, reference: given };
-    if (repositoryPath(target) !== repositoryPath(artifact)) {
+    if (target.project !== artifact.project || target.repository !== artifact.repository) {
       throw new CommandFailure(`${given} is in another repository; use sampan artifact copy`, 2);
     }
     const tag = target.reference;
-    await call.server.demand("POST", `${artifactPath(artifact)}/tags`, { name: tag });
+    await call.server.demand(`POST ${artifactRoute}/tags`, {
+      params: artifact,
+      body: { name: tag },
+    });
     const tagged = `${artifact.project}/${artifact.repository}:${tag}`;
     printDone(call, {
       text: `tagged ${name} as ${tagged}`,
@@ -105,10 +103,9 @@ const remove = verb({
     const artifact = parseArtifact(name, call.server.url);
     const { project, repository, reference } = artifact;
     const undo = await prepareUndo(call, project);
-    await call.server.demand(
-      "DELETE",
-      `${artifactPath(artifact)}/tags/${encodeURIComponent(reference)}`,
-    );
+    await call.server.demand(`DELETE ${artifactRoute}/tags/:tag`, {
+      params: { ...artifact, tag: reference },
+    });
     printDone(call, { text: `deleted tag ${name}`, json: { tag: name } });
     undo.print(`${project}/${repository}:${reference}`);
   },
@@ -123,8 +120,8 @@ const listRules = verb({
   quiet: "the rule IDs",
   examples: ["sampan tag immutable list team-a"],
   async run(call, project) {
-    await printList<ApiImmutableRule>(call, {
-      path: api`/projects/${project}/immutabletagrules`,
+    await printList(call, "GET /projects/:project/immutabletagrules", {
+      params: { project },
       plural: `rules in ${project}`,
       name: ({ id }) => id,
       columns: {
@@ -193,7 +190,10 @@ ${markNotes}`,
   examples: ["sampan tag immutable add team-a --tag 'v*'"],
   async run(call, project) {
     const { rule, tags, repositories } = immutableRuleOf(call.options);
-    const answer = await call.server.ask("POST", api`/projects/${project}/immutabletagrules`, rule);
+    const answer = await call.server.ask("POST /projects/:project/immutabletagrules", {
+      params: { project },
+      body: rule,
+    });
     if (answer.status === 409 && answer.text.includes("already exists")) {
       warn(call.terminal, `${project} already has this rule`);
     } else if (answer.status >= 300) throw call.server.refused(answer);
@@ -220,7 +220,9 @@ const deleteRule = verb({
   description: "Delete a tag immutability rule.",
   examples: ["sampan tag immutable delete team-a 3"],
   async run(call, project, rule) {
-    await call.server.demand("DELETE", api`/projects/${project}/immutabletagrules/${rule}`);
+    await call.server.demand("DELETE /projects/:project/immutabletagrules/:rule", {
+      params: { project, rule },
+    });
     printDone(call, { text: `deleted rule ${rule} of ${project}`, json: { project, rule } });
   },
 });

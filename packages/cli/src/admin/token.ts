@@ -4,12 +4,10 @@ import {
   type ApiAccessToken,
   type ApiAccessTokenCreated,
   type ApiAccessTokenRequest,
-  type ApiUser,
   secondFactorStepIn,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { findIn, printList } from "./client/lists.ts";
-import { api } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type CodeOptions, codeOption, createTokenWithCode } from "./client/second-factor.ts";
 import { parseLifetime, wholeSeconds } from "./client/times.ts";
@@ -53,7 +51,7 @@ const create = verb<Creation>({
     const { expires = daysDefault, readOnly = false, project = null } = call.options;
     // Check for typos here: the server accepts projects that do not exist yet.
     for (const one of project ?? []) {
-      const answer = await call.server.ask("GET", api`/projects/${one}`);
+      const answer = await call.server.ask("GET /projects/:project", { params: { project: one } });
       if (answer.status !== 200 && secondFactorStepIn(answer.text) === null)
         throw call.server.refused(answer);
     }
@@ -74,13 +72,10 @@ async function createToken(
 ): Promise<ApiAccessTokenCreated> {
   if (call.options.code !== undefined) return createTokenWithCode(call, request);
   const { server } = call;
-  const answer = await server.ask("POST", api`/users/current/tokens`, request);
-  if (answer.status >= 200 && answer.status < 300) return answer.body as ApiAccessTokenCreated;
-  const user =
-    answer.status === 403
-      ? ((await server.ask("GET", api`/users/current`)).body as ApiUser | null)
-      : null;
-  if (user?.second_factor || secondFactorStepIn(answer.text) === "code")
+  const answer = await server.ask("POST /users/current/tokens", { body: request });
+  if (answer.ok) return answer.body;
+  const user = answer.status === 403 ? await server.ask("GET /users/current") : null;
+  if ((user?.ok && user.body?.second_factor) || secondFactorStepIn(answer.text) === "code")
     return createTokenWithCode(call, request);
   throw server.refused(answer);
 }
@@ -91,8 +86,7 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan token list"],
   run: (call) =>
-    printList<ApiAccessToken>(call, {
-      path: api`/users/current/tokens`,
+    printList(call, "GET /users/current/tokens", {
       plural: "tokens",
       name: ({ name }) => name,
       columns: {
@@ -116,10 +110,16 @@ const revoke = verb({
   description: "Revoke one of your tokens. It stops working immediately.",
   examples: ["sampan token revoke laptop"],
   async run(call, given) {
-    const path = api`/users/current/tokens`;
-    const token = await findIn<ApiAccessToken>(call.server, path, ({ name }) => name === given);
+    const token = await findIn(
+      call.server,
+      "GET /users/current/tokens",
+      {},
+      ({ name }) => name === given,
+    );
     if (token === null) throw new CommandFailure(`token ${given} not found; see sampan token list`);
-    await call.server.demand("DELETE", api`/users/current/tokens/${token.id ?? 0}`);
+    await call.server.demand("DELETE /users/current/tokens/:token", {
+      params: { token: token.id ?? 0 },
+    });
     printDone(call, { text: `revoked token ${given}`, json: { name: given } });
   },
 });

@@ -1,13 +1,13 @@
 // `sampan user`: user accounts, their passwords and the system administrator role.
 
 import { randomBytes } from "node:crypto";
-import type { ApiAccessToken, ApiUser } from "@sampan/registry/schema";
+import type { ApiUser } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printable } from "../output.ts";
 import { readPassword, updateSavedLogin } from "./client/credentials.ts";
 import { findIn, printList } from "./client/lists.ts";
 import { findLoginToken, savedCredentials } from "./client/login-token.ts";
-import { api, conditions, fuzzy, withQuery } from "./client/paths.ts";
+import { conditions, fuzzy } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import { ownPassword, renewSavedLogin } from "./client/second-factor.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -40,7 +40,7 @@ const create = verb<{ email: string; fullName?: string; newPasswordStdin?: boole
     const { email, fullName } = call.options;
     const { password, generated } = await newPassword(call);
     const user = { username, email, realname: fullName ?? username, password, comment: "" };
-    await call.server.demand("POST", api`/users`, user);
+    await call.server.demand("POST /users", { body: user });
     const text = `created user ${username}${generated === null ? "" : " with a password"}`;
     printPassword(call, { name: username, text, generated });
   },
@@ -53,8 +53,8 @@ const list = verb<{ match?: string }>({
   quiet: "the names",
   examples: ["sampan user list", "sampan user list --match ali --json"],
   run: (call) =>
-    printList<ApiUser>(call, {
-      path: withQuery(api`/users`, { q: conditions({ username: fuzzy(call.options.match) }) }),
+    printList(call, "GET /users", {
+      query: { q: conditions({ username: fuzzy(call.options.match) }) },
       plural: "users",
       name: ({ username }) => username,
       columns: {
@@ -112,7 +112,10 @@ const update = verb<{ email?: string; fullName?: string; comment?: string }>({
     const user = await readUser(call.server, name);
     const { email = user.email, fullName = user.realname, comment = user.comment } = call.options;
     const profile = { email, realname: fullName, comment };
-    await call.server.demand("PUT", api`/users/${user.user_id ?? 0}`, profile);
+    await call.server.demand("PUT /users/:user", {
+      params: { user: user.user_id ?? 0 },
+      body: profile,
+    });
     printDone(call, { text: `updated user ${name}`, json: { username: name, ...profile } });
   },
 });
@@ -126,7 +129,7 @@ const remove = verb<RobotOptions & { yes?: boolean }>({
   async run(call, name) {
     const { user_id: id = 0 } = await readUser(call.server, name);
     await confirm(call, `${name} will lose all roles and tokens.`);
-    const change = () => call.server.demand("DELETE", api`/users/${id}`);
+    const change = () => call.server.demand("DELETE /users/:user", { params: { user: id } });
     const robots = await withdrawAccess(call, { id, name, change, mayPrompt: !call.options.yes });
     printDone(call, { text: `deleted user ${name}`, json: { username: name, ...robots } });
   },
@@ -167,7 +170,8 @@ async function setDisabled(
 ): Promise<void> {
   const user = await readUser(call.server, username);
   const { user_id: id = 0 } = user;
-  const change = () => call.server.demand("PUT", api`/users/${id}/disabled`, { disabled });
+  const change = () =>
+    call.server.demand("PUT /users/:user/disabled", { params: { user: id }, body: { disabled } });
   let robots = {};
   if (disabled)
     robots = await withdrawAccess(call, { id, name: username, change, mayPrompt: false });
@@ -181,14 +185,22 @@ async function setDisabled(
 async function revokeTokens({ server, terminal }: Call, user: Partial<ApiUser>): Promise<void> {
   const { user_id: id = 0 } = user;
   // One page holds all the tokens that a user can have.
-  const { body } = await server.demand("GET", api`/users/${id}/tokens?page_size=100`);
-  for (const token of body as ApiAccessToken[]) {
-    await server.demand("DELETE", api`/users/${id}/tokens/${token.id}`);
+  const { body } = await server.demand("GET /users/:user/tokens", {
+    params: { user: id },
+    query: { page_size: 100 },
+  });
+  for (const token of body) {
+    await server.demand("DELETE /users/:user/tokens/:token", {
+      params: { user: id, token: token.id },
+    });
     terminal.err(`sampan: revoked token ${printable(token.name)}\n`);
   }
   // A stolen session can read the CLI secret.
   if (user.auth_source !== "oidc") return;
-  await server.demand("PUT", api`/users/${id}/cli_secret`, { secret: generatePassword() });
+  await server.demand("PUT /users/:user/cli_secret", {
+    params: { user: id },
+    body: { secret: generatePassword() },
+  });
   terminal.err("sampan: replaced the CLI secret; its user finds the new one in the portal\n");
 }
 
@@ -224,7 +236,7 @@ const password = verb<{ newPasswordStdin?: boolean }>({
     const saved = own && (await savedCredentials(terminal, server.url));
     const token =
       saved?.password === server.password() ? await findLoginToken(server.url, saved) : null;
-    await server.demand("PUT", api`/users/${id}/password`, change);
+    await server.demand("PUT /users/:user/password", { params: { user: id }, body: change });
     if (own !== null) await updateSavedLogin(terminal, host, { ...own, next: chosen.password });
     printPassword(call, { name, text: `${name} has a new password`, generated: chosen.generated });
     if (token !== null)
@@ -248,7 +260,10 @@ function adminVerb(name: string, isAdmin: boolean) {
     examples: [`sampan user admin ${name} alice`],
     async run(call, username) {
       const { user_id: id = 0 } = await readUser(call.server, username);
-      await call.server.demand("PUT", api`/users/${id}/sysadmin`, { sysadmin_flag: isAdmin });
+      await call.server.demand("PUT /users/:user/sysadmin", {
+        params: { user: id },
+        body: { sysadmin_flag: isAdmin },
+      });
       const text = `${username} is ${isAdmin ? "now" : "no longer"} an administrator`;
       printDone(call, { text, json: { username, admin: isAdmin } });
     },
@@ -266,10 +281,10 @@ export const userNoun: Noun = {
 export async function readUser(server: ServerClient, name: string): Promise<Partial<ApiUser>> {
   // Only administrators can list users.
   if (name === server.user) {
-    return (await server.demand("GET", api`/users/current`)).body as Partial<ApiUser>;
+    return (await server.demand("GET /users/current")).body;
   }
-  const path = withQuery(api`/users`, { q: conditions({ username: name }) });
-  const user = await findIn<ApiUser>(server, path, ({ username }) => username === name);
+  const query = { q: conditions({ username: name }) };
+  const user = await findIn(server, "GET /users", { query }, ({ username }) => username === name);
   if (user !== null) return user;
   throw new CommandFailure(`user ${name} not found; see sampan user list`);
 }

@@ -2,11 +2,10 @@
 
 import { createReadStream } from "node:fs";
 import { errorMessage } from "@sampan/env";
-import { type ApiProject, type ApiVexDocument, projectSetting } from "@sampan/registry/schema";
+import { projectSetting } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { parseJsonObject, readAll } from "../input.ts";
 import { findIn, printList } from "./client/lists.ts";
-import { api } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { wholeSeconds } from "./client/times.ts";
 import { type Noun, verb } from "./client/verb.ts";
@@ -25,16 +24,18 @@ const add = verb({
   async run(call, project, path) {
     const { server, terminal } = call;
     const document = await readDocument(path);
-    const { body } = await server.demand("POST", api`/projects/${project}/vex`, document);
-    const added = body as ApiVexDocument;
+    const { body: added } = await server.demand("POST /projects/:project/vex", {
+      params: { project },
+      body: document,
+    });
     const count = added.statements === 1 ? "1 statement" : `${added.statements} statements`;
     const text = `added VEX document ${added.id} with ${count} to ${project}`;
     printDone(call, { text, json: added, name: added.id });
     for (const warning of added.warnings ?? []) terminal.err(`warning: ${warning}\n`);
     // A robot may have permission to update the project but not to read it.
-    const shown = await server.ask("GET", api`/projects/${project}`);
-    if (shown.status !== 200) return;
-    const { metadata } = shown.body as ApiProject;
+    const shown = await server.ask("GET /projects/:project", { params: { project } });
+    if (!shown.ok) return;
+    const { metadata } = shown.body;
     if (projectSetting(metadata, "prevent_vul_vex")) return;
     const remedy = `sampan project policy ${project} --vex`;
     terminal.err(`warning: the project does not apply VEX documents yet; run: ${remedy}\n`);
@@ -48,8 +49,8 @@ const list = verb({
   quiet: "the ids",
   examples: ["sampan vex list team-a"],
   run: (call, project) =>
-    printList<ApiVexDocument>(call, {
-      path: api`/projects/${project}/vex`,
+    printList(call, "GET /projects/:project/vex", {
+      params: { project },
       plural: "VEX documents",
       name: ({ id }) => id,
       columns: {
@@ -68,15 +69,18 @@ const remove = verb({
   description: "Remove a VEX document. The findings that it exempted can then block pulls again.",
   examples: ["sampan vex remove team-a 1"],
   async run(call, project, given) {
-    const found = await findIn<ApiVexDocument>(
+    const found = await findIn(
       call.server,
-      api`/projects/${project}/vex`,
+      "GET /projects/:project/vex",
+      { params: { project } },
       ({ id, document_id }) => String(id) === given || document_id === given,
     );
     if (found?.id === undefined) {
       throw new CommandFailure(`VEX document ${given} not found; see sampan vex list ${project}`);
     }
-    await call.server.demand("DELETE", api`/projects/${project}/vex/${found.id}`);
+    await call.server.demand("DELETE /projects/:project/vex/:document", {
+      params: { project, document: found.id },
+    });
     printDone(call, { text: `removed VEX document ${found.id} from ${project}`, json: found });
   },
 });
@@ -87,7 +91,7 @@ export const vexNoun: Noun = {
   verbs: [add, list, remove],
 };
 
-async function readDocument(path: string): Promise<object> {
+async function readDocument(path: string): Promise<Record<string, unknown>> {
   try {
     return parseJsonObject(await readAll(createReadStream(path), "it", documentBytesMax));
   } catch (error) {

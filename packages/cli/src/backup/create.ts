@@ -2,7 +2,7 @@
 
 import { createBackup, describeMissingBlobs } from "@sampan/backup";
 import { errorMessage } from "@sampan/env";
-import { type ApiBackupResult, backupsPath, backupTextCharsMax } from "@sampan/registry/schema";
+import { type ApiBackupResult, backupTextCharsMax } from "@sampan/registry/schema";
 import { limitHeap, planMemory } from "@sampan/server/config";
 import { checkBackupDestination, checkBlobOverlap } from "@sampan/server/config/backup";
 import { connect, type ServerOptions } from "../admin/client/server-client.ts";
@@ -45,7 +45,7 @@ export async function create(
       error: error?.slice(0, backupTextCharsMax),
     };
     return server
-      .ask("POST", `${backupsPath}/results`, result, { timeoutMs: reportTimeoutMs })
+      .ask("POST /system/backups/results", { body: result, timeoutMs: reportTimeoutMs })
       .catch(() => null);
   };
 

@@ -13,7 +13,6 @@ import {
   type ApiBackupHold,
   type ApiBackupOrigin,
   backupOriginHeader,
-  backupsPath,
 } from "@sampan/registry/schema";
 import {
   type ApiResponse,
@@ -44,7 +43,7 @@ export function createHttpSource(deps: HttpSourceDeps): BackupSource {
 async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<BackupSession> {
   const { server } = deps;
   signal.throwIfAborted();
-  const created = await server.ask("POST", backupsPath).catch((error: unknown) => {
+  const created = await server.ask("POST /system/backups").catch((error: unknown) => {
     throw new IoError("unreachable", errorMessage(error));
   });
   if (created.status === 404) {
@@ -54,9 +53,9 @@ async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<B
     const { message } = server.refused(created);
     throw new IoError("refused", `${message}; only a system administrator can make a backup`);
   }
-  if (created.status !== 201) throw failureOf(server, created);
-  const hold = created.body as ApiBackupHold;
-  const path = `${backupsPath}/${encodeURIComponent(hold.id)}`;
+  if (!created.ok) throw failureOf(server, created);
+  const hold = created.body;
+  const params = { backup: hold.id };
 
   const ended = new AbortController();
   // Each blob that is being read adds a listener.
@@ -64,24 +63,28 @@ async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<B
   const follow = () => ended.abort(signal.reason);
   signal.addEventListener("abort", follow);
   if (signal.aborted) follow();
-  renew(deps, { path, hold }, ended.signal).catch((error: unknown) => ended.abort(error));
+  renew(deps, hold, ended.signal).catch((error: unknown) => ended.abort(error));
   let closing: Promise<void> | null = null;
   const close = (): Promise<void> => {
     signal.removeEventListener("abort", follow);
     ended.abort(new IoError("closed", "the backup has ended"));
-    closing ??= release(deps, path, hold);
+    closing ??= release(deps, hold);
     return closing;
   };
 
   try {
     const refusal = hold.blob_location && deps.checkBlobLocation?.(hold.blob_location);
     if (refusal) throw new IoError("refused", refusal);
-    const response = await get(server, `${path}/items`, ended.signal);
+    const response = await opened(
+      server,
+      server.download("GET /system/backups/:backup/items", { params, signal: ended.signal }),
+      ended.signal,
+    );
     return {
       origin: originOf(server, response),
       items: () => readItems(server, response, ended.signal),
-      readBlob: async (blob) => readBlob(deps, { path, blob }, ended.signal),
-      readSmallBlobs: smallBlobReader(server, path, ended.signal),
+      readBlob: async (blob) => readBlob(deps, { hold, blob }, ended.signal),
+      readSmallBlobs: smallBlobReader(server, hold, ended.signal),
       close,
     };
   } catch (error) {
@@ -102,20 +105,25 @@ function originOf({ url }: ServerClient, response: HttpResponse): ApiBackupOrigi
 /** Throws if the registry reports that the hold has lapsed. Other failures are retried. */
 async function renew(
   { clock, server }: HttpSourceDeps,
-  { path, hold }: { readonly path: string; readonly hold: ApiBackupHold },
+  hold: ApiBackupHold,
   signal: AbortSignal,
 ): Promise<void> {
   const intervalMs = hold.renew_in_seconds * 1000;
   for (let waitMs = intervalMs; await sleepUnlessAborted(clock, waitMs, signal); ) {
-    const answer = await server.ask("PUT", path).catch(() => null);
+    const answer = await server
+      .ask("PUT /system/backups/:backup", { params: { backup: hold.id } })
+      .catch(() => null);
     if (answer?.status === 412) throw failureOf(server, answer);
     waitMs = answer?.status === 200 ? intervalMs : Math.min(intervalMs, backoff.maxMs);
   }
 }
 
-async function release(deps: HttpSourceDeps, path: string, hold: ApiBackupHold): Promise<void> {
+async function release(deps: HttpSourceDeps, hold: ApiBackupHold): Promise<void> {
   try {
-    await deps.server.demand("DELETE", path, undefined, { timeoutMs: releaseTimeoutMs });
+    await deps.server.demand("DELETE /system/backups/:backup", {
+      params: { backup: hold.id },
+      timeoutMs: releaseTimeoutMs,
+    });
   } catch {
     const minutes = Math.ceil(hold.expires_in_seconds / 60);
     deps.warn(`cannot release the hold on garbage collection; it expires in ${minutes} minutes`);
@@ -142,7 +150,7 @@ async function* readItems(
 /** Any failure leaves the blobs to `readBlob`, which retries and reports it. */
 function smallBlobReader(
   server: ServerClient,
-  path: string,
+  hold: ApiBackupHold,
   signal: AbortSignal,
 ): NonNullable<BackupSession["readSmallBlobs"]> {
   let refusals = 0;
@@ -151,7 +159,11 @@ function smallBlobReader(
     const blobs = wanted.map(({ location, bytes }) => ({ location, bytes }));
     try {
       if (refusals >= batchRefusalsMax) return wanted.map(() => null);
-      const response = await server.download(`${path}/blobs`, signal, { blobs });
+      const response = await server.download("POST /system/backups/:backup/blobs", {
+        params: { backup: hold.id },
+        body: { blobs },
+        signal,
+      });
       const body = await response.bytes(batchBytesMax);
       if (response.status === 200) refusals = 0;
       else if (response.status < 500 && response.status !== 429) refusals += 1;
@@ -169,18 +181,22 @@ function smallBlobReader(
 async function* readBlob(
   { clock, server, warn }: HttpSourceDeps,
   {
-    path,
+    hold,
     blob,
-  }: { readonly path: string; readonly blob: BlobItem & { readonly verify?: boolean } },
+  }: { readonly hold: ApiBackupHold; readonly blob: BlobItem & { readonly verify?: boolean } },
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
-  const query = new URLSearchParams({ location: blob.location, bytes: String(blob.bytes) });
-  if (blob.verify) query.set("verify", "true");
+  const request = {
+    params: { backup: hold.id, digest: blob.digest },
+    query: { location: blob.location, bytes: blob.bytes, verify: blob.verify || undefined },
+    signal,
+  };
   let yielded = 0;
   let failing: { readonly sinceMs: number; attempt: number } | null = null;
   for (;;) {
     try {
-      const response = await get(server, `${path}/blobs/${blob.digest}?${query}`, signal);
+      const download = server.download("GET /system/backups/:backup/blobs/:digest", request);
+      const response = await opened(server, download, signal);
       let received = 0;
       for await (const chunk of response.stream()) {
         received += chunk.length;
@@ -205,8 +221,12 @@ async function* readBlob(
   }
 }
 
-async function get(server: ServerClient, path: string, signal: AbortSignal): Promise<HttpResponse> {
-  const response = await server.download(path, signal).catch((error: unknown) => {
+async function opened(
+  server: ServerClient,
+  download: Promise<HttpResponse>,
+  signal: AbortSignal,
+): Promise<HttpResponse> {
+  const response = await download.catch((error: unknown) => {
     signal.throwIfAborted();
     // The message's remedy is for a wrong address, but this one has already answered.
     throw new IoError("unreachable", errorMessage(error).replace(/; .*/, ""));

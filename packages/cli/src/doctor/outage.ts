@@ -2,7 +2,7 @@
 
 import type { CheckInfo } from "@sampan/env/health";
 import type { ApiHealthFinding } from "@sampan/registry/schema";
-import { api } from "../admin/client/paths.ts";
+import { lineOf } from "../admin/client/paths.ts";
 import { fieldOf, startProbing } from "../admin/client/probe.ts";
 import { unreachable } from "../admin/client/server-errors.ts";
 import { serverNotReady, serverUnreachable } from "./server.health.ts";
@@ -37,7 +37,8 @@ const requestsFailing: Cause = {
 
 /** The server tells anyone what keeps failing, because logins may be among it. */
 export async function findFailingRequests(url: string): Promise<ApiHealthFinding[]> {
-  const failing = fieldOf(await startProbing()(`${url}${api`/system/connection`}`), "failing");
+  const { path } = lineOf("GET /system/connection");
+  const failing = fieldOf(await startProbing()(`${url}${path}`), "failing");
   return ["logins", "pulls", "pushes"]
     .filter((name) => Array.isArray(failing) && failing.includes(name))
     .map((name) => findingOf(requestsFailing, name, `Many ${name} keep having server errors.`));
@@ -53,7 +54,7 @@ export async function findOutage(url: string): Promise<Outage | null> {
   const probe = startProbing();
   const [ready, store, base] = await Promise.all([
     probe(`${url}/readyz`),
-    probe(`${url}${api`/health`}`),
+    probe(`${url}${lineOf("GET /health").path}`),
     probe(`${url}/v2/`),
   ]);
   const outage = (cause: Cause, message: string): Outage => ({

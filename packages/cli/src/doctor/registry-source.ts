@@ -2,7 +2,6 @@
 
 import { statusOf } from "@sampan/env/health";
 import type { ApiHealthFinding, ApiHealthMute } from "@sampan/registry/schema";
-import { api, withQuery } from "../admin/client/paths.ts";
 import { probeTimeoutMs } from "../admin/client/probe.ts";
 import type { ServerClient } from "../admin/client/server-client.ts";
 import { CommandFailure } from "../failure.ts";
@@ -14,15 +13,16 @@ import { requestReport } from "./server-report.ts";
 import { apiFindingOf, type DoctorReport, type HealthSource } from "./source.ts";
 
 export function createRegistrySource(server: ServerClient): HealthSource {
-  const mutes = api`/system/health/mutes`;
   return {
     name: server.url,
     report: () => examine(server),
-    mute: async (request) => void (await server.demand("POST", mutes, request)),
-    unmute: async (target) => void (await server.demand("DELETE", withQuery(mutes, target))),
+    mute: async (request) =>
+      void (await server.demand("POST /system/health/mutes", { body: request })),
+    unmute: async (target) =>
+      void (await server.demand("DELETE /system/health/mutes", { query: target })),
     async bundle() {
       const options = { timeoutMs: probeTimeoutMs };
-      const { body } = await server.demand("GET", api`/system/health/bundle`, undefined, options);
+      const { body } = await server.demand("GET /system/health/bundle", options);
       if (typeof body === "object" && body !== null) return body;
       throw new CommandFailure(`the response of ${server.url} is not a bundle`);
     },

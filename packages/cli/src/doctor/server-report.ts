@@ -2,7 +2,6 @@
 
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import type { ApiHealthReport } from "@sampan/registry/schema";
-import { api } from "../admin/client/paths.ts";
 import { readResponse, type ServerClient } from "../admin/client/server-client.ts";
 
 /** The server gives its checks 5 s, and then its store 2 s. */
@@ -22,7 +21,10 @@ export async function requestReport(
   const timer = setTimeout(() => stop.abort(), reportTimeoutMs);
   try {
     const answer = await readResponse(
-      await server.download(api`/system/health?refresh=true`, stop.signal),
+      await server.download("GET /system/health", {
+        query: { refresh: true },
+        signal: stop.signal,
+      }),
     );
     const { status, body } = answer;
     if (status === 200) {

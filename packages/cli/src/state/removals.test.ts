@@ -3,6 +3,7 @@
 import { equal } from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
+import { artifactRoute } from "../admin/client/paths.ts";
 import { createServerClient } from "../admin/client/server-client.ts";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
 import { startEndpoint } from "../testing/endpoint.ts";
@@ -23,12 +24,12 @@ projects:
     robots: [{name: ci, permissions: [repository:pull], repositories: [web]}]`,
   });
   await pushImage(url, "shop/web", "v1");
-  const labels = "/api/v2.0/projects/shop/repositories/web/artifacts/v1/labels";
-  await server.demand("POST", labels, { id: 1 });
-  const members = await server.demand("GET", "/api/v2.0/projects/shop/members");
-  const [{ id, role_id }] = members.body as [{ id: number; role_id: number }];
+  const params = { project: "shop", repository: "web", reference: "v1", label: 1, robot: 1 };
+  await server.demand(`POST ${artifactRoute}/labels`, { params, body: { id: 1 } });
+  const members = await server.demand("GET /projects/:project/members", { params });
+  const { id, role_id } = members.body[0] ?? {};
   const member = `/projects/shop/members/${id}`;
-  const robot = (await server.demand("GET", "/api/v2.0/robots/1")).body as object;
+  const { body: robot } = await server.demand("GET /robots/:robot", { params });
   const access = [{ resource: "repository", action: "pull" }];
   const permissions = [{ kind: "project", namespace: "shop", access }];
   const before = await sampan("export");
@@ -40,11 +41,11 @@ projects:
     ["excluded label renamed", 400, "PUT", "/labels/1", { name: "other", scope: "g" }],
     ["excluded label deleted", 400, "DELETE", "/labels/1", undefined],
   ] as const) {
-    equal((await server.ask(method, `/api/v2.0${path}`, body)).status, status, name);
+    equal((await server.send(method, `/api/v2.0${path}`, body)).status, status, name);
   }
   equal(await sampan("export"), before);
-  await server.demand("DELETE", `${labels}/1`);
-  await server.demand("DELETE", "/api/v2.0/labels/1");
+  await server.demand(`DELETE ${artifactRoute}/labels/:label`, { params });
+  await server.demand("DELETE /labels/:label", { params });
 });
 
 test("a pruned last signer stays withdrawn, also in an export", async (context) => {

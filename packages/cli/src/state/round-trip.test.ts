@@ -63,7 +63,7 @@ test("imported users and a group filter with a lookahead are rebuilt too", async
   const server = createServerClient(url, { user: "admin", password });
   for (const username of ["Bob", "bob", "Admin", "ci#1"]) {
     const body = { origin: username, username, disabled: username === "bob" };
-    await server.demand("PUT", "/api/v2.0/imports/users", body);
+    await server.demand("PUT /imports/users", { body });
   }
   await sampan("apply -f -", /applied/, {
     input: `settings: {oidc_group_filter: "^(?!guests)"}
@@ -72,6 +72,6 @@ projects: [{name: shop, members: [{user: bob, role: guest}]}]`,
     environment: { SECRET: "First-secret-1" },
   });
   const login = createServerClient(url, { user: "b0b", password: "First-secret-1" });
-  await login.demand("GET", "/api/v2.0/users/current");
+  await login.demand("GET /users/current");
   await checkRoundTrip(context, sampan, "");
 });

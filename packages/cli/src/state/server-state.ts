@@ -1,18 +1,18 @@
 // Reads a server's configuration with the client of the admin verbs.
 
+import { apiBase } from "@sampan/registry/schema";
 import { type Api, ApiError, type Document, type Note, readDocument } from "@sampan/state";
 import type { ServerClient } from "../admin/client/server-client.ts";
 import { CommandFailure } from "../failure.ts";
 import { printable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 
-const base = "/api/v2.0";
-
 /** `subject` returns the object that is being changed, which the server's warnings then name. */
 export function apiOf(server: ServerClient, subject?: () => string): Api {
   return {
     url: server.url,
-    send: (method, path, body) => server.ask(method, base + path, body, { subject: subject?.() }),
+    send: (method, path, body) =>
+      server.send(method, apiBase + path, body, { subject: subject?.() }),
   };
 }
 
@@ -21,9 +21,9 @@ export async function readServer(
   wanted?: Document,
 ): ReturnType<typeof readDocument> {
   // Only a system administrator can read this.
-  const probe = await server.ask("GET", `${base}/configurations`);
+  const probe = await server.ask("GET /configurations");
   const isRestricted = probe.status === 403 && (await reportsRights(server));
-  if (!isRestricted && (probe.status < 200 || probe.status >= 300)) throw server.refused(probe);
+  if (!isRestricted && !probe.ok) throw server.refused(probe);
   if (probe.body === null)
     throw new CommandFailure(`${server.url} does not serve the management API`);
   return readDocument(apiOf(server), { isRestricted, wanted }).catch((error: unknown) => {
@@ -33,8 +33,8 @@ export async function readServer(
 
 /** Harbor and earlier releases do not tell other callers enough for a safe plan. */
 async function reportsRights(server: ServerClient): Promise<boolean> {
-  const { body } = await server.ask("GET", `${base}/systeminfo`);
-  return (body as { sampan_robot_prefix?: string } | null)?.sampan_robot_prefix !== undefined;
+  const { ok, body } = await server.ask("GET /systeminfo");
+  return ok && body?.sampan_robot_prefix !== undefined;
 }
 
 export function printNotes(terminal: Terminal, notes: readonly Note[]): void {

@@ -63,11 +63,11 @@ function createCalls(server: ServerClient, random: RandomSource, endpoint: strin
   const text = () => one(texts);
 
   async function send(method: "POST" | "PUT" | "PATCH" | "DELETE", path: string, body?: object) {
-    const { status } = await server.ask(method, `/api/v2.0${path}`, body);
+    const { status } = await server.send(method, `/api/v2.0${path}`, body);
     if (status < 300) log.push(`${method} ${path} ${JSON.stringify(body) ?? ""}`);
   }
   async function list(path: string): Promise<Item[]> {
-    const { body } = await server.ask(
+    const { body } = await server.send(
       "GET",
       `/api/v2.0${path}${path.includes("?") ? "&" : "?"}page_size=100`,
     );

@@ -3,7 +3,7 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { parseArtifact, parseRepository } from "./names.ts";
-import { api, conditions, fuzzy, withQuery } from "./paths.ts";
+import { artifactRoute, conditions, fuzzy, lineOf } from "./paths.ts";
 import { binarySize, limitSize, parseLimit } from "./sizes.ts";
 import { parseLifetime, wholeSeconds } from "./times.ts";
 
@@ -57,16 +57,27 @@ test("a repository has a project in front", () => {
 });
 
 test("names in paths cannot leave their place; with slashes they are encoded twice", () => {
-  equal(api`/projects/${"a"}/x`, "/api/v2.0/projects/a/x");
-  equal(api`/p/${"a/b"}/r/${"../?#%"}`, "/api/v2.0/p/a%252Fb/r/..%252F%253F%2523%2525");
-  equal(api`/p/${"?q=1"}`, "/api/v2.0/p/%3Fq%3D1");
-  throws(() => api`/projects/${".."}/members`, { exitCode: 2 });
-  throws(() => api`/projects/${""}`, { exitCode: 2 }, "a script's unset variable");
+  const pathOf = (project: string) =>
+    lineOf("GET /projects/:project", { params: { project } }).path;
+  equal(pathOf("a"), "/api/v2.0/projects/a");
+  equal(pathOf("../?#%"), "/api/v2.0/projects/..%252F%253F%2523%2525");
+  equal(pathOf("?q=1"), "/api/v2.0/projects/%3Fq%3D1");
+  throws(() => pathOf(".."), { exitCode: 2 });
+  throws(() => pathOf(""), { exitCode: 2 }, "a script's unset variable");
+  const params = { project: "p", repository: "a/b", reference: "sha256:0" };
+  equal(
+    lineOf(`GET ${artifactRoute}`, { params }).path,
+    "/api/v2.0/projects/p/repositories/a%252Fb/artifacts/sha256%3A0",
+  );
+  throws(() => lineOf(`DELETE ${artifactRoute}`, { params: { ...params, reference: ".." } }), {
+    exitCode: 2,
+  });
 });
 
 test("a query has what is given", () => {
-  equal(withQuery("/a", { b: undefined }), "/a");
-  equal(withQuery("/a?x=1", { b: "c d", n: 1, f: false }), "/a?x=1&b=c+d&n=1&f=false");
+  const pathOf = (query: object) => lineOf("GET /users", { query }).path;
+  equal(pathOf({ b: undefined }), "/api/v2.0/users");
+  equal(pathOf({ b: "c d", n: 1, f: false }), "/api/v2.0/users?b=c+d&n=1&f=false");
   equal(conditions({ a: undefined }), undefined);
   equal(conditions({ a: "1", b: fuzzy("x"), c: fuzzy(undefined) }), "a=1,b=~x");
 });

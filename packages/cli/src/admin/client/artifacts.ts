@@ -1,9 +1,10 @@
 // Reads the artifacts that a list command names.
 
+import type { QueryOf } from "@sampan/registry/api";
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { pagesOf } from "./lists.ts";
-import { artifactPath, parseRepositoryOrArtifact, repositoryPath } from "./names.ts";
-import { withQuery } from "./paths.ts";
+import { parseRepositoryOrArtifact, type RepositoryRef } from "./names.ts";
+import { artifactRoute, repositoryRoute } from "./paths.ts";
 import type { ServerClient } from "./server-client.ts";
 
 export const listedWord = {
@@ -13,26 +14,34 @@ export const listedWord = {
 export async function* artifactPages(
   server: ServerClient,
   name: string,
-  query: Readonly<Record<string, boolean | string | undefined>>,
+  query: QueryOf<`GET ${typeof repositoryRoute}/artifacts`>,
 ): AsyncGenerator<readonly Partial<ApiArtifact>[]> {
   const { reference, ...repository } = parseRepositoryOrArtifact(name, server.url);
   if (reference === null) {
-    const path = withQuery(`${repositoryPath(repository)}/artifacts`, query);
     let isFirst = true;
-    for await (const page of pagesOf<ApiArtifact>(server, path)) {
-      if (isFirst && page.length === 0) await demandRepository(server, repositoryPath(repository));
+    const pages = pagesOf(server, `GET ${repositoryRoute}/artifacts`, {
+      params: repository,
+      query,
+    });
+    for await (const page of pages) {
+      if (isFirst && page.length === 0) await demandRepository(server, repository);
       isFirst = false;
       yield page.map(withoutZeroTimes);
     }
     return;
   }
-  const path = withQuery(artifactPath({ ...repository, reference }), query);
-  yield [withoutZeroTimes((await server.demand("GET", path)).body as Partial<ApiArtifact>)];
+  yield [
+    withoutZeroTimes(
+      (await server.demand(`GET ${artifactRoute}`, { params: { ...repository, reference }, query }))
+        .body,
+    ),
+  ];
 }
 
 /** A mistyped repository has an empty list too. The caller may lack the permission to check it. */
-async function demandRepository(server: ServerClient, path: string): Promise<void> {
-  if ((await server.ask("GET", path)).status === 404) await server.demand("GET", path);
+async function demandRepository(server: ServerClient, params: RepositoryRef): Promise<void> {
+  const answer = await server.ask(`GET ${repositoryRoute}`, { params });
+  if (answer.status === 404) await server.demand(`GET ${repositoryRoute}`, { params });
 }
 
 /** A script that reads `--json` would take the API's "never", in the year 1, for a very old pull. */

@@ -1,9 +1,7 @@
 // The status, the ID and the queue of an execution in Harbor's API.
 
-import type { ApiJobQueue } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
-import { api } from "./paths.ts";
 import type { ApiResponse } from "./server-client.ts";
 import type { Call } from "./verb.ts";
 
@@ -24,13 +22,11 @@ export function createdId({ headers }: ApiResponse): number {
 
 /** The job has been queued by now, so a failure only leaves the warning out. */
 export async function warnIfPaused({ server, terminal }: Call, queue: string): Promise<void> {
-  const response = await server.ask("GET", api`/jobservice/queues`).catch((error: unknown) => {
+  const response = await server.ask("GET /jobservice/queues").catch((error: unknown) => {
     if (error instanceof CommandFailure) return null;
     throw error;
   });
-  const queues: readonly Partial<ApiJobQueue>[] = Array.isArray(response?.body)
-    ? response.body
-    : [];
+  const queues = response?.ok && Array.isArray(response.body) ? response.body : [];
   if (!queues.some(({ job_type, paused }) => paused && job_type?.toLowerCase() === queue)) return;
   warn(terminal, `the ${queue} queue is paused; resume it with: sampan job resume ${queue}`);
 }

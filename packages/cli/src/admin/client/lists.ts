@@ -1,17 +1,20 @@
 // Reads Harbor's paginated lists, searches them, and prints each page as it arrives: as table rows,
 // as JSON or as names.
 
+import type { Endpoint, ItemOf, ReplyOf } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 import { jsonText, openTable, printable } from "../../output.ts";
 import type { Terminal } from "../../terminal.ts";
-import { withQuery } from "./paths.ts";
-import type { ServerClient } from "./server-client.ts";
+import { lineOf } from "./paths.ts";
+import type { RequestArgument, RouteRequest, ServerClient } from "./server-client.ts";
 import type { Call } from "./verb.ts";
 
 /** The largest page size that Harbor accepts. */
 const pageSize = 100;
 /** Stops the loop if a broken server returns pages forever. */
 const pagesMax = 100_000;
+
+type Readable = Extract<Endpoint, `GET ${string}`>;
 
 export interface Rows<Row> {
   /** Maps each column header to its cell. Other servers may omit fields, so rows are partial. */
@@ -26,18 +29,20 @@ export interface Rows<Row> {
   readonly limit?: number;
 }
 
-/** Prints every page of the list at `path`. */
-export function printList<Item>(
+/** Prints every page of a list. */
+export function printList<E extends Readable>(
   call: Call,
-  list: Rows<Item> & { readonly path: string },
+  endpoint: E,
+  list: RouteRequest<E, NoInfer<Rows<ItemOf<E>>>>,
 ): Promise<void> {
-  return printRows(call, pagesOf<Item>(call.server, list.path, list.limit), list);
+  const pages = pagesAt<ItemOf<E>>(call.server, lineOf(endpoint, list).path, list.limit);
+  return printRows(call, pages, list);
 }
 
 export async function printRows<Row>(
   call: Call,
-  pages: AsyncIterable<readonly Partial<Row>[]> | Iterable<readonly Partial<Row>[]>,
-  rows: Rows<Row>,
+  pages: AsyncIterable<readonly Row[]> | Iterable<readonly Row[]>,
+  rows: NoInfer<Rows<Row>>,
 ): Promise<void> {
   const { terminal, server, options } = call;
   const printer = openPrinter(terminal, rows, options);
@@ -102,12 +107,13 @@ export function textOf(cell: unknown): string {
 }
 
 /** Returns the first matching element, or null. */
-export async function findIn<Item>(
+export async function findIn<E extends Readable>(
   server: ServerClient,
-  path: string,
-  fits: (item: Partial<Item>) => boolean,
-): Promise<Partial<Item> | null> {
-  for await (const page of pagesOf<Item>(server, path)) {
+  endpoint: E,
+  request: RouteRequest<E>,
+  fits: (item: ItemOf<E>) => boolean,
+): Promise<ItemOf<E> | null> {
+  for await (const page of pagesAt<ItemOf<E>>(server, lineOf(endpoint, request).path)) {
     const found = page.find(fits);
     if (found !== undefined) return found;
   }
@@ -115,20 +121,41 @@ export async function findIn<Item>(
 }
 
 /** Returns every element of a list that is known to be short. */
-export async function readAll<Item>(server: ServerClient, path: string): Promise<Partial<Item>[]> {
-  const items: Partial<Item>[] = [];
-  for await (const page of pagesOf<Item>(server, path)) items.push(...page);
+export async function readAll<E extends Readable>(
+  server: ServerClient,
+  endpoint: E,
+  ...request: RequestArgument<E>
+): Promise<ItemOf<E>[]> {
+  const items: ItemOf<E>[] = [];
+  for await (const page of pagesOf(server, endpoint, ...request)) items.push(...page);
   return items;
 }
 
 /** Yields the pages of a list, following the `Link` header. */
-export async function* pagesOf<Item>(
+export function pagesOf<E extends Readable>(
+  server: ServerClient,
+  endpoint: E,
+  ...[request]: RequestArgument<E>
+): AsyncGenerator<readonly ItemOf<E>[]> {
+  return pagesAt(server, lineOf(endpoint, request).path);
+}
+
+/** Yields the body of each page, for a route whose pages are not arrays. */
+export function responsesOf<E extends Readable>(
+  server: ServerClient,
+  endpoint: E,
+  request: RouteRequest<E>,
+): AsyncGenerator<ReplyOf<E>> {
+  return bodiesAt(server, lineOf(endpoint, request).path);
+}
+
+async function* pagesAt<Item>(
   server: ServerClient,
   path: string,
   wanted = Number.POSITIVE_INFINITY,
-): AsyncGenerator<readonly Partial<Item>[]> {
-  const first = withQuery(path, { page_size: Math.min(wanted, pageSize) });
-  for await (const body of responsesOf(server, first)) {
+): AsyncGenerator<readonly Item[]> {
+  const first = `${path}${path.includes("?") ? "&" : "?"}page_size=${Math.min(wanted, pageSize)}`;
+  for await (const body of bodiesAt<Item[] | null>(server, first)) {
     // Harbor encodes an empty list as null.
     const page = body ?? [];
     if (!Array.isArray(page))
@@ -139,17 +166,18 @@ export async function* pagesOf<Item>(
   }
 }
 
-/** Yields the body of each page. */
-export async function* responsesOf(server: ServerClient, path: string): AsyncGenerator<unknown> {
+/** The links lead to the same route, so every page has the type of the first. */
+async function* bodiesAt<Body>(server: ServerClient, path: string): AsyncGenerator<Body> {
   let next: string | null = path;
   for (let count = 0; next !== null; count += 1) {
     if (count >= pagesMax)
       throw new CommandFailure(
         `cannot list ${path}: ${server.url} returned more than ${pagesMax} pages`,
       );
-    const { body, headers } = await server.demand("GET", next);
-    yield body;
-    next = nextLink(headers.get("link"), server.url);
+    const answer = await server.send("GET", next);
+    if (!answer.ok) throw server.refused(answer);
+    yield answer.body as Body;
+    next = nextLink(answer.headers.get("link"), server.url);
   }
 }
 

@@ -12,7 +12,6 @@ import { findLogin } from "../../saved-login.ts";
 import type { Terminal } from "../../terminal.ts";
 import type { Credentials } from "./credentials.ts";
 import { findIn } from "./lists.ts";
-import { api } from "./paths.ts";
 import { createServerClient } from "./server-client.ts";
 
 const hostCharsMax = 40;
@@ -58,10 +57,9 @@ export async function revokeLoginToken(
   try {
     const token = await findLoginToken(url, login);
     if (token === null) return;
-    await createServerClient(url, login).demand(
-      "DELETE",
-      api`/users/current/tokens/${token.id ?? 0}`,
-    );
+    await createServerClient(url, login).demand("DELETE /users/current/tokens/:token", {
+      params: { token: token.id ?? 0 },
+    });
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
     terminal.err(
@@ -78,11 +76,7 @@ export async function findLoginToken(
   const id = accessTokenIdOf(login?.password ?? "");
   if (id === null) return null;
   const server = createServerClient(url, login);
-  if ((await server.ask("GET", "/v2/")).status === 401) return null;
-  const token = await findIn<ApiAccessToken>(
-    server,
-    api`/users/current/tokens`,
-    (each) => each.id === id,
-  );
+  if ((await server.send("GET", "/v2/")).status === 401) return null;
+  const token = await findIn(server, "GET /users/current/tokens", {}, (each) => each.id === id);
   return token?.description === savedLoginDescription ? token : null;
 }

@@ -1,7 +1,6 @@
 // Splits PROJECT/REPOSITORY[:TAG|@DIGEST] into its parts. The server validates the names.
 
 import { CommandFailure } from "../../failure.ts";
-import { api } from "./paths.ts";
 
 export interface RepositoryRef {
   readonly project: string;
@@ -66,14 +65,6 @@ export function parseArtifact(text: string, url: string): ArtifactRef {
 export function parseImage(text: string, url: string): ArtifactRef {
   const name = withoutHost(text, url);
   return parseArtifact(/^[^:@]+\/[^:@]+$/.test(name) ? `${name}:latest` : text, url);
-}
-
-export function repositoryPath({ project, repository }: RepositoryRef): string {
-  return api`/projects/${project}/repositories/${repository}`;
-}
-
-export function artifactPath(artifact: ArtifactRef): string {
-  return `${repositoryPath(artifact)}/artifacts/${encodeURIComponent(artifact.reference)}`;
 }
 
 /**

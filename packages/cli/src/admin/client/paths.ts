@@ -1,34 +1,38 @@
-// Builds paths and query strings for Harbor's API, escaping the names in them.
+// The parts of a request to the management API that several commands share.
 
+import {
+  type Endpoint,
+  InvalidNameError,
+  type RequestLine,
+  requestLine,
+} from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 
-const base = "/api/v2.0";
+export const repositoryRoute = "/projects/:project/repositories/:repository";
+export const artifactRoute = `${repositoryRoute}/artifacts/:reference` as const;
 
-/**
- * Template tag for API paths: api`/projects/${name}/members`. A name that contains a slash is
- * encoded twice, as Harbor requires, because its router decodes %2F before it splits the path.
- */
-export function api(parts: TemplateStringsArray, ...names: readonly (string | number)[]): string {
-  const encoded = names.map((name) => {
-    // URLs normalize dot segments even if encoded, and an empty name would address the whole list.
-    if (/^\.{0,2}$/.test(String(name))) throw new CommandFailure(`invalid name "${name}"`, 2);
-    const once = encodeURIComponent(name);
-    return String(name).includes("/") ? encodeURIComponent(once) : once;
-  });
-  return `${base}${String.raw({ raw: parts }, ...encoded)}`;
+/** Selects between the routes of a project and the same routes of the system. */
+export function ownerOf(project: string | undefined) {
+  const route = project === undefined ? "/system" : "/projects/:project";
+  return { route, params: { project: project ?? "" } } as const;
 }
 
-/** Appends the defined parameters to the path. */
-export function withQuery(
-  path: string,
-  parameters: Readonly<Record<string, string | number | boolean | undefined>>,
-): string {
-  const query = new URLSearchParams();
-  for (const [name, value] of Object.entries(parameters)) {
-    if (value !== undefined) query.set(name, String(value));
+/** Returns the method and the path of a request. An invalid name is a usage error. */
+export function lineOf(
+  endpoint: Endpoint,
+  { params = {}, query }: { readonly params?: object | undefined; readonly query?: unknown } = {},
+): RequestLine {
+  // Harbor's router decodes %2F before it splits the path, so a name with a slash is encoded twice.
+  // `requestLine` does that for a repository, and the server reports a slash in a tag or digest.
+  const escaped = Object.entries(params).map(([name, value]) => {
+    const isName = !["repository", "reference", "tag"].includes(name);
+    return [name, isName && String(value).includes("/") ? encodeURIComponent(value) : value];
+  });
+  try {
+    return requestLine(endpoint, { params: Object.fromEntries(escaped), query });
+  } catch (error) {
+    throw error instanceof InvalidNameError ? new CommandFailure(error.message, 2) : error;
   }
-  if (query.size === 0) return path;
-  return `${path}${path.includes("?") ? "&" : "?"}${query.toString()}`;
 }
 
 /** Builds Harbor's `q` parameter from the defined fields; all conditions must match. */

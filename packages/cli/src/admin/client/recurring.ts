@@ -9,7 +9,6 @@ import { warn } from "../../ignored-flags.ts";
 import { printJson } from "../../output.ts";
 import { warnIfPaused } from "./executions.ts";
 import { printList } from "./lists.ts";
-import { withQuery } from "./paths.ts";
 import { printDone, printObject } from "./results.ts";
 import { wholeSeconds } from "./times.ts";
 import { type Call, type Verb, type VerbOption, verb } from "./verb.ts";
@@ -22,7 +21,7 @@ export interface Recurring<Options extends object> {
   /** The name of one run, such as `garbage collection`. */
   readonly what: string;
   /** The job's base path in Harbor's API. */
-  readonly path: string;
+  readonly path: "/system/gc" | "/system/purgeaudit";
   /** The name of its queue in `sampan job queues`. */
   readonly queue: string;
   readonly options: readonly VerbOption[];
@@ -36,6 +35,7 @@ export interface Recurring<Options extends object> {
 }
 
 export const whens = ["hourly", "daily", "weekly", "never"] as const;
+const presets = ["Hourly", "Daily", "Weekly"] as const;
 /** Harbor's cron expressions start with a seconds field. */
 const crons = { Hourly: "0 0 * * * *", Daily: "0 0 0 * * *", Weekly: "0 0 0 * * 0" } as const;
 
@@ -55,11 +55,11 @@ function runVerb<Options extends object>({ words, what, path, ...work }: Recurri
     examples: [`sampan ${words} run`],
     async run(call) {
       const parameters = { ...work.defaults, ...definedOnly(work.parameters(call.options)) };
-      const body = { schedule: { type: "Manual" }, parameters };
-      const { headers } = await call.server.demand("POST", `${path}/schedule`, body);
+      const body = { schedule: { type: "Manual" }, parameters } as const;
+      const { headers } = await call.server.demand(`POST ${path}/schedule`, { body });
       const id = headers.get("location")?.split("/").at(-1) ?? "";
       await warnIfPaused(call, work.queue);
-      if (call.options.wait === true) return waitFor(call, `${path}/${id}`, work.result);
+      if (call.options.wait === true) return waitFor(call, { path, ...work }, id);
       const text = `started ${what} ${id}; follow it with: sampan ${words} logs ${id}`;
       printDone(call, { text, json: { id: Number(id) }, name: id });
     },
@@ -70,11 +70,11 @@ const pollMs = 500;
 
 async function waitFor(
   call: Call,
-  path: string,
-  resultOf: Recurring<object>["result"],
+  { path, result: resultOf }: Pick<Recurring<object>, "path" | "result">,
+  id: string,
 ): Promise<void> {
   for (;;) {
-    const run = (await call.server.demand("GET", path)).body as ApiJobExecution;
+    const { body: run } = await call.server.demand(`GET ${path}/:id`, { params: { id } });
     const state = run.job_status.toLowerCase();
     if (!/^(pending|running|scheduled)$/.test(state)) {
       const result = resultOf(attributesOf(run.job_parameters));
@@ -94,8 +94,8 @@ function historyVerb<Options extends object>({ words, what, path, result }: Recu
     quiet: "the IDs",
     examples: [`sampan ${words} history`],
     run: (call) =>
-      printList<ApiJobExecution>(call, {
-        path: withQuery(path, { sort: "-creation_time" }),
+      printList(call, `GET ${path}`, {
+        query: { sort: "-creation_time" },
         plural: `${what}s`,
         name: ({ id }) => id,
         columns: {
@@ -118,7 +118,7 @@ function logsVerb<Options extends object>({ words, what, path }: Recurring<Optio
     description: `Print the log of a ${what}.`,
     examples: [`sampan ${words} logs 12`],
     async run(call, id) {
-      const { text } = await call.server.demand("GET", `${path}/${encodeURIComponent(id)}/log`);
+      const { text } = await call.server.demand(`GET ${path}/:id/log`, { params: { id } });
       printLog(call, id, text);
     },
   });
@@ -131,13 +131,13 @@ function stopVerb<Options extends object>({ words, what, path }: Recurring<Optio
     description: `Stop a running ${what}.`,
     examples: [`sampan ${words} stop 12`],
     async run(call, id) {
-      const one = `${path}/${encodeURIComponent(id)}`;
-      const { job_status: status } = (await call.server.demand("GET", one)).body as ApiJobExecution;
+      const params = { id };
+      const { job_status: status } = (await call.server.demand(`GET ${path}/:id`, { params })).body;
       if (status !== "Running" && status !== "Pending") {
         const logs = `sampan ${words} logs ${id}`;
         throw new CommandFailure(`cannot stop ${what} ${id}: it has already finished; see ${logs}`);
       }
-      await call.server.demand("PUT", one);
+      await call.server.demand(`PUT ${path}/:id`, { params });
       printDone(call, { text: `stopping ${what} ${id}`, json: { id: Number(id) } });
     },
   });
@@ -174,7 +174,7 @@ apply only to a new schedule.`,
       }
 
       // The body is empty if there is no schedule.
-      const response = await call.server.demand("GET", `${path}/schedule`);
+      const response = await call.server.demand(`GET ${path}/schedule`);
       const found: Partial<ApiJobExecution> = response.body ?? {};
       const before = found.schedule ?? null;
       const parameters = { ...work.defaults, ...attributesOf(found.job_parameters), ...changes };
@@ -187,10 +187,8 @@ apply only to a new schedule.`,
         return;
       }
 
-      await call.server.demand(before === null ? "POST" : "PUT", `${path}/schedule`, {
-        schedule,
-        parameters,
-      });
+      const method = before === null ? "POST" : "PUT";
+      await call.server.demand(`${method} ${path}/schedule`, { body: { schedule, parameters } });
       const ifNew = detailsOf({ ...work.defaults, ...changes });
       for (const [name, value] of Object.entries(isSet ? details : {})) {
         if (value === ifNew[name]) continue;
@@ -224,20 +222,19 @@ export function printLog({ terminal, options }: Call, id: string, log: string): 
   else terminal.out(log === "" || log.endsWith("\n") ? log : `${log}\n`);
 }
 
-interface Schedule {
-  readonly type?: string;
-  readonly cron?: string;
-}
+type Schedule = Partial<Pick<NonNullable<ApiJobExecution["schedule"]>, "type" | "cron">>;
 
 export function parseSchedule(when: string): Schedule {
   const name = when.trim().toLowerCase();
   if (name === "never" || name === "none") return { type: "None" };
-  const preset = Object.entries(crons).find(([type]) => type.toLowerCase() === name);
-  if (preset !== undefined) return { type: preset[0], cron: preset[1] };
+  const type = presets.find((each) => each.toLowerCase() === name);
+  if (type !== undefined) return { type, cron: crons[type] };
   return { type: "Custom", cron: when };
 }
 
-export function scheduleText(schedule: Schedule | null): string {
+export function scheduleText(
+  schedule: { readonly type?: string; readonly cron?: string } | null,
+): string {
   const { type = "None", cron = "" } = schedule ?? {};
   if (type === "None" || type === "") return "never";
   return type === "Custom" ? cron : type.toLowerCase();

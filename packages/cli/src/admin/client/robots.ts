@@ -3,7 +3,7 @@
 import type { ApiRobot } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { findIn } from "./lists.ts";
-import { api, conditions, withQuery } from "./paths.ts";
+import { conditions } from "./paths.ts";
 import { projectId } from "./project-id.ts";
 import type { ServerClient } from "./server-client.ts";
 
@@ -11,20 +11,20 @@ export const robotWord = {
   "<ROBOT>": "the robot account's full name, PROJECT+NAME or NAME",
 } as const;
 
-export async function listPath(server: ServerClient, project: string | undefined): Promise<string> {
+export async function robotsQuery(server: ServerClient, project: string | undefined) {
   const fields =
     project === undefined
       ? { Level: "system" }
       : { Level: "project", ProjectID: await projectId(server, project) };
-  return withQuery(api`/robots`, { q: conditions(fields) });
+  return { q: conditions(fields) };
 }
 
 /** Accepts the name with or without the `robot$` prefix, which needs quoting in a shell. */
-export async function findRobot(server: ServerClient, given: string): Promise<Partial<ApiRobot>> {
+export async function findRobot(server: ServerClient, given: string): Promise<ApiRobot> {
   const short = given.slice(given.indexOf("$") + 1);
   const project = short.includes("+") ? short.slice(0, short.indexOf("+")) : undefined;
-  const path = await listPath(server, project);
-  const robot = await findIn<ApiRobot>(server, path, ({ name = "" }) => {
+  const query = await robotsQuery(server, project);
+  const robot = await findIn(server, "GET /robots", { query }, ({ name = "" }) => {
     return name === given || name.endsWith(`$${short}`);
   });
   if (robot !== null) return robot;

@@ -2,7 +2,6 @@
 
 import type { ApiRuleMatches, ApiRuleMatchesQuery } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
-import { api, withQuery } from "./paths.ts";
 import type { Call } from "./verb.ts";
 
 export interface Matches {
@@ -23,14 +22,16 @@ export async function countMatches(
 ): Promise<Matches> {
   const unknown = { line: "", json: {} };
   if (query === null) return unknown;
-  const path =
-    project === null ? api`/replication/rule-matches` : api`/projects/${project}/rule-matches`;
-  const response = await server.ask("GET", withQuery(path, query)).catch((error: unknown) => {
-    if (error instanceof CommandFailure) return null;
-    throw error;
-  });
-  if (response?.status !== 200) return unknown;
-  const matches = response.body as ApiRuleMatches;
+  const scope = project === null ? "/replication" : "/projects/:project";
+  const request = { params: { project: project ?? "" }, query };
+  const response = await server
+    .ask(`GET ${scope}/rule-matches`, request)
+    .catch((error: unknown) => {
+      if (error instanceof CommandFailure) return null;
+      throw error;
+    });
+  if (!response?.ok) return unknown;
+  const matches = response.body;
   const { tags, repositories, complete } = matches;
   const count =
     `${complete ? "" : "at least "}${tags} ${tags === 1 ? "tag" : "tags"} in ` +

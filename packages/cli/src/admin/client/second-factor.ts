@@ -4,7 +4,6 @@ import type {
   ApiAccessToken,
   ApiAccessTokenCreated,
   ApiAccessTokenRequest,
-  ApiAuthenticatorKey,
   ApiLoginRequest,
   ApiRecoveryCodes,
 } from "@sampan/registry/schema";
@@ -54,8 +53,7 @@ export async function createTokenWithCode(
   token: ApiAccessTokenRequest,
 ): Promise<ApiAccessTokenCreated> {
   const request = { ...(await passwordAndCode(call)), token };
-  return (await call.server.demand("POST", "/c/second-factor/token", request))
-    .body as ApiAccessTokenCreated;
+  return (await call.server.demand("POST /c/second-factor/token", { body: request })).body;
 }
 
 /**
@@ -70,15 +68,17 @@ export async function renewSavedLogin(
   const code = await terminal.ask("Code or recovery code, to stay logged in: ", "text");
   const { expires_at: expires, created_at: created = "" } = ended;
   const days = expires ? Math.round((Date.parse(expires) - Date.parse(created)) / dayMs) : -1;
-  const request = { ...login, code, token: loginTokenRequest(days) };
+  const request = { ...login, code: code ?? "", token: loginTokenRequest(days) };
   const answer = code
-    ? await createServerClient(server.url, null).ask("POST", "/c/second-factor/token", request)
+    ? await createServerClient(server.url, null).ask("POST /c/second-factor/token", {
+        body: request,
+      })
     : null;
-  if (answer?.status !== 201) {
+  if (!answer?.ok) {
     terminal.err(`sampan: the saved login has ended; run: ${programName(terminal)} login\n`);
     return;
   }
-  const { secret } = answer.body as ApiAccessTokenCreated;
+  const { secret } = answer.body;
   await saveLogin(terminal, new URL(server.url).host, {
     username: login.principal,
     password: secret,
@@ -108,13 +108,10 @@ export async function enrol(
         2,
       );
     }
-    const answer = await server.ask("POST", "/c/second-factor/enable", {
-      ...login,
-      secret,
-      code,
-      token: given.token,
+    const answer = await server.ask("POST /c/second-factor/enable", {
+      body: { ...login, secret, code, token: given.token },
     });
-    if (answer.status === 200) return answer.body as ApiRecoveryCodes;
+    if (answer.ok) return answer.body;
     const failure = server.refused(answer);
     if (answer.status !== 400 || options.code !== undefined || attempt === attemptsMax)
       throw failure;
@@ -123,8 +120,8 @@ export async function enrol(
 }
 
 async function showNewKey({ server, terminal }: Call, login: ApiLoginRequest): Promise<string> {
-  const { body } = await server.demand("POST", "/c/second-factor/key", login);
-  const { secret, qr } = body as ApiAuthenticatorKey;
+  const { body } = await server.demand("POST /c/second-factor/key", { body: login });
+  const { secret, qr } = body;
   if ((terminal.errorColumns() ?? 0) >= qr.length) (terminal.unescaped ?? terminal).err(drawQr(qr));
   terminal.err(`Add this key to your authenticator app: ${secret}\n`);
   return secret;

@@ -12,7 +12,7 @@ const ann = { user: "ann", password: "s:ecret" };
 /** The message of a demand that is answered so. */
 async function refusal(context: TestContext, answer: Scripted, credentials = ann): Promise<string> {
   const { url } = await startScriptedServer(context, () => answer);
-  const message = await messageOf(createServerClient(url, credentials).demand("GET", "/"));
+  const message = await messageOf(createServerClient(url, credentials).demand("GET /ping"));
   return message.replaceAll(url, "URL");
 }
 
@@ -28,10 +28,10 @@ async function messageOf(promise: Promise<unknown>): Promise<string> {
 test("a request carries the credentials and its body as JSON", async (context) => {
   const server = await startScriptedServer(context, () => ({ status: 200, body: '{"a":1}' }));
   const client = createServerClient(server.url, ann);
-  deepEqual((await client.demand("POST", "/path", { b: 2 })).body, { a: 1 });
+  deepEqual((await client.demand("POST /labels", { body: { name: "b" } })).body, { a: 1 });
   const [asked] = server.asked;
-  equal(asked?.path, "/path");
-  equal(asked?.body, '{"b":2}');
+  equal(asked?.path, "/api/v2.0/labels");
+  equal(asked?.body, '{"name":"b"}');
   equal(asked?.headers.authorization, `Basic ${Buffer.from("ann:s:ecret").toString("base64")}`);
   equal(asked?.headers["content-type"], "application/json");
 });
@@ -41,15 +41,15 @@ test("the server's warnings are printed once, on standard error", async (context
   const { url } = await startScriptedServer(context, () => ({ status: 200, body: "", headers }));
   const terminal = createTestTerminal({ environment: { SAMPAN_PASSWORD: "secret" } });
   const client = await connect(terminal, { url });
-  await client.demand("PUT", "/");
-  await client.ask("GET", "/");
+  await client.demand("POST /system/scanAll/stop");
+  await client.ask("GET /ping");
   equal(terminal.errors(), 'warning: one, with a "quote"\nwarning: two\n');
   equal(terminal.output(), "");
 });
 
 test("without credentials there is no header for them", async (context) => {
   const server = await startScriptedServer(context, () => ({ status: 204, body: "" }));
-  equal((await createServerClient(server.url, null).ask("GET", "/")).body, null);
+  equal((await createServerClient(server.url, null).ask("GET /ping")).body, null);
   equal(server.asked[0]?.headers.authorization, undefined);
 });
 
@@ -81,7 +81,7 @@ test("a server's message cannot control the terminal", async (context) => {
 test("an anonymous user gets the login command", async (context) => {
   const { url } = await startScriptedServer(context, () => ({ status: 401, body: "" }));
   match(
-    await messageOf(createServerClient(url, null).demand("GET", "/")),
+    await messageOf(createServerClient(url, null).demand("GET /ping")),
     /requires authentication; log in with: sampan login http/,
   );
 });
@@ -96,7 +96,7 @@ test("a redirect is not followed, for it would carry the password along", async 
 
 test("a refused connection is reported with a remedy", async () => {
   const url = `http://127.0.0.1:${await closedPort()}`;
-  const message = await messageOf(createServerClient(url, null).ask("GET", "/"));
+  const message = await messageOf(createServerClient(url, null).ask("GET /ping"));
   equal(
     message,
     `cannot connect to ${url}: connection refused; start the server with sampan up, ` +
@@ -112,7 +112,7 @@ test("a server with another protocol is reported", async (context) => {
   const port = typeof bound === "object" ? bound?.port : 0;
   const client = createServerClient(`http://127.0.0.1:${port}`, null);
   match(
-    await messageOf(client.ask("GET", "/")),
+    await messageOf(client.ask("GET /ping")),
     /^no response from .*; is it a Sampan server, or should the URL be https:.*\?$/,
   );
 });
@@ -150,10 +150,10 @@ test("a request goes through HTTP_PROXY, unless it is for loopback", async (cont
   });
   process.env = { HTTP_PROXY: proxy.url };
   const remote = createServerClient("http://registry.test", null);
-  equal((await remote.demand("GET", "/a")).body, 1);
+  equal((await remote.send("GET", "/a")).body, 1);
   equal(proxy.asked[0]?.headers.host, "registry.test");
   match(proxy.asked[0]?.headers["user-agent"] ?? "", /^sampan\/\d/);
-  equal((await createServerClient(local.url, null).demand("GET", "/a")).body, 2);
+  equal((await createServerClient(local.url, null).send("GET", "/a")).body, 2);
   process.env = { HTTP_PROXY: "ftp://127.0.0.1:1" };
-  match(await messageOf(remote.ask("GET", "/")), /^HTTP_PROXY is invalid/);
+  match(await messageOf(remote.ask("GET /ping")), /^HTTP_PROXY is invalid/);
 });

@@ -2,10 +2,12 @@
 
 import { tryParseJson } from "@sampan/env/parse";
 import type { HttpResponse } from "@sampan/oci/remote";
+import type { Endpoint, ReplyOf, RequestOf } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
 import { type CredentialOptions, type Credentials, findCredentials } from "./credentials.ts";
 import { lastServer } from "./known-server.ts";
+import { lineOf } from "./paths.ts";
 import { describeErrorResponse, unreachable } from "./server-errors.ts";
 import { createWarningPrinter, type WarningPrinter } from "./server-warnings.ts";
 import {
@@ -39,6 +41,31 @@ export interface RequestOptions {
   readonly subject?: string | undefined;
 }
 
+/** The parts that the route has, and further options. */
+export type RouteRequest<E extends Endpoint, Options = unknown> = NoInfer<RequestOf<E>> & Options;
+
+/** The request may be left out if the route requires none of its parts. */
+export type RequestArgument<E extends Endpoint, Options = unknown> =
+  Record<never, never> extends RequestOf<E>
+    ? [request?: RouteRequest<E, Options>]
+    : [request: RouteRequest<E, Options>];
+
+/**
+ * The body has this release's type, but is not validated. Harbor and older releases lack the newer
+ * fields, and Harbor omits empty ones.
+ */
+export interface Success<Body> extends ApiResponse {
+  readonly ok: true;
+  readonly body: Body;
+}
+
+/** `ok` is true if the status is 2xx. */
+export type Answer<Body> = Success<Body> | (ApiResponse & { readonly ok: false });
+
+interface Abortable {
+  readonly signal: AbortSignal;
+}
+
 export interface ServerClient {
   readonly url: string;
   /** The authenticated user, or null for anonymous requests. */
@@ -46,21 +73,32 @@ export interface ServerClient {
   /** Returns the form of the password that is in use, or "" for anonymous requests. */
   password(): string;
   /** Returns the response whatever its status. Throws if no response arrives. */
-  ask(method: Method, path: string, body?: unknown, options?: RequestOptions): Promise<ApiResponse>;
+  ask<E extends Endpoint>(
+    endpoint: E,
+    ...request: RequestArgument<E, RequestOptions>
+  ): Promise<Answer<ReplyOf<E>>>;
   /** Throws unless the status is 2xx. */
-  demand(
+  demand<E extends Endpoint>(
+    endpoint: E,
+    ...request: RequestArgument<E, RequestOptions>
+  ): Promise<Success<ReplyOf<E>>>;
+  /** Like `ask`, for a path that is not a route's, such as /v2/, or that was built elsewhere. */
+  send(
     method: Method,
     path: string,
     body?: unknown,
     options?: RequestOptions,
-  ): Promise<ApiResponse>;
+  ): Promise<Answer<unknown>>;
   /** Streams the body as text until `signal` aborts or the server closes it. Throws unless 2xx. */
-  stream(path: string, signal: AbortSignal): Promise<AsyncIterable<string>>;
-  /**
-   * Starts a GET of any size, or a POST if there is a body. Returns the response whatever its status.
-   * Throws if none arrives.
-   */
-  download(path: string, signal: AbortSignal, body?: object): Promise<HttpResponse>;
+  stream<E extends Endpoint>(
+    endpoint: E,
+    request: RouteRequest<E, Abortable>,
+  ): Promise<AsyncIterable<string>>;
+  /** Starts a download of any size. Returns the response whatever its status. Throws if none arrives. */
+  download<E extends Endpoint>(
+    endpoint: E,
+    request: RouteRequest<E, Abortable>,
+  ): Promise<HttpResponse>;
   /** Converts an error response into the failure to throw. */
   refused(answer: ApiResponse): CommandFailure;
 }
@@ -72,6 +110,13 @@ export async function connect(terminal: Terminal, options: ServerOptions): Promi
   return createServerClient(url, credentials, createWarningPrinter(terminal));
 }
 
+/** What any route's request may have. */
+interface Parts extends RequestOptions {
+  readonly params?: object | undefined;
+  readonly query?: unknown;
+  readonly body?: unknown;
+}
+
 export function createServerClient(
   url: string,
   credentials: Credentials | null,
@@ -81,34 +126,40 @@ export function createServerClient(
   let current = credentials;
   const transport = createTransport(requestStallMs);
   const request = async (
-    send: Transport,
+    via: Transport,
     path: string,
     parts: ApiRequest,
     subject?: string,
   ): Promise<HttpResponse> => {
     const used = current;
     const headers = { ...parts.headers, ...headersFor(used) };
-    const response = await send(`${url}${path}`, { ...parts, headers });
+    const response = await via(`${url}${path}`, { ...parts, headers });
     warn?.(response.header("warning") ?? "", subject);
     // The server answers 429 after many wrong passwords, but still accepts a known right one.
     const isRejected = response.status === 401 || response.status === 429;
     if (!isRejected || used?.verbatim === undefined) return response;
     response.discard();
     current = { user: used.user, password: used.verbatim };
-    return request(send, path, parts, subject);
+    return request(via, path, parts, subject);
   };
   const refused = (answer: ApiResponse): CommandFailure =>
     new CommandFailure(describeErrorResponse(answer, { url, user }));
-  const ask: ServerClient["ask"] = async (method, path, body, options = {}) => {
+  const send: ServerClient["send"] = async (method, path, body, options = {}) => {
     const signal = AbortSignal.timeout(options.timeoutMs ?? requestTimeoutMs);
     const parts = { method, body, signal, headers: options.headers ?? {} };
-    return reached(url, async () =>
+    const response = await reached(url, async () =>
       readResponse(await request(transport, path, parts, options.subject)),
     );
+    return { ...response, ok: response.status >= 200 && response.status < 300 };
+  };
+  const ask = async <Body>(endpoint: Endpoint, parts: Parts = {}) => {
+    const { method, path } = lineOf(endpoint, parts);
+    // The compiler has compared the route's handler with the type of its reply.
+    return (await send(method, path, parts.body, parts)) as Answer<Body>;
   };
   const streaming = createTransport(streamStallMs);
-  const download: ServerClient["download"] = (path, signal, body) => {
-    const method = body === undefined ? "GET" : "POST";
+  const download = async (endpoint: Endpoint, { body, signal, ...parts }: Parts & Abortable) => {
+    const { method, path } = lineOf(endpoint, parts);
     return reached(url, () => request(streaming, path, { method, body, headers: {}, signal }));
   };
   return {
@@ -116,14 +167,15 @@ export function createServerClient(
     user,
     download,
     password: () => current?.password ?? "",
+    send,
     ask,
-    async demand(method, path, body, options) {
-      const answer = await ask(method, path, body, options);
-      if (answer.status >= 200 && answer.status < 300) return answer;
+    async demand<Body>(endpoint: Endpoint, parts?: Parts) {
+      const answer = await ask<Body>(endpoint, parts);
+      if (answer.ok) return answer;
       throw refused(answer);
     },
-    async stream(path, signal) {
-      const response = await download(path, signal);
+    async stream(endpoint: Endpoint, parts: Parts & Abortable) {
+      const response = await download(endpoint, parts);
       if (response.status < 200 || response.status >= 300)
         throw refused(await readResponse(response));
       return decode(response.stream());

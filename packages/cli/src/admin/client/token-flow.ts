@@ -2,7 +2,7 @@
 
 import { errorMessage } from "@sampan/env";
 import { parseChallenges } from "@sampan/oci/remote";
-import { api } from "./paths.ts";
+import { lineOf } from "./paths.ts";
 import { fieldOf, type Probe, type Probed, startProbing } from "./probe.ts";
 
 const redirectsMax = 3;
@@ -26,7 +26,7 @@ export async function followTokenFlow(url: string): Promise<TokenFlow> {
   const [anonymous, invalid, connection] = await Promise.all([
     probe(`${url}/v2/`),
     probe(`${url}/v2/`, "probe"),
-    probe(`${url}${api`/system/connection`}`, "probe"),
+    probe(`${url}${lineOf("GET /system/connection").path}`, "probe"),
   ]);
   const reported = fieldOf(connection, "has_external_url");
   const hasExternalUrl = typeof reported === "boolean" ? reported : null;

@@ -1,12 +1,13 @@
 // The verbs of `sampan preheat-policy` that start, list and stop executions, and print their logs.
 
+import type { ParamsOf } from "@sampan/registry/api";
 import type { ApiPreheatExecution, ApiPreheatTask } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { printable, printJson } from "../../output.ts";
 import { stateOf, warnIfPaused } from "../client/executions.ts";
 import { findIn, pagesOf, printList } from "../client/lists.ts";
-import { api, withQuery } from "../client/paths.ts";
+import { lineOf } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
@@ -17,8 +18,7 @@ type Execution = Partial<ApiPreheatExecution>;
 export const projectWord = { "<PROJECT>": "the project" } as const;
 export const policyWords = { ...projectWord, "<POLICY>": "the name of the policy" } as const;
 
-export const policyPath = (project: string, policy: string): string =>
-  api`/projects/${project}/preheat/policies/${policy}`;
+export const preheatRoute = "/projects/:project/preheat/policies/:policy";
 
 function progressOf({ metrics }: Execution): string {
   const failed = metrics?.error_task_count ? `, ${metrics.error_task_count} failed` : "";
@@ -30,9 +30,16 @@ function summaryOf(execution: Execution): string {
   return `execution ${execution.id} ${stateOf(execution)}: ${progressOf(execution)}${message}`;
 }
 
-async function readExecution({ server }: Call, policy: string, id: string): Promise<Execution> {
+async function readExecution(
+  { server }: Call,
+  policy: ParamsOf<`GET ${typeof preheatRoute}`>,
+  id: string,
+): Promise<Execution> {
   if (!/^\d+$/.test(id)) throw new CommandFailure(`invalid execution ID "${id}"`, 2);
-  return (await server.demand("GET", `${policy}/executions/${id}`)).body as Execution;
+  const { body } = await server.demand(`GET ${preheatRoute}/executions/:execution`, {
+    params: { ...policy, execution: id },
+  });
+  return body;
 }
 
 const run = verb<WaitOptions & { wait?: boolean }>({
@@ -45,9 +52,12 @@ const run = verb<WaitOptions & { wait?: boolean }>({
   async run(call, project, name) {
     const { wait, timeout } = call.options;
     if (wait === false) rejectUnused({ "--timeout": timeout }, "with --no-wait");
-    const policy = policyPath(project, name);
-    const { headers } = await call.server.demand("POST", policy, { name });
-    const id = headers.get("location")?.split("/").at(-1) ?? "";
+    const policy = { project, policy: name };
+    // The route takes no body, but Harbor requires one.
+    const { method, path } = lineOf(`POST ${preheatRoute}`, { params: policy });
+    const started = await call.server.send(method, path, { name });
+    if (!started.ok) throw call.server.refused(started);
+    const id = started.headers.get("location")?.split("/").at(-1) ?? "";
     await warnIfPaused(call, "p2p_preheat");
     if (wait === false) {
       return printDone(call, {
@@ -76,8 +86,8 @@ const executions = verb({
   quiet: "the IDs",
   examples: ["sampan preheat-policy executions team-a releases"],
   run: (call, project, name) =>
-    printList<ApiPreheatExecution>(call, {
-      path: `${policyPath(project, name)}/executions`,
+    printList(call, `GET ${preheatRoute}/executions`, {
+      params: { project, policy: name },
       plural: "preheat executions",
       name: (row) => row.id,
       columns: {
@@ -96,16 +106,22 @@ const stop = verb({
   description: "Stop the running executions of a policy.",
   examples: ["sampan preheat-policy stop team-a releases"],
   async run(call, project, name, id?: string) {
-    const policy = policyPath(project, name);
+    const policy = { project, policy: name };
     const found: Execution[] = id === undefined ? [] : [await readExecution(call, policy, id)];
     if (id === undefined) {
-      const running = withQuery(`${policy}/executions`, { q: "status=Running" });
-      for await (const page of pagesOf<Execution>(call.server, running)) found.push(...page);
+      const pages = pagesOf(call.server, `GET ${preheatRoute}/executions`, {
+        params: policy,
+        query: { q: "status=Running" },
+      });
+      for await (const page of pages) found.push(...page);
     }
-    const ids = found.flatMap((each) => (each.status === "Running" ? [each.id] : []));
+    const ids = found.flatMap((each) => (each.status === "Running" ? (each.id ?? []) : []));
     if (ids.length === 0) throw new CommandFailure("nothing to stop: no such execution is running");
     for (const each of ids) {
-      await call.server.demand("PATCH", `${policy}/executions/${each}`, { status: "Stopped" });
+      await call.server.demand(`PATCH ${preheatRoute}/executions/:execution`, {
+        params: { ...policy, execution: each },
+        body: { status: "Stopped" },
+      });
     }
     printDone(call, { text: `stopping execution ${ids.join(", ")}`, json: { ids } });
   },
@@ -118,16 +134,23 @@ const logs = verb({
   examples: ["sampan preheat-policy logs team-a releases"],
   async run(call, project, name, id?: string) {
     const { server, terminal, options } = call;
-    const policy = policyPath(project, name);
+    const policy = { project, policy: name };
     const execution = await (id === undefined
-      ? findIn<Execution>(server, `${policy}/executions`, () => true)
+      ? findIn(server, `GET ${preheatRoute}/executions`, { params: policy }, () => true)
       : readExecution(call, policy, id));
     if (execution === null) throw new CommandFailure(`preheat policy ${name} has no executions`);
-    const base = `${policy}/executions/${execution.id}/tasks`;
+    const params = { ...policy, execution: execution.id ?? 0 };
     const tasks: (Partial<ApiPreheatTask> & { log: string })[] = [];
-    for await (const page of pagesOf<ApiPreheatTask>(server, base)) {
+    const pages = pagesOf(server, `GET ${preheatRoute}/executions/:execution/tasks`, {
+      params,
+    });
+    for await (const page of pages) {
       for (const task of page) {
-        tasks.push({ ...task, log: (await server.demand("GET", `${base}/${task.id}/logs`)).text });
+        const { text: log } = await server.demand(
+          `GET ${preheatRoute}/executions/:execution/tasks/:task/logs`,
+          { params: { ...params, task: task.id } },
+        );
+        tasks.push({ ...task, log });
       }
     }
     if (options.json === true) return printJson(terminal, { ...execution, tasks });

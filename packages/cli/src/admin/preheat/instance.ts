@@ -5,12 +5,9 @@ import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { readPassword } from "../client/credentials.ts";
 import { printList } from "../client/lists.ts";
-import { api } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
 
-const instances = api`/p2p/preheat/instances`;
-const pathOf = (name: string): string => api`/p2p/preheat/instances/${name}`;
 const instanceWord = { "<NAME>": "the name of the instance" } as const;
 
 interface InstanceOptions {
@@ -39,8 +36,7 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan preheat-instance list"],
   run: (call) =>
-    printList<ApiPreheatInstance>(call, {
-      path: instances,
+    printList(call, "GET /p2p/preheat/instances", {
       plural: "preheat instances",
       name: (row) => row.name,
       columns: {
@@ -61,7 +57,7 @@ const add = verb<InstanceOptions>({
   examples: ["sampan preheat-instance add edge https://edge.test --auth bearer"],
   async run(call, name, endpoint) {
     const before = { name, endpoint, vendor: "dragonfly", enabled: true };
-    await call.server.demand("POST", instances, await changed(call, before));
+    await call.server.demand("POST /p2p/preheat/instances", { body: await changed(call, before) });
     printDone(call, { text: `added preheat instance ${name}`, json: { name, endpoint }, name });
   },
 });
@@ -83,10 +79,13 @@ const update = verb<InstanceOptions & { address?: string; enable?: boolean; disa
     const { address, enable, disable } = call.options;
     if (disable === true) rejectUnused({ "--enable": enable }, "with --disable");
     const before = await readInstance(call, name);
-    await call.server.demand("PUT", pathOf(name), {
-      ...(await changed(call, before)),
-      endpoint: address ?? before.endpoint,
-      enabled: disable === true ? false : (enable ?? before.enabled),
+    await call.server.demand("PUT /p2p/preheat/instances/:instance", {
+      params: { instance: name },
+      body: {
+        ...(await changed(call, before)),
+        endpoint: address ?? before.endpoint,
+        enabled: disable === true ? false : (enable ?? before.enabled),
+      },
     });
     printDone(call, { text: `updated preheat instance ${name}`, json: { name } });
   },
@@ -99,7 +98,7 @@ const ping = verb({
   examples: ["sampan preheat-instance ping edge"],
   async run(call, name) {
     const { id } = await readInstance(call, name);
-    await call.server.demand("POST", `${instances}/ping`, { id });
+    await call.server.demand("POST /p2p/preheat/instances/ping", { body: { id } });
     printDone(call, { text: `${name} is healthy`, json: { name } });
   },
 });
@@ -113,7 +112,9 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, name) {
     await readInstance(call, name);
     await confirm(call, `The preheat instance ${name} and its credential will be deleted.`);
-    await call.server.demand("DELETE", pathOf(name));
+    await call.server.demand("DELETE /p2p/preheat/instances/:instance", {
+      params: { instance: name },
+    });
     printDone(call, { text: `deleted preheat instance ${name}`, json: { name } });
   },
 });
@@ -127,7 +128,10 @@ export const preheatInstanceNoun: Noun = {
 type Instance = Partial<ApiPreheatInstance>;
 
 async function readInstance({ server }: Call, name: string): Promise<Instance> {
-  return (await server.demand("GET", pathOf(name))).body as Instance;
+  const { body } = await server.demand("GET /p2p/preheat/instances/:instance", {
+    params: { instance: name },
+  });
+  return body;
 }
 
 const authModes: ReadonlyMap<string, string> = new Map([
@@ -137,7 +141,7 @@ const authModes: ReadonlyMap<string, string> = new Map([
   ["header", "CUSTOM"],
 ]);
 
-async function changed(call: Call<InstanceOptions>, before: Instance): Promise<object> {
+async function changed(call: Call<InstanceOptions>, before: Instance) {
   const { auth, type: vendor, description, insecure } = call.options;
   const mode = auth === undefined ? (before.auth_mode ?? "NONE") : authModes.get(auth);
   if (mode === undefined) {

@@ -11,13 +11,12 @@ import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { parsePreheatScope } from "../../preheat-scope.ts";
 import { printList } from "../client/lists.ts";
-import { api } from "../client/paths.ts";
 import { patternOf } from "../client/patterns.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { countMatches } from "../client/rule-matches.ts";
 import { append, type Call, type Noun, verb } from "../client/verb.ts";
 import { parseTrigger } from "../replication/options.ts";
-import { policyPath, policyWords, preheatExecutionVerbs, projectWord } from "./executions.ts";
+import { policyWords, preheatExecutionVerbs, preheatRoute, projectWord } from "./executions.ts";
 
 type Policy = Partial<ApiPreheatPolicy>;
 
@@ -71,8 +70,8 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan preheat-policy list team-a"],
   run: (call, project) =>
-    printList<ApiPreheatPolicy>(call, {
-      path: api`/projects/${project}/preheat/policies`,
+    printList(call, "GET /projects/:project/preheat/policies", {
+      params: { project },
       plural: "preheat policies",
       name: (row) => row.name,
       columns: {
@@ -99,7 +98,10 @@ const create = verb<PolicyOptions>({
   async run(call, project, name) {
     const defaults = { name, enabled: true, extra_attrs: '{"scope":"all_peers"}' };
     const policy = await changed(call, project, defaults);
-    await call.server.demand("POST", api`/projects/${project}/preheat/policies`, policy);
+    await call.server.demand("POST /projects/:project/preheat/policies", {
+      params: { project },
+      body: policy,
+    });
     const { line, json } = await matchesOf(call, project, policy);
     printDone(call, {
       text: `created preheat policy ${name}${line}`,
@@ -120,10 +122,10 @@ const update = verb<PolicyOptions>({
   ],
   examples: ["sampan preheat-policy update team-a releases --trigger daily"],
   async run(call, project, name) {
-    const path = policyPath(project, name);
-    const before = (await call.server.demand("GET", path)).body as Policy;
+    const params = { project, policy: name };
+    const { body: before } = await call.server.demand(`GET ${preheatRoute}`, { params });
     const policy = await changed(call, project, before);
-    await call.server.demand("PUT", path, policy);
+    await call.server.demand(`PUT ${preheatRoute}`, { params, body: policy });
     const { line, json } = await matchesOf(call, project, policy);
     printDone(call, {
       text: `updated preheat policy ${name}${line}`,
@@ -139,9 +141,10 @@ const remove = verb<{ yes?: boolean }>({
   options: [yesOption],
   examples: ["sampan preheat-policy delete team-a releases --yes"],
   async run(call, project, name) {
-    await call.server.demand("GET", policyPath(project, name));
+    const params = { project, policy: name };
+    await call.server.demand(`GET ${preheatRoute}`, { params });
     await confirm(call, `The preheat policy ${name} and its history will be deleted.`);
-    await call.server.demand("DELETE", policyPath(project, name));
+    await call.server.demand(`DELETE ${preheatRoute}`, { params });
     printDone(call, { text: `deleted preheat policy ${name}`, json: { project, name } });
   },
 });
@@ -187,8 +190,10 @@ async function changed(call: Call<PolicyOptions>, project: string, before: Polic
 
 /** A project's administrator may list the providers, but not the system's instances. */
 async function instanceId({ server, options }: Call<PolicyOptions>, project: string) {
-  const { body } = await server.demand("GET", api`/projects/${project}/preheat/providers`);
-  const providers = (body ?? []) as ApiPreheatProvider[];
+  const { body } = await server.demand("GET /projects/:project/preheat/providers", {
+    params: { project },
+  });
+  const providers = body ?? [];
   // The API names a provider `VENDOR NAME`.
   const nameOf = ({ provider }: ApiPreheatProvider) => provider.slice(provider.indexOf(" ") + 1);
   const { instance } = options;

@@ -1,14 +1,11 @@
 // `sampan project override`: the local names that replace those of the upstreams.
 
-import type { ApiOverride } from "@sampan/registry/schema";
 import { printList } from "../client/lists.ts";
 import { withoutHost } from "../client/names.ts";
-import { api, withQuery } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Noun, verb } from "../client/verb.ts";
 
-const path = api`/overrides`;
 const words = { "<NAME>": "a PROJECT, with every name under it, or a PROJECT/REPOSITORY" };
 
 const list = verb({
@@ -19,8 +16,7 @@ const list = verb({
 Review it, and then confirm it with "add" or remove it.`,
   examples: ["sampan project override list"],
   run: (call) =>
-    printList<ApiOverride>(call, {
-      path,
+    printList(call, "GET /overrides", {
       plural: "overrides",
       whenEmpty: "no overrides",
       name: ({ name }) => name,
@@ -41,7 +37,7 @@ const add = verb({
   examples: ["sampan project override add corp", "sampan project override add library/nginx"],
   async run(call, typed) {
     const name = withoutHost(typed, call.server.url);
-    await call.server.demand("PUT", withQuery(path, { name }));
+    await call.server.demand("PUT /overrides", { query: { name } });
     const covered = name.includes("/")
       ? name
       : `the names under ${name}/ (Docker Hub's image ${name} is named library/${name})`;
@@ -56,7 +52,7 @@ const remove = verb({
   examples: ["sampan project override remove library/nginx"],
   async run(call, typed) {
     const name = withoutHost(typed, call.server.url);
-    await call.server.demand("DELETE", withQuery(path, { name }));
+    await call.server.demand("DELETE /overrides", { query: { name } });
     printDone(call, { text: `removed the override of ${name}`, json: { name } });
   },
 });

@@ -1,14 +1,12 @@
 // `sampan project policy`: shows and changes a project's scan settings and pull policies.
 
 import {
-  type ApiProject,
   isEnforced,
   type ProjectSetting,
   type ProjectSettingKey,
   projectSetting,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
-import { api } from "../client/paths.ts";
 import { printObject } from "../client/results.ts";
 import { verb } from "../client/verb.ts";
 import { requiresSignatures, warnOfMissingSigners } from "../signing/warnings.ts";
@@ -45,11 +43,12 @@ To choose whose signatures count, use: sampan trust add`,
   ],
   async run(call, name) {
     const { server, terminal } = call;
-    const path = api`/projects/${name}`;
+    const params = { project: name };
     const change = metadataOf(shownPolicyRows, call.options);
     const isChange = Object.keys(change).length > 0;
-    if (isChange) await server.demand("PUT", path, { metadata: change });
-    const project = (await server.demand("GET", path)).body as Partial<ApiProject>;
+    if (isChange)
+      await server.demand("PUT /projects/:project", { params, body: { metadata: change } });
+    const { body: project } = await server.demand("GET /projects/:project", { params });
     const { metadata, minimums } = project;
     // A policy that is off shows what turning it on would give.
     const isOn = (key: ProjectSettingKey) => projectSetting(metadata, key) === true;

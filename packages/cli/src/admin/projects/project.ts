@@ -1,12 +1,9 @@
 // `sampan project`: creates, lists, shows, updates and deletes projects.
 
 import {
-  type ApiArtifact,
-  type ApiImmutableRule,
   type ApiProject,
   type ApiProjectRequest,
   type ApiProjectSummary,
-  type ApiRepository,
   projectSetting,
   projectSettingRows,
   visibilityMetadata,
@@ -15,8 +12,7 @@ import {
 import { CommandFailure } from "../../failure.ts";
 import { programName } from "../../program-name.ts";
 import { pagesOf, printList } from "../client/lists.ts";
-import { repositoryPath } from "../client/names.ts";
-import { api, conditions, fuzzy, withQuery } from "../client/paths.ts";
+import { conditions, fuzzy, repositoryRoute } from "../client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { limitSize, parseLimit } from "../client/sizes.ts";
@@ -26,7 +22,6 @@ import { findRegistry } from "../registry.ts";
 import {
   confirmPeriod,
   type DeleteOptions,
-  deletionPath,
   periodIn,
   permanentOption,
   rejectIfDeleted,
@@ -100,7 +95,7 @@ const create = verb<{ quota?: number; proxy?: string } & Settings>({
       ...(upstream?.id === undefined ? {} : { registry_id: upstream.id }),
       ...(options.quota === undefined ? {} : { storage_limit: options.quota }),
     };
-    await server.demand("POST", api`/projects`, project);
+    await server.demand("POST /projects", { body: project });
     if (visibility === "internal") await checkInternal(server, name);
     const source = routing?.virtual_members ? "its members" : options.proxy;
     const action = source === undefined ? "push to" : `pull images of ${source} as`;
@@ -122,8 +117,8 @@ const list = verb<{ match?: string }>({
     "sampan project list --json | jq -r '.[] | select(.repo_count == 0).name'",
   ],
   run: (call) =>
-    printList<ApiProject>(call, {
-      path: withQuery(api`/projects`, { q: conditions({ name: fuzzy(call.options.match) }) }),
+    printList(call, "GET /projects", {
+      query: { q: conditions({ name: fuzzy(call.options.match) }) },
       plural: "projects",
       name: ({ name }) => name,
       columns: {
@@ -142,8 +137,9 @@ const show = verb({
   examples: ["sampan project show team-a"],
   async run(call, name) {
     const { period, ...project } = await readProject(call.server, name);
-    const { body } = await call.server.demand("GET", api`/projects/${name}/summary`);
-    const summary = body as ApiProjectSummary;
+    const { body: summary } = await call.server.demand("GET /projects/:project/summary", {
+      params: { project: name },
+    });
     const { used, hard } = summary.quota ?? {};
     printObject(call, {
       title: name,
@@ -205,7 +201,10 @@ To change the storage quota, use: sampan quota set`,
     }
     if (options.trashRetention) await confirmPeriod(call, options.trashRetention, name);
     const metadata = { ...(visibility && visibilityMetadata(visibility)), ...settings };
-    await server.demand("PUT", api`/projects/${name}`, { metadata, ...routing });
+    await server.demand("PUT /projects/:project", {
+      params: { project: name },
+      body: { metadata, ...routing },
+    });
     if (visibility === "internal") await checkInternal(server, name);
     const lines = [
       ...(visibility === undefined ? [] : [`${name} is now ${visibility}`]),
@@ -215,9 +214,8 @@ To change the storage quota, use: sampan quota set`,
     ];
     if (settings["lazy_pull"] === "estargz") {
       // Harbor and older releases ignore a setting that they do not know.
-      const answer = await server.ask("GET", api`/projects/${name}`);
-      const stored = (answer.body as Partial<ApiProject> | null)?.metadata;
-      if (answer.status === 200 && projectSetting(stored, "lazy_pull") === "off") {
+      const answer = await server.ask("GET /projects/:project", { params: { project: name } });
+      if (answer.ok && projectSetting(answer.body?.metadata, "lazy_pull") === "off") {
         throw new CommandFailure(`${server.url} does not convert images`);
       }
       const command = `${programName(call.terminal)} artifact convert ${name}`;
@@ -226,7 +224,7 @@ To change the storage quota, use: sampan quota set`,
       );
     }
     if (options.trashRetention !== undefined) {
-      const answer = await server.ask("GET", api`/projects/${name}`);
+      const answer = await server.ask("GET /projects/:project", { params: { project: name } });
       const period = answer.status === 403 ? options.trashRetention : periodIn(answer);
       if (period === undefined) throw new CommandFailure(`${server.url} has no recycle bin`);
       lines.push(`the period of the recycle bin of ${name} is now ${period}`);
@@ -247,9 +245,11 @@ const remove = verb<DeleteOptions>({
   examples: ["sampan project delete team-a", "sampan project delete team-a --yes"],
   async run(call, name) {
     const { server } = call;
-    await rejectIfDeleted(call, api`/projects/${name}`, name);
-    const answer = await server.demand("GET", api`/projects/${name}`);
-    const { repo_count: count = 0 } = answer.body as Partial<ApiProject>;
+    await rejectIfDeleted(call, name, () =>
+      server.ask("GET /projects/:project", { params: { project: name } }),
+    );
+    const answer = await server.demand("GET /projects/:project", { params: { project: name } });
+    const { repo_count: count = 0 } = answer.body;
     const period = periodIn(answer);
     const undo = undoWithin(call, answer, { needsAdministrator: true });
     const what = count === 1 ? "1 repository" : `${count} repositories`;
@@ -264,8 +264,10 @@ const remove = verb<DeleteOptions>({
     // The servers that report a period also delete the contents themselves.
     const recursive = count > 0 && period !== undefined;
     if (count > 0 && !recursive) await deleteRepositories(call, name);
-    const path = withQuery(api`/projects/${name}`, { recursive: recursive || undefined });
-    const { body } = await server.demand("DELETE", deletionPath(call, path));
+    const { body } = await server.demand("DELETE /projects/:project", {
+      params: { project: name },
+      query: { recursive: recursive || undefined, permanent: call.options.permanent },
+    });
     printDone(call, { text: `deleted project ${name}`, json: { name, repositories: count } });
     warnOfHeld(call, body);
     undo.print(name);
@@ -277,14 +279,20 @@ const remove = verb<DeleteOptions>({
  * deletion would otherwise fail halfway.
  */
 async function refuseImmutable(server: ServerClient, project: string): Promise<void> {
-  const answer = await server.ask("GET", api`/projects/${project}/immutabletagrules?page_size=100`);
+  const answer = await server.ask("GET /projects/:project/immutabletagrules", {
+    params: { project },
+    query: { page_size: 100 },
+  });
   // A robot may have permission to delete but not to read the rules.
-  const rules = answer.status === 200 ? ((answer.body ?? []) as ApiImmutableRule[]) : null;
+  const rules = answer.ok ? (answer.body ?? []) : null;
   const ids = rules?.filter(({ disabled }) => disabled !== true).map(({ id }) => id);
   if (ids?.length === 0) return;
   const options = { with_tag: true, with_immutable_status: true, with_accessory: false };
-  const path = withQuery(api`/projects/${project}/artifacts`, options);
-  for await (const page of pagesOf<ApiArtifact>(server, path)) {
+  const pages = pagesOf(server, "GET /projects/:project/artifacts", {
+    params: { project },
+    query: options,
+  });
+  for await (const page of pages) {
     for (const { repository_name: repository, tags } of page) {
       const tag = tags?.find(({ immutable }) => immutable);
       if (tag === undefined) continue;
@@ -302,15 +310,20 @@ async function deleteRepositories(call: Call<DeleteOptions>, project: string): P
   const { server } = call;
   const names: string[] = [];
   // Collect all names first, because deleting shifts the pages.
-  for await (const page of pagesOf<ApiRepository>(server, api`/projects/${project}/repositories`)) {
+  const pages = pagesOf(server, "GET /projects/:project/repositories", {
+    params: { project },
+  });
+  for await (const page of pages) {
     names.push(...page.map(({ name = "" }) => name.slice(project.length + 1)));
   }
   for (const name of names) {
-    const path = deletionPath(call, repositoryPath({ project, repository: name }));
-    const answer = await server.ask("DELETE", path);
+    const answer = await server.ask(`DELETE ${repositoryRoute}`, {
+      params: { project, repository: name },
+      query: { permanent: call.options.permanent },
+    });
     // A 404 means that another client deleted the repository first.
-    if (answer.status !== 200 && answer.status !== 404) throw server.refused(answer);
-    warnOfHeld(call, answer.body);
+    if (answer.ok) warnOfHeld(call, answer.body);
+    else if (answer.status !== 404) throw server.refused(answer);
   }
 }
 
@@ -324,8 +337,8 @@ export const projectNoun: Noun = {
 };
 
 async function readProject(server: ServerClient, name: string) {
-  const answer = await server.demand("GET", api`/projects/${name}`);
-  return { ...(answer.body as Partial<ApiProject>), period: periodIn(answer) };
+  const answer = await server.demand("GET /projects/:project", { params: { project: name } });
+  return { ...answer.body, period: periodIn(answer) };
 }
 
 function generalMetadata(options: Settings): Record<string, string> {

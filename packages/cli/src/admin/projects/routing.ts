@@ -1,8 +1,7 @@
 // The options of `sampan project` for mirrors and virtual projects, and `sampan project release`.
 
-import type { ApiProject, ApiProjectUpdate } from "@sampan/registry/schema";
+import type { ApiProjectUpdate } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
-import { api, withQuery } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { append, verb } from "../client/verb.ts";
@@ -56,7 +55,9 @@ export async function describeRouting(
   name: string,
   sent: ApiProjectUpdate,
 ): Promise<string> {
-  const project = (await server.demand("GET", api`/projects/${name}`)).body as ApiProject;
+  const { body: project } = await server.demand("GET /projects/:project", {
+    params: { project: name },
+  });
   if (project.virtual_members) return `${name} now serves ${project.virtual_members.join(", ")}`;
   if (sent.mirror === false) return `${name} is no longer a mirror`;
   if (!project.mirror)
@@ -79,7 +80,7 @@ export const releaseVerb = verb({
   examples: ["sampan project release library/alpine"],
   async run(call, typed) {
     const name = typed.replace(`${new URL(call.server.url).host}/`, "");
-    await call.server.demand("DELETE", withQuery(api`/reserved-names`, { name }));
+    await call.server.demand("DELETE /reserved-names", { query: { name } });
     printDone(call, { text: `released the name ${name}`, json: { name } });
   },
 });

@@ -2,13 +2,11 @@
 
 import {
   type ApiProject,
-  type ApiSystemInfo,
   type Visibility,
   visibilities,
   visibilityOf,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
-import { api } from "../client/paths.ts";
 import type { ServerClient } from "../client/server-client.ts";
 
 export type VisibilityOptions = Partial<Record<Visibility, boolean>>;
@@ -27,8 +25,8 @@ export function visibilityJson(visibility: Visibility): { public: boolean; inter
 
 /** Fails if the server has ignored the setting, as Harbor does. */
 export async function checkInternal(server: ServerClient, name: string): Promise<void> {
-  const { status, body } = await server.ask("GET", api`/projects/${name}`);
-  if (status === 200 && visibilityOf((body as ApiProject).metadata) === "private")
+  const { ok, body } = await server.ask("GET /projects/:project", { params: { project: name } });
+  if (ok && visibilityOf(body.metadata) === "private")
     throw new CommandFailure(`${server.url} has no internal projects, so ${name} is private`);
 }
 
@@ -37,6 +35,6 @@ export async function allowsAnonymousPulls(
   { metadata }: Partial<ApiProject>,
 ): Promise<boolean> {
   if (visibilityOf(metadata) !== "public") return false;
-  const { body } = await server.ask("GET", api`/systeminfo`);
-  return (body as ApiSystemInfo | null)?.sampan_anonymous_access !== false;
+  const { ok, body } = await server.ask("GET /systeminfo");
+  return !ok || body?.sampan_anonymous_access !== false;
 }

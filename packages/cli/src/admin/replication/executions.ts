@@ -1,16 +1,11 @@
 // The verbs of `sampan replication` that start, list and stop executions, and print their logs.
 
-import type {
-  ApiReplicationDryRun,
-  ApiReplicationExecution,
-  ApiReplicationTask,
-} from "@sampan/registry/schema";
+import type { ApiReplicationExecution, ApiReplicationTask } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { rejectUnused } from "../../input.ts";
 import { printable, printJson, printTable } from "../../output.ts";
 import { findIn, pagesOf, printList } from "../client/lists.ts";
-import { api, withQuery } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { wholeSeconds } from "../client/times.ts";
@@ -20,7 +15,6 @@ import { findPolicy, type Policy, policyWord } from "./lookup.ts";
 
 type Execution = Partial<ApiReplicationExecution>;
 
-const executionsPath = api`/replication/executions`;
 const noMatchNote = "sampan: no artifact matches the policy\n";
 
 function statusWord(status: string | undefined): string {
@@ -62,7 +56,9 @@ const run = verb<RunOptions>({
     }
     const policy = await findPolicy(call.server, given);
     if (dryRun === true) return printDryRun(call, policy);
-    const { headers } = await call.server.demand("POST", executionsPath, { policy_id: policy.id });
+    const { headers } = await call.server.demand("POST /replication/executions", {
+      body: { policy_id: policy.id },
+    });
     const id = Number(headers.get("location")?.split("/").at(-1));
     const logs = `sampan replication logs ${policy.id} ${id}`;
     if (wait === false) {
@@ -97,10 +93,12 @@ const dryRunTimeoutS = 600;
 
 async function printDryRun(call: Call<RunOptions>, policy: Policy): Promise<void> {
   const { server, terminal, options } = call;
-  const path = api`/replication/policies/${policy.id}/dry-run`;
   const timeoutMs = Math.min((options.timeout ?? dryRunTimeoutS) * 1000, 2 ** 31 - 1);
-  const response = await server.demand("POST", path, undefined, { timeoutMs });
-  const result = response.body as ApiReplicationDryRun;
+  const { body: result } = await server.demand("POST /replication/policies/:policy/dry-run", {
+    params: { policy: policy.id },
+    timeoutMs,
+  });
+
   const { items } = result;
   const copies = items.filter(({ action }) => action === "copy" || action === "overwrite");
   if (options.json === true) {
@@ -129,7 +127,10 @@ async function printDryRun(call: Call<RunOptions>, policy: Policy): Promise<void
 }
 
 async function readExecution(server: ServerClient, id: number | string): Promise<Execution> {
-  return (await server.demand("GET", api`/replication/executions/${id}`)).body as Execution;
+  const { body } = await server.demand("GET /replication/executions/:execution", {
+    params: { execution: id },
+  });
+  return body;
 }
 
 const executions = verb({
@@ -141,11 +142,11 @@ const executions = verb({
   async run(call, given?: string) {
     const policy = given === undefined ? undefined : await findPolicy(call.server, given);
     const names = new Map<number | undefined, string | undefined>();
-    for await (const page of pagesOf<Policy>(call.server, api`/replication/policies`)) {
+    for await (const page of pagesOf(call.server, "GET /replication/policies")) {
       for (const { id, name } of page) names.set(id, name);
     }
-    await printList<ApiReplicationExecution>(call, {
-      path: withQuery(executionsPath, { policy_id: policy?.id }),
+    await printList(call, "GET /replication/executions", {
+      query: { policy_id: policy?.id },
       plural: "replication executions",
       name: ({ id }) => id,
       columns: {
@@ -163,8 +164,8 @@ const executions = verb({
 /** Returns the execution with the given ID, or else the policy's newest. */
 async function findExecution(server: ServerClient, policy: Policy, id?: string) {
   if (id === undefined) {
-    const path = withQuery(executionsPath, { policy_id: policy.id });
-    const newest = await findIn<ApiReplicationExecution>(server, path, () => true);
+    const query = { policy_id: policy.id };
+    const newest = await findIn(server, "GET /replication/executions", { query }, () => true);
     if (newest !== null) return newest;
     throw new CommandFailure(`replication policy ${policy.name} has no executions`);
   }
@@ -188,12 +189,14 @@ sampan replication update POLICY --disable.`,
     const policy = await findPolicy(server, given);
     const found: Execution[] = [];
     if (id === undefined) {
-      const path = withQuery(executionsPath, { policy_id: policy.id, status: "InProgress" });
-      for await (const page of pagesOf<Execution>(server, path)) found.push(...page);
+      const pages = pagesOf(server, "GET /replication/executions", {
+        query: { policy_id: policy.id, status: "InProgress" },
+      });
+      for await (const page of pages) found.push(...page);
     } else {
       found.push(await findExecution(server, policy, id));
     }
-    const ids = found.filter(({ status }) => status === "InProgress").map((one) => one.id);
+    const ids = found.flatMap((one) => (one.status === "InProgress" ? (one.id ?? []) : []));
     if (ids.length === 0) {
       throw new CommandFailure(
         id === undefined
@@ -201,7 +204,10 @@ sampan replication update POLICY --disable.`,
           : `cannot stop execution ${id}: it has already finished`,
       );
     }
-    for (const running of ids) await server.demand("PUT", `${executionsPath}/${running}`);
+    for (const running of ids)
+      await server.demand("PUT /replication/executions/:execution", {
+        params: { execution: running },
+      });
     const text = ids.map((one) => `stopping execution ${one} of ${policy.name}`).join("\n");
     printDone(call, { text, json: { ids } });
   },
@@ -221,12 +227,17 @@ const logs = verb<{ failed?: boolean }>({
       terminal.out(`execution ${execution.id} ${summary}\n`);
       if (execution.status_text) terminal.out(`${printable(execution.status_text)}\n`);
     }
-    const base = `${executionsPath}/${execution.id}/tasks`;
-    const path = withQuery(base, { status: options.failed ? "Failed" : undefined, sort: "id" });
     const tasks: object[] = [];
-    for await (const page of pagesOf<ApiReplicationTask>(server, path)) {
+    const pages = pagesOf(server, "GET /replication/executions/:execution/tasks", {
+      params: { execution: execution.id ?? 0 },
+      query: { status: options.failed ? "Failed" : undefined, sort: "id" },
+    });
+    for await (const page of pages) {
       for (const task of page) {
-        const { text: log } = await server.demand("GET", `${base}/${task.id}/log`);
+        const { text: log } = await server.demand(
+          "GET /replication/executions/:execution/tasks/:task/log",
+          { params: { execution: execution.id ?? 0, task: task.id } },
+        );
         if (isJson) tasks.push({ ...task, log });
         else terminal.out(taskText(task, log));
       }

@@ -3,8 +3,7 @@
 import type { ApiRegistry, ApiReplicationPolicy } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { findIn } from "../client/lists.ts";
-import { api, withQuery } from "../client/paths.ts";
-import type { ServerClient } from "../client/server-client.ts";
+import type { Answer, ServerClient } from "../client/server-client.ts";
 
 export const policyWord = { "<POLICY>": "the name or ID of the policy" } as const;
 
@@ -17,13 +16,21 @@ interface Named {
 export type Policy = Partial<ApiReplicationPolicy> & Named;
 
 export async function findPolicy(server: ServerClient, given: string): Promise<Policy> {
-  const policy = await findNamed<Policy>(server, api`/replication/policies`, given);
+  const policy = await findNamed(server, given, {
+    byName: (name) =>
+      findIn(server, "GET /replication/policies", { query: { name } }, (it) => it.name === name),
+    byId: (policy) => server.ask("GET /replication/policies/:policy", { params: { policy } }),
+  });
   if (policy !== null) return policy;
   throw new CommandFailure(`replication policy ${given} not found; see sampan replication list`);
 }
 
 export async function findEndpoint(server: ServerClient, given: string): Promise<ApiRegistry> {
-  const registry = await findNamed<ApiRegistry>(server, api`/registries`, given);
+  const registry = await findNamed(server, given, {
+    byName: (name) =>
+      findIn(server, "GET /registries", { query: { name } }, (it) => it.name === name),
+    byId: (registry) => server.ask("GET /registries/:registry", { params: { registry } }),
+  });
   if (registry !== null) return registry;
   throw new CommandFailure(
     `registry endpoint ${given} not found; see sampan registry list, or add it with ` +
@@ -32,17 +39,17 @@ export async function findEndpoint(server: ServerClient, given: string): Promise
 }
 
 /** A name takes precedence over an ID. */
-async function findNamed<Item extends Named>(
+async function findNamed<Item>(
   server: ServerClient,
-  path: string,
   given: string,
+  find: { byName(name: string): Promise<Item | null>; byId(id: string): Promise<Answer<Item>> },
 ): Promise<Item | null> {
   const name = given.trim();
-  const named = await findIn<Item>(server, withQuery(path, { name }), (item) => item.name === name);
-  if (named !== null) return named as Item;
+  const named = await find.byName(name);
+  if (named !== null) return named;
   if (!/^\d{1,15}$/.test(name)) return null;
-  const response = await server.ask("GET", `${path}/${name}`);
-  if (response.status === 200) return response.body as Item;
+  const response = await find.byId(name);
+  if (response.ok) return response.body;
   if (response.status === 404) return null;
   throw server.refused(response);
 }

@@ -4,12 +4,10 @@ import type {
   ApiReplicationFilter,
   ApiReplicationPolicy,
   ApiReplicationPolicyRequest,
-  ApiReplicationStatus,
 } from "@sampan/registry/schema";
 import { ruleMatchesQuery } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { printList } from "../client/lists.ts";
-import { api, withQuery } from "../client/paths.ts";
 import { markNotes } from "../client/patterns.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { countMatches } from "../client/rule-matches.ts";
@@ -46,7 +44,7 @@ ${patternNotes}`,
       throw new CommandFailure("pass --to REGISTRY to push, or --from REGISTRY to pull", 2);
     }
     const body = { ...fields, ...registries };
-    const { headers } = await call.server.demand("POST", api`/replication/policies`, body);
+    const { headers } = await call.server.demand("POST /replication/policies", { body });
     const id = Number(headers.get("location")?.split("/").at(-1));
     const { line, json } = await matchesOf(call, body);
     const text = `created replication policy ${name}; ${nextStep(id, body)}${line}`;
@@ -98,8 +96,7 @@ const list = verb({
   quiet: "the names",
   examples: ["sampan replication list"],
   run: (call) =>
-    printList<ApiReplicationPolicy>(call, {
-      path: api`/replication/policies`,
+    printList(call, "GET /replication/policies", {
       plural: "replication policies",
       name: ({ name }) => name,
       columns: {
@@ -196,7 +193,10 @@ ${patternNotes}`,
         2,
       );
     }
-    await call.server.demand("PUT", api`/replication/policies/${before.id}`, body);
+    await call.server.demand("PUT /replication/policies/:policy", {
+      params: { policy: before.id },
+      body,
+    });
     const { line, json } = await matchesOf(call, body);
     const text = `updated replication policy ${name}${line}`;
     printDone(call, { text, json: { id: before.id, name, ...json } });
@@ -212,7 +212,7 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, given) {
     const { id, name } = await findPolicy(call.server, given);
     await confirm(call, `The replication policy ${name} and its history will be deleted.`);
-    await call.server.demand("DELETE", api`/replication/policies/${id}`);
+    await call.server.demand("DELETE /replication/policies/:policy", { params: { policy: id } });
     printDone(call, { text: `deleted replication policy ${name}`, json: { id, name } });
   },
 });
@@ -228,8 +228,8 @@ LAG       age of the oldest pending change`,
   examples: ["sampan replication status", "sampan replication status to-eu --json"],
   async run(call, given?: string) {
     const policy = given === undefined ? undefined : await findPolicy(call.server, given);
-    await printList<ApiReplicationStatus>(call, {
-      path: withQuery(api`/replication/status`, { policy_id: policy?.id }),
+    await printList(call, "GET /replication/status", {
+      query: { policy_id: policy?.id },
       plural: "replication policies",
       name: ({ name }) => name,
       columns: {

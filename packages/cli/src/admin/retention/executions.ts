@@ -16,7 +16,7 @@ import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "../scanning/wait.ts";
 import { prepareUndo } from "../trash/notices.ts";
-import { counted, policyPath, projectWord, requirePolicy, ruleText } from "./policy.ts";
+import { counted, projectWord, requirePolicy, ruleText } from "./policy.ts";
 
 type Execution = Partial<ApiRetentionExecution>;
 type Task = Partial<ApiRetentionTask>;
@@ -26,18 +26,29 @@ const executionWords = {
   "[EXECUTION]": "the ID of an execution; default: the newest",
 } as const;
 
-const executionsPath = (policy: ApiRetentionPolicy): string => `${policyPath(policy)}/executions`;
+const executionsRoute = "/retentions/:policy/executions";
+const tasksRoute = `${executionsRoute}/:execution/tasks` as const;
+
+const paramsOf = (policy: ApiRetentionPolicy, execution = 0) => ({
+  policy: policy.id ?? 0,
+  execution,
+});
+
+const tasksOf = ({ server }: Call, policy: ApiRetentionPolicy, execution: number | undefined) =>
+  pagesOf(server, `GET ${tasksRoute}`, { params: paramsOf(policy, execution) });
+
 const isRunning = ({ status }: Execution): boolean => status === "Running" || status === "Pending";
 
 export function newestExecution(call: Call, policy: ApiRetentionPolicy): Promise<Execution | null> {
-  return findIn<Execution>(call.server, executionsPath(policy), () => true);
+  return findIn(call.server, `GET ${executionsRoute}`, { params: paramsOf(policy) }, () => true);
 }
 
 /** Harbor's API has no operation that reads one execution. */
 async function findExecution(call: Call, policy: ApiRetentionPolicy, text: string | undefined) {
   const id = text === undefined ? undefined : parseId(text, "execution ID");
   const fits = (execution: Execution) => id === undefined || execution.id === id;
-  const found = await findIn<Execution>(call.server, executionsPath(policy), fits);
+  const params = paramsOf(policy);
+  const found = await findIn(call.server, `GET ${executionsRoute}`, { params }, fits);
   if (found !== null) return found;
   throw new CommandFailure(
     `the retention policy has no execution${id === undefined ? "s" : ` ${id}`}`,
@@ -105,7 +116,8 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
     }
 
     const body = { dry_run: dryRun };
-    const id = createdId(await call.server.demand("POST", executionsPath(policy), body));
+    const params = paramsOf(policy);
+    const id = createdId(await call.server.demand(`POST ${executionsRoute}`, { params, body }));
     await warnIfPaused(call, "retention");
     const name = `${dryRun ? "dry run" : "execution"} ${id}`;
     if (wait === false) return printDone(call, { text: `started ${name}`, json: { id }, name: id });
@@ -130,9 +142,8 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
 
 /** The execution names only the first repositories, so this reads its tasks. */
 async function warnOfEmptied(call: Call, policy: ApiRetentionPolicy, execution: Execution) {
-  const path = `${executionsPath(policy)}/${execution.id}/tasks`;
   const effect = execution.dry_run ? "a run would empty" : "the run has emptied";
-  for await (const page of pagesOf<Task>(call.server, path)) {
+  for await (const page of tasksOf(call, policy, execution.id)) {
     const names = page.flatMap(({ emptied, repository = "" }) => (emptied ? repository : []));
     if (names.length === 0) continue;
     call.terminal.err(`warning: retention: ${effect} ${printable(names.join(", "))}\n`);
@@ -141,7 +152,7 @@ async function warnOfEmptied(call: Call, policy: ApiRetentionPolicy, execution: 
 
 async function printRepositories(call: Call, policy: ApiRetentionPolicy, id: number) {
   const table = openTable(call.terminal, ["REPOSITORY", "STATE", "TOTAL", "RETAINED", "FREED"]);
-  for await (const page of pagesOf<Task>(call.server, `${executionsPath(policy)}/${id}/tasks`)) {
+  for await (const page of tasksOf(call, policy, id)) {
     const rows = page.map((task) => [
       task.repository ?? "",
       stateOf(task),
@@ -160,8 +171,8 @@ const executions = verb({
   quiet: "the IDs",
   examples: ["sampan retention executions team-a"],
   run: async (call, project) =>
-    printList<ApiRetentionExecution>(call, {
-      path: executionsPath(await requirePolicy(call, project)),
+    printList(call, `GET ${executionsRoute}`, {
+      params: paramsOf(await requirePolicy(call, project)),
       plural: "retention executions",
       name: (row) => row.id,
       columns: {
@@ -184,17 +195,19 @@ const logs = verb<{ repository?: string }>({
     const { server, terminal, options } = call;
     const policy = await requirePolicy(call, project);
     const execution = await findExecution(call, policy, id);
-    const base = `${executionsPath(policy)}/${execution.id}/tasks`;
     const wanted = options.repository?.trim();
     const tasks: Task[] = [];
-    for await (const page of pagesOf<Task>(server, base)) {
+    for await (const page of tasksOf(call, policy, execution.id)) {
       const names = ({ repository }: Task) => [undefined, repository, `${project}/${repository}`];
       tasks.push(...page.filter((task) => names(task).includes(wanted)));
     }
     if (wanted !== undefined && tasks.length === 0) {
       throw new CommandFailure(`execution ${execution.id} did not cover repository ${wanted}`);
     }
-    const readLog = async (task: Task) => (await server.demand("GET", `${base}/${task.id}`)).text;
+    const readLog = async (task: Task) => {
+      const params = { ...paramsOf(policy, execution.id), task: task.id ?? 0 };
+      return (await server.demand(`GET ${tasksRoute}/:task`, { params })).text;
+    };
     if (options.json === true) {
       const logged = [];
       for (const task of tasks) logged.push({ ...task, log: await readLog(task) });
@@ -220,7 +233,10 @@ const stop = verb({
     if (!isRunning(execution)) {
       throw new CommandFailure(`cannot stop execution ${id}: it has already finished`);
     }
-    await call.server.demand("PATCH", `${executionsPath(policy)}/${id}`, { action: "stop" });
+    await call.server.demand(`PATCH ${executionsRoute}/:execution`, {
+      params: paramsOf(policy, id),
+      body: { action: "stop" },
+    });
     printDone(call, { text: `stopping execution ${id}`, json: { id } });
   },
 });

@@ -1,7 +1,6 @@
 // Reads, saves and describes the retention policy of a project.
 
 import {
-  type ApiProject,
   type ApiRetentionPolicy,
   type ApiRetentionRule,
   type ApiSavedRetention,
@@ -13,19 +12,18 @@ import {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { printable } from "../../output.ts";
-import { api } from "../client/paths.ts";
 import type { Call } from "../client/verb.ts";
 
 export const projectWord = { "<PROJECT>": "the project" } as const;
 
-export const policyPath = ({ id = 0 }: ApiRetentionPolicy): string => api`/retentions/${id}`;
-
 /** Returns an empty policy without an id if the project has none. */
 export async function readPolicy({ server }: Call, name: string): Promise<ApiRetentionPolicy> {
-  const project = (await server.demand("GET", api`/projects/${name}`)).body as ApiProject;
+  const { body: project } = await server.demand("GET /projects/:project", {
+    params: { project: name },
+  });
   const id = project.metadata["retention_id"];
   if (!id) return emptyRetentionPolicy(project.project_id);
-  return (await server.demand("GET", api`/retentions/${id}`)).body as ApiRetentionPolicy;
+  return (await server.demand("GET /retentions/:policy", { params: { policy: id } })).body;
 }
 
 export async function requirePolicy(call: Call, project: string): Promise<ApiRetentionPolicy> {
@@ -44,9 +42,13 @@ export async function savePolicy(
 ): Promise<Partial<ApiSavedRetention>> {
   const { headers, body } =
     policy.id === undefined
-      ? await server.demand("POST", api`/retentions`, policy, { headers: preferEmptied })
-      : await server.demand("PUT", policyPath(policy), policy, { headers: preferEmptied });
-  const saved = (body ?? {}) as Partial<ApiSavedRetention>;
+      ? await server.demand("POST /retentions", { body: policy, headers: preferEmptied })
+      : await server.demand("PUT /retentions/:policy", {
+          params: { policy: policy.id },
+          body: policy,
+          headers: preferEmptied,
+        });
+  const saved: Partial<ApiSavedRetention> = body ?? {};
   // The server's warnings have been printed, but a header has room for only some names.
   const named = new Set(headers.get("warning")?.split(/[ ,"]/));
   const rest = saved.emptied_repositories?.filter((name) => !named.has(name)) ?? [];
@@ -85,9 +87,9 @@ export async function noteMinimums(
   field: "immutable_rules" | "retention_rules",
 ): Promise<void> {
   if (options.json === true || options.quiet === true) return;
-  const { status, body } = await server.ask("GET", api`/projects/${project}`);
+  const { ok, body } = await server.ask("GET /projects/:project", { params: { project } });
   const textOf = field === "immutable_rules" ? immutableRuleText : ruleText;
-  for (const rule of (status === 200 && (body as ApiProject).minimums?.[field]) || []) {
+  for (const rule of (ok && body.minimums?.[field]) || []) {
     terminal.out(`minimum for all projects: ${printable(textOf(rule))}\n`);
   }
 }

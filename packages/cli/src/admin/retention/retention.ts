@@ -19,7 +19,6 @@ import { newestExecution, retentionExecutionVerbs, summaryOf } from "./execution
 import { parseUnit, type RuleOptions, ruleOf, ruleOptions } from "./options.ts";
 import {
   noteMinimums,
-  policyPath,
   projectWord,
   readPolicy,
   requirePolicy,
@@ -189,7 +188,7 @@ const remove = verb({
   async run(call: Call<{ yes?: boolean }>, project) {
     const policy = await requirePolicy(call, project);
     await confirm(call, `The retention policy of ${project} and its history will be deleted.`);
-    await call.server.demand("DELETE", policyPath(policy));
+    await call.server.demand("DELETE /retentions/:policy", { params: { policy: policy.id ?? 0 } });
     printDone(call, { text: `deleted the retention policy of ${project}`, json: { project } });
   },
 });

@@ -1,12 +1,12 @@
 // `sampan robot identity`: the rules by which CI jobs and pods log in as a robot.
 
 import { errorMessage } from "@sampan/env";
-import type { ApiWorkloadRule } from "@sampan/registry/schema";
+import type { ApiWorkloadRuleRequest } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../../failure.ts";
 import { parseJsonObject, readSmallFile } from "../../input.ts";
 import { printRows } from "../client/lists.ts";
-import { api } from "../client/paths.ts";
+import { lineOf } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { findRobot, robotWord } from "../client/robots.ts";
 import { type Noun, verb } from "../client/verb.ts";
@@ -50,11 +50,19 @@ to allow several values. One claim must name your account at the issuer.`,
     const { issuer, audience, claim, jwks: file } = call.options;
     const jwks = file === undefined ? null : await readKeySet(file);
     const { id = 0, name = robot } = await findRobot(call.server, robot);
-    const request = { issuer, audience, claims: Object.fromEntries(claim), jwks };
-    const path = api`/robots/${id}/workload-identities/${rule}`;
-    const { body } = await call.server.demand("PUT", path, request);
+    const request: ApiWorkloadRuleRequest = {
+      issuer,
+      audience,
+      claims: Object.fromEntries(claim),
+      jwks,
+    };
+    // The schema accepts null for `jwks`, but the type that the route derives from it does not.
+    const params = { robot: id, rule };
+    const { method, path } = lineOf("PUT /robots/:robot/workload-identities/:rule", { params });
+    const saved = await call.server.send(method, path, request);
+    if (!saved.ok) throw call.server.refused(saved);
     const text = `saved the rule ${rule}; log in as ${name} with the OIDC token as the password`;
-    printDone(call, { text, json: body });
+    printDone(call, { text, json: saved.body });
   },
 });
 
@@ -66,8 +74,10 @@ const list = verb({
   examples: ["sampan robot identity list team-a+ci"],
   async run(call, robot) {
     const { id = 0 } = await findRobot(call.server, robot);
-    const { body } = await call.server.demand("GET", api`/robots/${id}/workload-identities`);
-    await printRows<ApiWorkloadRule>(call, [body as ApiWorkloadRule[]], {
+    const { body } = await call.server.demand("GET /robots/:robot/workload-identities", {
+      params: { robot: id },
+    });
+    await printRows(call, [body], {
       plural: "workload identity rules",
       name: ({ name }) => name,
       columns: {
@@ -93,7 +103,9 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, robot, rule) {
     const { id = 0, name = robot } = await findRobot(call.server, robot);
     await confirm(call, `Jobs that log in as ${name} through the rule ${rule} will stop working.`);
-    await call.server.demand("DELETE", api`/robots/${id}/workload-identities/${rule}`);
+    await call.server.demand("DELETE /robots/:robot/workload-identities/:rule", {
+      params: { robot: id, rule },
+    });
     printDone(call, { text: `deleted the rule ${rule} of ${name}`, json: { name: rule } });
   },
 });
@@ -115,10 +127,10 @@ function appendClaim(text: string, before: unknown): Claims {
   return claims.set(name, [...(claims.get(name) ?? []), pattern]);
 }
 
-async function readKeySet(file: string): Promise<object> {
+async function readKeySet(file: string): Promise<{ readonly keys: readonly object[] }> {
   try {
     const json = parseJsonObject(await readSmallFile(file));
-    if (Array.isArray(json["keys"])) return json;
+    if (Array.isArray(json["keys"])) return { ...json, keys: json["keys"] };
     throw new CommandFailure('it is not a JSON Web Key Set: it has no list of "keys"');
   } catch (error) {
     throw new CommandFailure(`--jwks: cannot read ${file}: ${errorMessage(error)}`, 2);

@@ -1,8 +1,6 @@
 // The option that prints a robot's new secret as a Kubernetes Secret.
 
-import type { ApiSystemInfo } from "@sampan/registry/schema";
 import { rejectUnused } from "../../input.ts";
-import { api } from "../client/paths.ts";
 import type { Call, VerbOption } from "../client/verb.ts";
 
 export interface PullSecretOptions {
@@ -24,6 +22,6 @@ export async function pullSecretHost({
 }: Call<PullSecretOptions>): Promise<string | null> {
   if (options.kubernetesSecret !== true) return null;
   rejectUnused({ "--json": options.json, "--quiet": options.quiet }, "with --kubernetes-secret");
-  const { body } = await server.demand("GET", api`/systeminfo`);
-  return (body as ApiSystemInfo).registry_url ?? new URL(server.url).host;
+  const { body } = await server.demand("GET /systeminfo");
+  return body.registry_url ?? new URL(server.url).host;
 }

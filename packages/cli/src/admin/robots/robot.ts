@@ -1,15 +1,15 @@
 // `sampan robot`: robot accounts and their permissions.
 
-import type { ApiRobot, ApiRobotCreated, ApiRobotPermission } from "@sampan/registry/schema";
+import type { BodyOf } from "@sampan/registry/api";
+import type { ApiRobot, ApiRobotPermission } from "@sampan/registry/schema";
 import { pullSecretYaml } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warnUnused } from "../../ignored-flags.ts";
 import { printable, printJson } from "../../output.ts";
 import { printList } from "../client/lists.ts";
-import { api } from "../client/paths.ts";
 import { appendPermissions, byResource, type Permission } from "../client/permissions.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
-import { findRobot, listPath, robotWord } from "../client/robots.ts";
+import { findRobot, robotsQuery, robotWord } from "../client/robots.ts";
 import { parseLifetime, wholeSeconds } from "../client/times.ts";
 import { append, type Call, type Noun, type VerbOption, verb } from "../client/verb.ts";
 import { robotIdentityNoun } from "./identity.ts";
@@ -90,8 +90,7 @@ member:create. In a public project, everyone can still pull everything.`,
   ],
   async run(call, name) {
     const host = await pullSecretHost(call);
-    const { body } = await call.server.demand("POST", api`/robots`, robotOf(name, call));
-    const robot = body as ApiRobotCreated;
+    const { body: robot } = await call.server.demand("POST /robots", { body: robotOf(name, call) });
     if (host !== null) return call.terminal.out(pullSecretYaml(host, robot));
     const lines = [`created ${robot.name} (expires: ${endOf(robot.expires_at)})`];
     lines.push(`its secret, shown only once: ${robot.secret}`);
@@ -106,8 +105,8 @@ const list = verb<{ project?: string }>({
   quiet: "the names",
   examples: ["sampan robot list", "sampan robot list --project team-a"],
   async run(call) {
-    await printList<ApiRobot>(call, {
-      path: await listPath(call.server, call.options.project),
+    await printList(call, "GET /robots", {
+      query: await robotsQuery(call.server, call.options.project),
       plural: "robots",
       name: ({ name }) => name,
       columns: {
@@ -173,7 +172,7 @@ To change the expiry date, use: sampan robot renew`,
     const { id = 0, name = given } = robot;
     const permissions = permissionsAfter(robot, call.options);
     const changed = { ...robot, permissions, description: description ?? robot.description ?? "" };
-    await call.server.demand("PUT", api`/robots/${id}`, changed);
+    await call.server.demand("PUT /robots/:robot", { params: { robot: id }, body: changed });
     const rights = Object.entries(describePermissions(changed)).map(
       ([where, what]) => `${where}: ${what}`,
     );
@@ -198,8 +197,11 @@ const refresh = verb<PullSecretOptions>({
   async run(call, given) {
     const host = await pullSecretHost(call);
     const { id = 0, name = given } = await findRobot(call.server, given);
-    const { body } = await call.server.demand("PATCH", api`/robots/${id}`, { secret: "" });
-    const { secret = "" } = body as { secret?: string };
+    const { body } = await call.server.demand("PATCH /robots/:robot", {
+      params: { robot: id },
+      body: { secret: "" },
+    });
+    const secret = body.secret ?? "";
     if (host !== null) return call.terminal.out(pullSecretYaml(host, { name, secret }));
     const text = `${name} has a new secret, shown only once: ${secret}`;
     printDone(call, { text, json: { name, secret }, name: secret });
@@ -226,7 +228,10 @@ const renew = verb<{ expires?: number }>({
     const { expires = renewalDaysDefault } = call.options;
     // Harbor counts the duration in whole days from the creation time.
     const duration = expires === -1 ? -1 : daysSince(robot.creation_time) + expires;
-    await call.server.demand("PUT", api`/robots/${id}`, { ...robot, duration });
+    await call.server.demand("PUT /robots/:robot", {
+      params: { robot: id },
+      body: { ...robot, duration },
+    });
     const { expires_at: end } = await findRobot(call.server, given);
     printDone(call, {
       text: `renewed ${name} (expires: ${endOf(end)})`,
@@ -244,7 +249,7 @@ const remove = verb<{ yes?: boolean }>({
   async run(call, given) {
     const { id = 0, name = given } = await findRobot(call.server, given);
     await confirm(call, `Clients that log in as ${name} will stop working.`);
-    await call.server.demand("DELETE", api`/robots/${id}`);
+    await call.server.demand("DELETE /robots/:robot", { params: { robot: id } });
     printDone(call, { text: `deleted ${name}`, json: { name } });
   },
 });
@@ -254,8 +259,7 @@ const permissions = verb({
   description: "List the permissions that can be granted to robot accounts.",
   examples: ["sampan robot permissions"],
   async run(call) {
-    const { body } = await call.server.demand("GET", api`/permissions`);
-    const catalog = body as { project?: readonly Permission[]; system?: readonly Permission[] };
+    const { body: catalog } = await call.server.demand("GET /permissions");
     if (call.options.json === true) return printJson(call.terminal, catalog);
     const rows = (flag: string, rights: readonly Permission[] = []) =>
       [...byResource(rights)].map(([resource, actions]) => [`${flag} ${resource}:${actions}`]);
@@ -295,14 +299,17 @@ function switchVerb(name: string, disable: boolean) {
     async run(call, given) {
       const robot = await findRobot(call.server, given);
       const { id = 0, name: fullName = given } = robot;
-      await call.server.demand("PUT", api`/robots/${id}`, { ...robot, disable });
+      await call.server.demand("PUT /robots/:robot", {
+        params: { robot: id },
+        body: { ...robot, disable },
+      });
       const text = `${fullName} is ${disable ? "disabled" : "enabled"}`;
       printDone(call, { text, json: { name: fullName, disabled: disable } });
     },
   });
 }
 
-function robotOf(name: string, { terminal, options }: Call<CreateOptions>): object {
+function robotOf(name: string, { terminal, options }: Call<CreateOptions>): BodyOf<"POST /robots"> {
   const { project: projects = [], allow = pushAndPull, allowSystem = [] } = options;
   if (projects.length === 0 && allowSystem.length === 0) {
     throw new CommandFailure(
@@ -317,12 +324,12 @@ function robotOf(name: string, { terminal, options }: Call<CreateOptions>): obje
       "without --project",
     );
   const permissions = projects.map((namespace) => ({
-    kind: "project",
+    kind: "project" as const,
     namespace,
     access: allow,
     repositories: options.repository,
   }));
-  const system = { kind: "system", namespace: "/", access: allowSystem };
+  const system = { kind: "system", namespace: "/", access: allowSystem } as const;
   const isOfProject = projects.length === 1 && projects[0] !== "*" && allowSystem.length === 0;
   return {
     name,

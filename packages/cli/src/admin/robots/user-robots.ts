@@ -2,11 +2,9 @@
 // scripts can rely on the command's output.
 
 import { errorMessage } from "@sampan/env";
-import type { ApiUserRobot } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { printable } from "../../output.ts";
 import { programName } from "../../program-name.ts";
-import { api } from "../client/paths.ts";
 import type { Call } from "../client/verb.ts";
 
 export interface RobotOptions {
@@ -51,13 +49,13 @@ export async function withdrawAccess(
     return {};
   }
   const { body } = await server
-    .demand("POST", api`/users/${id}/robots/disable`)
+    .demand("POST /users/:user/robots/disable", { params: { user: id } })
     .catch((error: unknown) => {
       terminal.err(`sampan: these robots may still work:\n${linesOf(enabled)}`);
       const what = `${name} has lost access, but disabling the robots failed`;
       throw new CommandFailure(`${what}: ${errorMessage(error)}; ${remedy}`);
     });
-  const disabledRobots = (body as ApiUserRobot[]).map((robot) => robot.name);
+  const disabledRobots = body.map((robot) => robot.name);
   if (disabledRobots.length > 0)
     terminal.err(`sampan: disabled robots:\n${linesOf(disabledRobots)}`);
   return { disabledRobots };
@@ -68,11 +66,9 @@ async function enabledRobots(
   { server, options }: Call<RobotOptions>,
   id: number,
 ): Promise<string[]> {
-  const path = api`/users/${id}/robots`;
-  const { body } = await (options.disableRobots
-    ? server.demand("GET", path)
-    : server.ask("GET", path));
-  const robots: ApiUserRobot[] = Array.isArray(body) ? body : [];
+  const answer = await server.ask("GET /users/:user/robots", { params: { user: id } });
+  if (!answer.ok && options.disableRobots) throw server.refused(answer);
+  const robots = answer.ok && Array.isArray(answer.body) ? answer.body : [];
   return robots.filter((robot) => !robot.disabled).map((robot) => robot.name);
 }
 

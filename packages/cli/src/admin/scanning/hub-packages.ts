@@ -1,23 +1,23 @@
 // `sampan scan affected --package`: the images that contain a package.
 
-import type { ApiPackageItem, ApiPackageSearch } from "@sampan/registry/schema";
+import type { QueryOf } from "@sampan/registry/api";
+import type { ApiPackageItem } from "@sampan/registry/schema";
 import { printRows, responsesOf } from "../client/lists.ts";
-import { api, withQuery } from "../client/paths.ts";
 import type { Call } from "../client/verb.ts";
 
 export async function printImagesWithPackage(
   call: Call,
-  query: Readonly<Record<"name" | "version" | "project", string | undefined>>,
+  query: QueryOf<"GET /security/packages">,
 ): Promise<void> {
   const total = { searched: 0, incomplete: 0, not_scanned: 0, external: 0 };
   async function* pages(): AsyncGenerator<readonly ApiPackageItem[]> {
-    for await (const body of responsesOf(call.server, withQuery(api`/security/packages`, query))) {
-      const { items, images } = body as ApiPackageSearch;
+    for await (const body of responsesOf(call.server, "GET /security/packages", { query })) {
+      const { items, images } = body;
       for (const key of Object.keys(total) as (keyof typeof total)[]) total[key] += images[key];
       yield items;
     }
   }
-  await printRows<ApiPackageItem>(call, pages(), {
+  await printRows(call, pages(), {
     plural: "images",
     whenEmpty: "the package was not found in the images that were searched",
     name: ({ repository_name, digest }) => `${repository_name}@${digest}`,

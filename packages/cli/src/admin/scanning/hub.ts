@@ -1,19 +1,11 @@
 // `sampan scan affected|summary|export`: vulnerabilities across images.
 
 import { errorMessage } from "@sampan/env";
-import {
-  type ApiLabel,
-  type ApiScanExport,
-  type ApiScanExportRequest,
-  type ApiSecuritySummary,
-  type ApiVulnerabilityItem,
-  scanExportDataType,
-} from "@sampan/registry/schema";
+import { type ApiScanExportRequest, scanExportDataType } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { printTable } from "../../output.ts";
 import { findIn, printList } from "../client/lists.ts";
-import { api, withQuery } from "../client/paths.ts";
 import { projectId } from "../client/project-id.ts";
 import { printObject } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
@@ -58,8 +50,8 @@ export const affectedVerb = verb<{ project?: string; package?: string; versions?
     }
     rejectUnused({ "--versions": version }, "without --package");
     const id = parseVulnerabilityId(text);
-    await printList<ApiVulnerabilityItem>(call, {
-      path: withQuery(api`/security/affected`, { cve_id: id, project }),
+    await printList(call, "GET /security/affected", {
+      query: { cve_id: id, project },
       plural: `scanned images with ${id}`,
       name: ({ repository_name, digest }) => `${repository_name}@${digest}`,
       columns: {
@@ -104,9 +96,11 @@ export const summaryVerb = verb({
   async run(call) {
     const { server, terminal, options } = call;
     const query = { with_dangerous_cve: true, with_dangerous_artifact: true };
-    const path = withQuery(api`/security/summary`, query);
-    const response = await server.demand("GET", path, undefined, { timeoutMs: summaryTimeoutMs });
-    const body = response.body as ApiSecuritySummary;
+    const { body } = await server.demand("GET /security/summary", {
+      query,
+      timeoutMs: summaryTimeoutMs,
+    });
+
     const counts = countsText({
       critical: body.critical_cnt,
       high: body.high_cnt,
@@ -189,20 +183,24 @@ export const exportVerb = verb<ExportOptions>({
       cveIds: options.cve?.replace(/\bcve-/gi, "CVE-") ?? "",
     };
     const headers = { "x-scan-data-type": scanExportDataType };
-    const started = await server.demand("POST", api`/export/cve`, request, { headers });
-    const execution = (started.body as { id: number }).id;
-    const path = api`/export/cve/execution/${execution}`;
+    const started = await server.demand("POST /export/cve", { body: request, headers });
+    const execution = started.body.id;
+    const params = { execution };
     const ended = await waitFor(call, {
       name: `export ${execution}`,
       defaultTimeoutS: 3_600,
-      read: async () => (await server.demand("GET", path)).body as ApiScanExport,
+      read: async () =>
+        (await server.demand("GET /export/cve/execution/:execution", { params })).body,
       progress: ({ status }) => (status === "Running" ? "running" : null),
     });
     if (!ended.file_present) {
       throw new CommandFailure(`export ${execution} failed: ${ended.status_text || ended.status}`);
     }
     const signal = AbortSignal.timeout(downloadTimeoutMs);
-    const texts = await server.stream(api`/export/cve/download/${execution}`, signal);
+    const texts = await server.stream("GET /export/cve/download/:execution", {
+      params,
+      signal,
+    });
     try {
       for await (const text of texts) terminal.out(text);
     } catch (error) {
@@ -215,8 +213,8 @@ export const exportVerb = verb<ExportOptions>({
 /** A project's label takes precedence over a global one of the same name. */
 async function labelId(server: ServerClient, project: number, name: string): Promise<number> {
   for (const scope of [{ scope: "p", project_id: project }, { scope: "g" }]) {
-    const path = withQuery(api`/labels`, { ...scope, name });
-    const label = await findIn<ApiLabel>(server, path, (found) => found.name === name);
+    const query = { ...scope, name };
+    const label = await findIn(server, "GET /labels", { query }, (found) => found.name === name);
     if (label?.id !== undefined) return label.id;
   }
   throw new CommandFailure(`label ${JSON.stringify(name)} not found; see: sampan label list`);

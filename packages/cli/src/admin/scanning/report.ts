@@ -10,8 +10,8 @@ import { reportCsv } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { printable, printJson, printTable } from "../../output.ts";
 import { textOf } from "../client/lists.ts";
-import { type ArtifactRef, artifactPath } from "../client/names.ts";
-import { withQuery } from "../client/paths.ts";
+import type { ArtifactRef } from "../client/names.ts";
+import { artifactRoute } from "../client/paths.ts";
 import { matchesPlatform, platformText } from "../client/platforms.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import type { Call } from "../client/verb.ts";
@@ -46,8 +46,11 @@ export function nameOf({ project, repository, reference }: ArtifactRef): string 
 }
 
 export async function readScanned(server: ServerClient, ref: ArtifactRef): Promise<ApiArtifact> {
-  const path = withQuery(artifactPath(ref), { with_scan_overview: true });
-  return (await server.demand("GET", path)).body as ApiArtifact;
+  const { body } = await server.demand(`GET ${artifactRoute}`, {
+    params: ref,
+    query: { with_scan_overview: true },
+  });
+  return body;
 }
 
 /**
@@ -64,14 +67,14 @@ export async function imagesOf(
   const references = artifact.references ?? [];
   for (const { child_digest: digest, platform } of references) {
     if (images.some((image) => image.digest === digest)) continue;
-    const child = await server.ask(
-      "GET",
-      withQuery(artifactPath({ ...ref, reference: digest }), { with_scan_overview: true }),
-    );
+    const child = await server.ask(`GET ${artifactRoute}`, {
+      params: { ...ref, reference: digest },
+      query: { with_scan_overview: true },
+    });
     // A sparse index lists images that the repository lacks.
     if (child.status === 404) continue;
-    if (child.status !== 200) throw server.refused(child);
-    const scan = scanOf(child.body as ApiArtifact);
+    if (!child.ok) throw server.refused(child);
+    const scan = scanOf(child.body);
     if (scan !== undefined) images.push({ platform: platformText(platform), digest, scan });
   }
   const scan = scanOf(artifact);
@@ -100,9 +103,11 @@ export async function showReports(
   const { server, terminal, options } = call;
   const reports: ImageReport[] = [];
   for (const image of await imagesOf(server, ref, artifact, options.platform)) {
-    const path = `${artifactPath({ ...ref, reference: image.digest })}/additions/vulnerabilities`;
-    const body = image.scan.summary === undefined ? {} : (await server.demand("GET", path)).body;
-    const [report] = Object.values((body ?? {}) as Record<string, ApiReport>);
+    const params = { ...ref, reference: image.digest };
+    const response =
+      image.scan.summary &&
+      (await server.demand(`GET ${artifactRoute}/additions/vulnerabilities`, { params }));
+    const [report] = Object.values(response?.body ?? {});
     reports.push({ ...image, report });
   }
 

@@ -1,17 +1,14 @@
 // `sampan scan all|status|schedule`: scans of every image in the registry.
 
-import type { ApiJobExecution, ApiScanAllStats } from "@sampan/registry/schema";
+import type { ApiScanAllStats } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
-import { api } from "../client/paths.ts";
 import { parseSchedule, scheduleText, whens } from "../client/recurring.ts";
 import { printDone, printObject } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { verb } from "../client/verb.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "./wait.ts";
-
-const schedulePath = api`/system/scanAll/schedule`;
 
 export const allVerb = verb<WaitOptions & { wait: boolean }>({
   name: "all",
@@ -23,7 +20,9 @@ for images that were never scanned, and with an external scanner.`,
   async run(call) {
     const { server, options } = call;
     if (!options.wait) rejectUnused({ "--timeout": options.timeout }, "with --no-wait");
-    await server.demand("POST", schedulePath, { schedule: { type: "Manual" } });
+    await server.demand("POST /system/scanAll/schedule", {
+      body: { schedule: { type: "Manual" } },
+    });
     if (!options.wait) {
       const text = "started a scan of all images; follow it with: sampan scan status";
       printDone(call, { text, json: { ongoing: true } });
@@ -65,8 +64,8 @@ export const scheduleVerb = verb({
   examples: ["sampan scan schedule", "sampan scan schedule weekly", "sampan scan schedule never"],
   async run(call, when?: string) {
     // The body is empty if there is no schedule.
-    const response = await call.server.demand("GET", schedulePath);
-    const found: Partial<ApiJobExecution> = response.body ?? {};
+    const response = await call.server.demand("GET /system/scanAll/schedule");
+    const found: Partial<typeof response.body> = response.body ?? {};
     const before = found.schedule ?? null;
     if (when === undefined) {
       const next = wholeSeconds(before?.next_scheduled_time);
@@ -75,13 +74,14 @@ export const scheduleVerb = verb({
       return;
     }
     const schedule = parseSchedule(when);
-    await call.server.demand(before === null ? "POST" : "PUT", schedulePath, { schedule });
+    const method = before === null ? "POST" : "PUT";
+    await call.server.demand(`${method} /system/scanAll/schedule`, { body: { schedule } });
     printDone(call, { text: `set the scan schedule: ${scheduleText(schedule)}`, json: schedule });
   },
 });
 
 async function readStats(server: ServerClient): Promise<ApiScanAllStats> {
-  return (await server.demand("GET", api`/scans/all/metrics`)).body as ApiScanAllStats;
+  return (await server.demand("GET /scans/all/metrics")).body;
 }
 
 function progressText({ completed, total, metrics = {} }: ApiScanAllStats): string {

@@ -4,8 +4,8 @@ import type { ApiArtifact } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { printable, printJson } from "../../output.ts";
-import { type ArtifactRef, artifactPath, parseImage } from "../client/names.ts";
-import { api, withQuery } from "../client/paths.ts";
+import { type ArtifactRef, parseImage } from "../client/names.ts";
+import { artifactRoute } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { type Call, type Noun, type VerbOption, verb } from "../client/verb.ts";
 import { parseSetting } from "../projects/setting-options.ts";
@@ -16,7 +16,7 @@ import { isInProgress, parseSeverity, scanOf } from "./severity.ts";
 import { noWaitOption, timeoutOption, type WaitOptions, waitFor } from "./wait.ts";
 
 const imageHelp = "PROJECT/REPOSITORY[:TAG] or PROJECT/REPOSITORY@DIGEST";
-const vulnerabilityScan = { scan_type: "vulnerability" };
+const vulnerabilityScan = { scan_type: "vulnerability" } as const;
 
 const platformOption: VerbOption = {
   flags: "--platform <PLATFORM>",
@@ -84,8 +84,10 @@ const run = verb<ReportOptions & WaitOptions & { wait: boolean }>({
     const ref = parseImage(text, server.url);
     // The digest is resolved once, so that the result is for the same image if the tag moves.
     const { digest } = await readScanned(server, ref);
-    const path = `${artifactPath({ ...ref, reference: digest })}/scan`;
-    const started = await server.ask("POST", path, vulnerabilityScan);
+    const started = await server.ask(`POST ${artifactRoute}/scan`, {
+      params: { ...ref, reference: digest },
+      body: vulnerabilityScan,
+    });
     // A conflict means that a scan is in progress, for example one that the push started.
     if (started.status >= 300 && started.status !== 409) throw server.refused(started);
     if (options.wait) return showReports(call, ref, await waitForScan(call, ref, digest));
@@ -132,18 +134,21 @@ const stop = verb<{ all?: boolean }>({
       throw new CommandFailure("give either an image or --all", 2);
     }
     if (text === undefined) {
-      await server.demand("POST", api`/system/scanAll/stop`);
+      await server.demand("POST /system/scanAll/stop");
       printDone(call, { text: "stopping the scan of all images", json: { all: true } });
       return;
     }
     const ref = parseImage(text, server.url);
     // A robot may have permission to stop a scan but not to read the artifact.
-    const before = await server.ask(
-      "GET",
-      withQuery(artifactPath(ref), { with_scan_overview: true }),
-    );
-    await server.demand("POST", `${artifactPath(ref)}/scan/stop`, vulnerabilityScan);
-    const scan = before.status === 200 ? scanOf(before.body as ApiArtifact) : undefined;
+    const before = await server.ask(`GET ${artifactRoute}`, {
+      params: ref,
+      query: { with_scan_overview: true },
+    });
+    await server.demand(`POST ${artifactRoute}/scan/stop`, {
+      params: ref,
+      body: vulnerabilityScan,
+    });
+    const scan = before.ok ? scanOf(before.body) : undefined;
     const name = nameOf(ref);
     const hasEnded = scan !== undefined && !isInProgress(scan);
     const done = hasEnded
@@ -164,9 +169,9 @@ const log = verb<{ platform?: string }>({
     const images = await imagesOf(server, ref, await readScanned(server, ref), options.platform);
     const logs = [];
     for (const { platform, digest, scan } of images) {
-      const base = artifactPath({ ...ref, reference: digest });
-      const path = `${base}/scan/${encodeURIComponent(scan.report_id)}/log`;
-      logs.push({ platform, digest, log: (await server.demand("GET", path)).text });
+      const params = { ...ref, reference: digest, report: scan.report_id };
+      const response = await server.demand(`GET ${artifactRoute}/scan/:report/log`, { params });
+      logs.push({ platform, digest, log: response.text });
     }
     if (options.json === true) return printJson(terminal, logs);
     for (const entry of logs) {

@@ -31,7 +31,7 @@ export function parseSeverity(text: string): string {
 }
 
 export function scanOf(artifact: Partial<ApiArtifact>): ApiScanSummary | undefined {
-  return Object.values(artifact.scan_overview ?? {})[0] as ApiScanSummary | undefined;
+  return Object.values(artifact.scan_overview ?? {})[0];
 }
 
 export function isInProgress({ scan_status }: ApiScanSummary): boolean {

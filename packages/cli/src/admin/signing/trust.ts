@@ -2,7 +2,7 @@
 
 import type { ApiProject, ApiSigner } from "@sampan/registry/schema";
 import { pagesOf, printList } from "../client/lists.ts";
-import { api } from "../client/paths.ts";
+import { ownerOf } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
@@ -56,7 +56,8 @@ const add = verb<Scope & SignerOptions>({
   async run(call, name) {
     const { project } = call.options;
     const request = await signerRequestOf(name, call.options);
-    const { body } = await call.server.demand("POST", signersPath(project), request);
+    const { route, params } = ownerOf(project);
+    const { body } = await call.server.demand(`POST ${route}/signers`, { params, body: request });
     const text = `added trusted signer ${name} for ${project ?? "all projects"}`;
     printDone(call, { text, json: body, name });
     const shown = project === undefined ? null : await readProject(call, project);
@@ -77,8 +78,9 @@ const list = verb<Scope>({
   examples: ["sampan trust list --project team-a", "sampan trust list"],
   async run(call) {
     const { project } = call.options;
-    await printList<ApiSigner>(call, {
-      path: signersPath(project),
+    const { route, params } = ownerOf(project);
+    await printList(call, `GET ${route}/signers`, {
+      params,
       plural: project === undefined ? "system-wide signers" : `signers of ${project}`,
       name: ({ name }) => name,
       columns: {
@@ -103,11 +105,10 @@ const remove = verb<Scope>({
   examples: ["sampan trust remove release --project team-a"],
   async run(call, name) {
     const { project } = call.options;
-    const path =
-      project === undefined
-        ? api`/system/signers/${name}`
-        : api`/projects/${project}/signers/${name}`;
-    await call.server.demand("DELETE", path);
+    const { route, params } = ownerOf(project);
+    await call.server.demand(`DELETE ${route}/signers/:signer`, {
+      params: { ...params, signer: name },
+    });
     const text = `removed trusted signer ${name} from ${project ?? "the system"}`;
     printDone(call, { text, json: { name } });
     await warnOfAffectedProjects(call);
@@ -122,12 +123,9 @@ const reset = verb<Scope>({
   examples: ["sampan trust reset --project team-a"],
   async run(call) {
     const { project } = call.options;
-    const path =
-      project === undefined
-        ? api`/system/withdrawn-trust`
-        : api`/projects/${project}/withdrawn-trust`;
+    const { route, params } = ownerOf(project);
     const json = { formats: [] };
-    await call.server.demand("PUT", path, json);
+    await call.server.demand(`PUT ${route}/withdrawn-trust`, { params, body: json });
     printDone(call, { text: `reset the removed signers of ${project ?? "the system"}`, json });
     await warnOfAffectedProjects(call);
   },
@@ -141,7 +139,7 @@ async function warnOfAffectedProjects(call: Call<Scope>): Promise<void> {
     return;
   }
   // Any project may have relied on a signer of the system.
-  for await (const page of pagesOf<ApiProject>(call.server, api`/projects`)) {
+  for await (const page of pagesOf(call.server, "GET /projects")) {
     for (const shown of page) await warnOfMissingSigners(call, shown);
   }
 }
@@ -152,14 +150,10 @@ export const trustNoun: Noun = {
   verbs: [add, list, remove, reset],
 };
 
-function signersPath(project: string | undefined): string {
-  return project === undefined ? api`/system/signers` : api`/projects/${project}/signers`;
-}
-
 /** Returns null if the project cannot be read. A robot may have permission only to update it. */
 async function readProject({ server }: Call, name: string): Promise<Partial<ApiProject> | null> {
-  const { status, body } = await server.ask("GET", api`/projects/${name}`);
-  return status === 200 ? (body as Partial<ApiProject>) : null;
+  const { ok, body } = await server.ask("GET /projects/:project", { params: { project: name } });
+  return ok ? body : null;
 }
 
 function identityOf(signer: Partial<ApiSigner>): string | undefined {

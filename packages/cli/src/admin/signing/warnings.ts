@@ -1,12 +1,6 @@
 // Warns if a project's signature settings and its trusted signers do not fit together.
 
-import {
-  type ApiProject,
-  type ApiSigner,
-  type ApiWithdrawnTrust,
-  projectSetting,
-} from "@sampan/registry/schema";
-import { api, withQuery } from "../client/paths.ts";
+import { type ApiProject, projectSetting } from "@sampan/registry/schema";
 import type { Call } from "../client/verb.ts";
 
 const formats = [
@@ -28,14 +22,17 @@ export async function warnOfMissingSigners(
 ): Promise<void> {
   const { name } = project;
   if (name === undefined || !requiresSignatures(project)) return;
-  const path = withQuery(api`/projects/${name}/signers`, { page_size: 100 });
-  const { status, body, headers } = await server.ask("GET", path);
-  if (status !== 200) return;
-  const signers = body as readonly ApiSigner[];
+  const request = { params: { project: name }, query: { page_size: 100 } };
+  const listed = await server.ask("GET /projects/:project/signers", request);
+  if (!listed.ok) return;
+  const { body: signers, headers } = listed;
+
   const remedy = "see sampan trust add --help";
   if (signers.length === 0) {
-    const answer = await server.ask("GET", api`/projects/${name}/withdrawn-trust`);
-    const withdrawn = answer.status === 200 ? (answer.body as ApiWithdrawnTrust) : null;
+    const answer = await server.ask("GET /projects/:project/withdrawn-trust", {
+      params: { project: name },
+    });
+    const withdrawn = answer.ok ? answer.body : null;
     if (withdrawn?.accepts_any_signature === false) {
       const scope = withdrawn.formats.length > 0 ? ` --project ${name}` : "";
       terminal.err(

@@ -11,7 +11,7 @@ import {
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { programName } from "../../program-name.ts";
-import { api, withQuery } from "../client/paths.ts";
+import { ownerOf } from "../client/paths.ts";
 import { confirm } from "../client/results.ts";
 import type { ApiResponse } from "../client/server-client.ts";
 import { binarySize } from "../client/sizes.ts";
@@ -28,12 +28,13 @@ export const permanentOption: VerbOption = {
   means: "skip the recycle bin; needs a project administrator",
 };
 
-export const deletionPath = ({ options }: Call<DeleteOptions>, path: string): string =>
-  withQuery(path, { permanent: options.permanent });
-
 /** "Not found" alone would suggest that a leaked secret is gone, while it may be in the bin. */
-export async function rejectIfDeleted(call: Call<DeleteOptions>, path: string, name: string) {
-  if (!call.options.permanent || (await call.server.ask("GET", path)).status !== 404) return;
+export async function rejectIfDeleted(
+  call: Call<DeleteOptions>,
+  name: string,
+  read: () => Promise<ApiResponse>,
+) {
+  if (!call.options.permanent || (await read()).status !== 404) return;
   throw new CommandFailure(
     `${name} not found; if it is already deleted, run \`sampan trash purge ${name}\``,
   );
@@ -41,8 +42,9 @@ export async function rejectIfDeleted(call: Call<DeleteOptions>, path: string, n
 
 /** Returns null if the user may not read it, or if the server has no recycle bin. */
 export async function findStatus({ server }: Call, project?: string) {
-  const status = (await server.ask("GET", statusPath(project))).body as ApiTrashStatus | null;
-  return typeof status?.retention === "string" ? status : null;
+  const { route, params } = ownerOf(project);
+  const { ok, body } = await server.ask(`GET ${route}/trash/status`, { params });
+  return ok && typeof body?.retention === "string" ? body : null;
 }
 
 /** Asks before a shorter period, which also applies to the existing entries. */
@@ -64,9 +66,6 @@ function periodMsOf(text: string): number | null {
   return duration.ok ? duration.value : null;
 }
 
-export const statusPath = (project?: string): string =>
-  project === undefined ? api`/system/trash/status` : api`/projects/${project}/trash/status`;
-
 /** Reads the period from the response with a project. Harbor and older releases send none. */
 export const periodIn = ({ headers }: ApiResponse) =>
   headers.get(trashRetentionHeader) ?? undefined;
@@ -79,7 +78,7 @@ export interface Undo {
 }
 
 export async function prepareUndo(call: Call<DeleteOptions>, project: string): Promise<Undo> {
-  return undoWithin(call, await call.server.ask("GET", api`/projects/${project}`));
+  return undoWithin(call, await call.server.ask("GET /projects/:project", { params: { project } }));
 }
 
 export function undoWithin(
@@ -112,8 +111,8 @@ export function undoWithin(
 const heldShownMax = 10;
 
 /** Names the layers that outlive a purge, because one of them may have the leaked secret. */
-export function warnOfHeld({ terminal }: Call, body: unknown): void {
-  const { held = [], held_count: count = 0, complete } = (body ?? {}) as Partial<ApiPurged>;
+export function warnOfHeld({ terminal }: Call, body: Partial<ApiPurged> | undefined): void {
+  const { held = [], held_count: count = 0, complete } = body ?? {};
   if (complete === false) warn(terminal, "there were too many blobs to check which are still used");
   if (count === 0) return;
   warn(terminal, `the registry keeps ${counted(count, "blob")} that other content still uses:`);

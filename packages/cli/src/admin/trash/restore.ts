@@ -3,10 +3,7 @@
 import type {
   ApiDeletedProject,
   ApiRestoreCounts,
-  ApiRestored,
-  ApiRestoredProject,
   ApiRestoreJob,
-  ApiRestorePlan,
   ApiRestoreRequest,
   ApiRestoreStep,
   ApiTrashEntry,
@@ -18,8 +15,8 @@ import { printJson, printTable } from "../../output.ts";
 import { timeOption } from "../../time-input.ts";
 import { stateOf, warnIfPaused } from "../client/executions.ts";
 import { findIn } from "../client/lists.ts";
-import { artifactPath, parseArtifact, parseRepository, repositoryPath } from "../client/names.ts";
-import { api } from "../client/paths.ts";
+import { parseArtifact, parseRepository } from "../client/names.ts";
+import { artifactRoute, repositoryRoute } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, verb } from "../client/verb.ts";
@@ -119,7 +116,10 @@ async function restoreEntry(call: Call<Options>, target: Target, text?: string):
   }
   const [project = ""] = repository.split("/");
   const body = { repository, reference: target.tag ?? target.digest, overwrite };
-  const answer = await call.server.ask("POST", api`/projects/${project}/trash/restore`, body);
+  const answer = await call.server.ask("POST /projects/:project/trash/restore", {
+    params: { project },
+    body,
+  });
   if (answer.status === 409 && answer.text.includes("overwrite")) {
     throw new CommandFailure(`${call.server.refused(answer).message}\n${overwriteHint}`);
   }
@@ -128,8 +128,8 @@ async function restoreEntry(call: Call<Options>, target: Target, text?: string):
       call.server.refused(answer).message + (await whyMissing(call, project)),
     );
   }
-  if (answer.status !== 200) throw call.server.refused(answer);
-  const restored = answer.body as ApiRestored;
+  if (!answer.ok) throw call.server.refused(answer);
+  const restored = answer.body;
   printDone(call, { text: `restored ${nameOf(restored)}`, json: restored });
   for (const { tag, digest } of restored.conflicts) {
     warn(call.terminal, `the tag ${tag} was not restored, because it now points at ${digest}`);
@@ -141,8 +141,10 @@ async function previewEntry(call: Call<Options>, entry: ApiTrashEntry): Promise<
   const { server, terminal, options } = call;
   printDone(call, { text: `would restore ${nameOf(entry)}`, json: entry });
   for (const tag of entry.tags) {
-    const path = artifactPath(parseArtifact(`${entry.repository}:${tag}`, server.url));
-    const digest = ((await server.ask("GET", path)).body as { digest?: string } | null)?.digest;
+    const answer = await server.ask(`GET ${artifactRoute}`, {
+      params: parseArtifact(`${entry.repository}:${tag}`, server.url),
+    });
+    const digest = answer.ok ? answer.body?.digest : undefined;
     if (digest === undefined || digest === entry.digest) continue;
     warn(
       terminal,
@@ -158,7 +160,7 @@ function nameOf(of: { repository: string; digest: string; tags: readonly string[
 
 async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Promise<void> {
   const { server, terminal, options } = call;
-  const plan = (await server.demand("POST", api`/restores/plan`, request)).body as ApiRestorePlan;
+  const { body: plan } = await server.demand("POST /restores/plan", { body: request });
   for (const warning of plan.warnings) warn(terminal, warning);
   if (plan.total === 0 && request.at === undefined && !options.dryRun) {
     throw new CommandFailure(
@@ -168,8 +170,8 @@ async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Pro
     );
   }
   if (plan.total === 0 && request.repository !== undefined) {
-    const path = repositoryPath(parseRepository(request.repository, server.url));
-    if ((await server.ask("GET", path)).status === 404) {
+    const params = parseRepository(request.repository, server.url);
+    if ((await server.ask(`GET ${repositoryRoute}`, { params })).status === 404) {
       throw new CommandFailure(`nothing to restore: repository ${request.repository} not found`);
     }
   }
@@ -183,7 +185,7 @@ async function restoreMany(call: Call<Options>, request: ApiRestoreRequest): Pro
   if (options.dryRun) return terminal.out(`dry run: would ${summary}\n`);
   await confirm(call, `This will ${summary}.`);
   const confirmed = { ...request, planned_at: plan.planned_at };
-  const job = (await server.demand("POST", api`/restores`, confirmed)).body as ApiRestoreJob;
+  const { body: job } = await server.demand("POST /restores", { body: confirmed });
   await follow(call, job, plan.warnings);
 }
 
@@ -192,9 +194,8 @@ async function whyMissing(call: Call, project: string | undefined): Promise<stri
   if (project === undefined) return "";
   const bin = await findStatus(call, project);
   if (bin?.retention_seconds === 0) return `\nthe recycle bin is ${periodText(call, bin)}`;
-  const path = api`/trash/projects`;
-  if ((await call.server.ask("GET", path)).status !== 200) return "";
-  const older = await findIn<ApiDeletedProject>(call.server, path, (it) => it.name === project);
+  if ((await call.server.ask("GET /trash/projects")).status !== 200) return "";
+  const older = await findIn(call.server, "GET /trash/projects", {}, (it) => it.name === project);
   if (older === null) return "";
   return (
     `\na deleted project was also named ${project}; restore it with ` +
@@ -213,9 +214,10 @@ async function restoreProject(call: Call<Options>, deleted: ApiDeletedProject): 
   }
   if (options.dryRun) return printDone(call, { text: `would restore ${what}`, json: deleted });
   await confirm(call, `This will restore ${what}.`);
-  const path = api`/trash/projects/${id}/restore`;
-  const restored = (await server.demand("POST", path, { name: options.as }))
-    .body as ApiRestoredProject;
+  const { body: restored } = await server.demand("POST /trash/projects/:id/restore", {
+    params: { id },
+    body: { name: options.as },
+  });
   if (!options.json) terminal.out(`restored project ${restored.name}\n`);
   for (const warning of restored.warnings) warn(terminal, warning);
   await follow(call, restored.job, restored.warnings);
@@ -230,7 +232,8 @@ async function follow(call: Call<Options>, started: ApiRestoreJob, warned: reado
     name,
     defaultTimeoutS: Number.POSITIVE_INFINITY,
     read: async () =>
-      (await call.server.demand("GET", api`/restores/${started.id}`)).body as ApiRestoreJob,
+      (await call.server.demand("GET /restores/:restore", { params: { restore: started.id } }))
+        .body,
     progress: ({ status, counts }) =>
       status === "Pending" || status === "Running" ? countsText(counts, true) : null,
   });

@@ -1,12 +1,11 @@
 // Parses what a `sampan trash` command selects, and finds those entries or that deleted project.
 
-import type { ApiDeletedProject, ApiProject, ApiTrashEntry } from "@sampan/registry/schema";
+import type { ApiDeletedProject, ApiTrashEntry } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { parseId } from "../client/executions.ts";
 import { findIn, pagesOf } from "../client/lists.ts";
 import { parseProject, parseRepositoryOrArtifact } from "../client/names.ts";
-import { api, withQuery } from "../client/paths.ts";
 import type { Call, VerbOption } from "../client/verb.ts";
 
 export interface SelectionOptions {
@@ -76,29 +75,34 @@ export async function parseTarget(call: Call<SelectionOptions>, text?: string): 
 }
 
 async function isVisible({ server }: Call, project: string): Promise<boolean> {
-  return (await server.ask("GET", api`/projects/${project}`)).status === 200;
+  return (await server.ask("GET /projects/:project", { params: { project } })).status === 200;
 }
 
-/** Returns the path that lists or purges the selected entries of a project. */
-export function entriesPath({ options }: Call<SelectionOptions>, target: Target): string {
+/** Returns the request that lists or purges the selected entries of a project. */
+export function entriesRequest({ options }: Call<SelectionOptions>, target: Target) {
   const { project = "", ...filter } = target;
   const cause = (["retention", "replication"] as const).find((kind) => options[kind] !== undefined);
   const query = { ...filter, cause, execution_id: cause && options[cause], remote: options.remote };
-  return withQuery(api`/projects/${project}/trash`, query);
+  return { params: { project }, query };
 }
 
 /** Without a project, it searches every bin that the user may read. */
 export async function* entryPages(
   call: Call<SelectionOptions>,
   target: Target,
-): AsyncGenerator<readonly Partial<ApiTrashEntry>[]> {
+): AsyncGenerator<readonly ApiTrashEntry[]> {
   const { server } = call;
-  if (target.project !== undefined) return yield* pagesOf(server, entriesPath(call, target));
-  for await (const projects of pagesOf<ApiProject>(server, api`/projects`)) {
+  const list = "GET /projects/:project/trash";
+  if (target.project !== undefined)
+    return yield* pagesOf(server, list, entriesRequest(call, target));
+  for await (const projects of pagesOf(server, "GET /projects")) {
     for (const { name: project = "" } of projects) {
-      const path = entriesPath(call, { ...target, project });
-      const { status, text } = await server.ask("GET", withQuery(path, { page_size: 1 }));
-      if (status !== 403 && text !== "[]") yield* pagesOf(server, path);
+      const { params, query } = entriesRequest(call, { ...target, project });
+      const { status, text } = await server.ask(list, {
+        params,
+        query: { ...query, page_size: 1 },
+      });
+      if (status !== 403 && text !== "[]") yield* pagesOf(server, list, { params, query });
     }
   }
 }
@@ -107,7 +111,7 @@ export async function* entryPages(
 export async function requireEntry(call: Call, target: Target, text = ""): Promise<ApiTrashEntry> {
   let newest: ApiTrashEntry | undefined;
   for await (const page of entryPages(call, target)) {
-    for (const entry of page as ApiTrashEntry[]) {
+    for (const entry of page) {
       newest ??= entry;
       if (entry.repository === newest.repository) continue;
       throw new CommandFailure(
@@ -127,20 +131,24 @@ export async function findDeletedProject(
   { project, ...narrower }: Target,
 ): Promise<ApiDeletedProject | null> {
   const { deletedProject: id, retention, replication } = call.options;
-  const path = api`/trash/projects`;
   if (id !== undefined) {
-    const found = await findIn<ApiDeletedProject>(call.server, path, (it) => it.project_id === id);
-    if (found !== null) return found as ApiDeletedProject;
+    const found = await findIn(
+      call.server,
+      "GET /trash/projects",
+      {},
+      (it) => it.project_id === id,
+    );
+    if (found !== null) return found;
     throw new CommandFailure(
       `no deleted project has the ID ${id}; see \`sampan trash list --projects\``,
     );
   }
   if (project === undefined || (await isVisible(call, project))) return null;
   // A robot may use the bin of a project that it cannot read, and cannot list deleted projects.
-  if ((await call.server.ask("GET", path)).status === 403) return null;
+  if ((await call.server.ask("GET /trash/projects")).status === 403) return null;
   let newest: ApiDeletedProject | null = null;
-  for await (const page of pagesOf<ApiDeletedProject>(call.server, path)) {
-    for (const each of page as ApiDeletedProject[]) {
+  for await (const page of pagesOf(call.server, "GET /trash/projects")) {
+    for (const each of page) {
       if (each.name !== project || each.name_taken) continue;
       if (newest === null || each.deletion_time > newest.deletion_time) newest = each;
     }

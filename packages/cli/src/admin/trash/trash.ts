@@ -1,34 +1,21 @@
 // `sampan trash`: lists, restores and purges what is in the recycle bin.
 
-import type {
-  ApiDeletedProject,
-  ApiPurged,
-  ApiRestoreJob,
-  ApiTrashEntry,
-  ApiTrashStatus,
-} from "@sampan/registry/schema";
+import type { ApiDeletedProject, ApiTrashEntry } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { parseId, stateOf } from "../client/executions.ts";
 import { printList, printRows, type Rows } from "../client/lists.ts";
-import { api, withQuery } from "../client/paths.ts";
+import { ownerOf } from "../client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { binarySize } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";
 import { causeText } from "../tag-history.ts";
-import {
-  entryCount,
-  findStatus,
-  periodText,
-  statusPath,
-  usageText,
-  warnOfHeld,
-} from "./notices.ts";
+import { entryCount, findStatus, periodText, usageText, warnOfHeld } from "./notices.ts";
 import { countsText, restoreVerb, tagsText } from "./restore.ts";
 import {
   deletedProjectOption,
-  entriesPath,
+  entriesRequest,
   entryPages,
   executionOptions,
   findDeletedProject,
@@ -82,7 +69,7 @@ const list = verb<SelectionOptions & { projects?: boolean }>({
     if (projects) {
       const others = { TARGET: text, "--retention": retention, "--replication": replication };
       rejectUnused(others, "with --projects");
-      return printList(call, { ...projectRows, path: api`/trash/projects` });
+      return printList(call, "GET /trash/projects", projectRows);
     }
     const target = await parseTarget(call, text);
     const deleted = await findDeletedProject(call, target);
@@ -103,7 +90,8 @@ const status = verb({
   description: "Show the period and the size of the recycle bin.",
   examples: ["sampan trash status", "sampan trash status team-a"],
   async run(call, project?: string) {
-    const bin = (await call.server.demand("GET", statusPath(project))).body as ApiTrashStatus;
+    const { route, params } = ownerOf(project);
+    const { body: bin } = await call.server.demand(`GET ${route}/trash/status`, { params });
     printObject(call, {
       title: `recycle bin of ${project ?? "all projects"}`,
       facts: { period: periodText(call, bin), content: usageText(bin) },
@@ -139,12 +127,17 @@ const purge = verb<PurgeOptions>({
     // Two registries may use the same execution ID, and a purge must not take both.
     const { replication, remote } = call.options;
     const isLocal = replication !== undefined && !remote;
-    const path = withQuery(entriesPath(call, target), isLocal ? { remote: false } : {});
-    const isAll = !path.includes("?");
+    const { params, query: selected } = entriesRequest(call, target);
+    const query = isLocal ? { ...selected, remote: false } : selected;
+    const isAll = Object.values(query).every((value) => value === undefined);
     // This list includes the other entries of the same artifacts, which the purge removes too.
-    const purged = isAll ? path : withQuery(path, { purge: true });
-    if (call.options.dryRun) return printList(call, { ...entryRows, path: purged });
-    const { headers } = await call.server.demand("GET", withQuery(purged, { page_size: 1 }));
+    const purged = isAll ? query : { ...query, purge: true };
+    const list = "GET /projects/:project/trash";
+    if (call.options.dryRun) return printList(call, list, { ...entryRows, params, query: purged });
+    const { headers } = await call.server.demand(list, {
+      params,
+      query: { ...purged, page_size: 1 },
+    });
     const count = Number(headers.get("x-total-count"));
     if (count === 0 && !isAll) throw new CommandFailure(`${text} is not in the recycle bin`);
     const what = isAll
@@ -154,8 +147,11 @@ const purge = verb<PurgeOptions>({
       call,
       `${what} will be purged (${entryCount(count)} now). This cannot be undone.`,
     );
-    const { body } = await call.server.demand("DELETE", isAll ? `${path}?all=true` : path);
-    printDone(call, { text: `purged ${entryCount((body as ApiPurged).entries)}`, json: body });
+    const { body } = await call.server.demand("DELETE /projects/:project/trash", {
+      params,
+      query: isAll ? { all: true } : query,
+    });
+    printDone(call, { text: `purged ${entryCount(body.entries)}`, json: body });
     warnOfHeld(call, body);
   },
 });
@@ -164,7 +160,9 @@ async function purgeProject(call: Call<PurgeOptions>, deleted: ApiDeletedProject
   if (call.options.dryRun) return printRows(call, [[deleted]], projectRows);
   const what = `deleted project ${deleted.name} and its recycle bin`;
   await confirm(call, `The ${what} will be purged. This cannot be undone.`);
-  const { body } = await call.server.demand("DELETE", api`/trash/projects/${deleted.project_id}`);
+  const { body } = await call.server.demand("DELETE /trash/projects/:id", {
+    params: { id: deleted.project_id },
+  });
   printDone(call, { text: `purged the ${what}`, json: deleted });
   warnOfHeld(call, body);
 }
@@ -176,8 +174,8 @@ const jobs = verb({
   quiet: "the IDs",
   examples: ["sampan trash jobs team-a"],
   run: (call, project) =>
-    printList<ApiRestoreJob>(call, {
-      path: withQuery(api`/restores`, { project }),
+    printList(call, "GET /restores", {
+      query: { project },
       plural: "restore jobs",
       name: ({ id }) => id,
       columns: {
@@ -197,9 +195,11 @@ const stop = verb({
   examples: ["sampan trash stop 14"],
   async run(call, text) {
     const id = parseId(text, "job ID");
-    const job = (await call.server.demand("GET", api`/restores/${id}`)).body as ApiRestoreJob;
+    const { body: job } = await call.server.demand("GET /restores/:restore", {
+      params: { restore: id },
+    });
     if (job.end_time !== undefined) throw new CommandFailure(`restore ${id} has already finished`);
-    await call.server.demand("POST", api`/restores/${id}/stop`);
+    await call.server.demand("POST /restores/:restore/stop", { params: { restore: id } });
     printDone(call, { text: `stopping restore ${id}`, json: { id } });
   },
 });

@@ -6,11 +6,11 @@ import { CommandFailure } from "../../failure.ts";
 import { invalidValue } from "../../input.ts";
 import { createdId, parseId, stateOf } from "../client/executions.ts";
 import { findIn, printList } from "../client/lists.ts";
-import { conditions, withQuery } from "../client/paths.ts";
+import { conditions } from "../client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
-import { findWebhook, webhookWords } from "./lookup.ts";
+import { findWebhook, type Webhook, webhookWords } from "./lookup.ts";
 import { eventName } from "./options.ts";
 
 type Delivery = Partial<ApiWebhookExecution>;
@@ -51,9 +51,10 @@ const deliveries = verb<{ state?: string; limit?: number }>({
   examples: ["sampan webhook deliveries team-a deploy --state failed"],
   async run(call, project, name) {
     const { state, limit = defaultLimit } = call.options;
-    const { path } = await findWebhook(call, project, name);
-    await printList<ApiWebhookExecution>(call, {
-      path: withQuery(`${path}/executions`, { q: conditions({ status: state }) }),
+    const { route, params } = await findWebhook(call, project, name);
+    await printList(call, `GET ${route}/executions`, {
+      params,
+      query: { q: conditions({ status: state }) },
       plural: "such deliveries",
       limit,
       name: (row) => row.id,
@@ -73,11 +74,15 @@ const deliveries = verb<{ state?: string; limit?: number }>({
 /** Returns the newest delivery if `id` is undefined. */
 async function findDelivery(
   { server }: Call,
-  { path, name }: { readonly path: string; readonly name: string },
+  { route, params, policy: { name } }: Webhook,
   id: number | undefined,
-): Promise<Delivery> {
-  const list = withQuery(`${path}/executions`, { q: conditions({ id }) });
-  const found = await findIn<Delivery>(server, list, (each) => id === undefined || each.id === id);
+) {
+  const found = await findIn(
+    server,
+    `GET ${route}/executions`,
+    { params, query: { q: conditions({ id }) } },
+    (each) => id === undefined || each.id === id,
+  );
   if (found !== null) return found;
   const missing = id === undefined ? "deliveries" : `delivery ${id}`;
   throw new CommandFailure(`webhook ${name} has no ${missing}`);
@@ -90,10 +95,13 @@ const logs = verb({
   examples: ["sampan webhook logs team-a deploy 12"],
   async run(call, project, name, text?: string) {
     const id = text === undefined ? undefined : parseId(text, "delivery ID");
-    const { path } = await findWebhook(call, project, name);
-    const delivery = await findDelivery(call, { path, name }, id);
-    const logPath = `${path}/executions/${delivery.id}/tasks/${delivery.id}/log`;
-    const log = (await call.server.demand("GET", logPath)).text;
+    const webhook = await findWebhook(call, project, name);
+    const { route, params } = webhook;
+    const delivery = await findDelivery(call, webhook, id);
+    const { text: log } = await call.server.demand(
+      `GET ${route}/executions/:execution/tasks/:task/log`,
+      { params: { ...params, execution: delivery.id, task: delivery.id } },
+    );
     const { event_type: type = "", address, payload } = delivery.extra_attrs ?? {};
     printObject(call, {
       title: `delivery ${delivery.id} of webhook ${name}`,
@@ -112,8 +120,11 @@ const redeliver = verb({
   examples: ["sampan webhook redeliver team-a deploy 12"],
   async run(call, project, name, text) {
     const old = parseId(text, "delivery ID");
-    const { path } = await findWebhook(call, project, name);
-    const id = createdId(await call.server.demand("POST", `${path}/executions/${old}/redeliver`));
+    const { route, params } = await findWebhook(call, project, name);
+    const request = { params: { ...params, execution: old } };
+    const id = createdId(
+      await call.server.demand(`POST ${route}/executions/:execution/redeliver`, request),
+    );
     printDone(call, { text: `queued delivery ${old} again as ${id}`, json: { id }, name: id });
   },
 });
@@ -126,12 +137,15 @@ const skip = verb<{ yes?: boolean }>({
   examples: ["sampan webhook skip team-a deploy 12 --yes"],
   async run(call, project, name, text) {
     const id = parseId(text, "delivery ID");
-    const { path } = await findWebhook(call, project, name);
-    if ((await findDelivery(call, { path, name }, id)).status !== "Running") {
+    const webhook = await findWebhook(call, project, name);
+    const { route, params } = webhook;
+    if ((await findDelivery(call, webhook, id)).status !== "Running") {
       throw new CommandFailure(`cannot skip delivery ${id}: it has already finished`);
     }
     await confirm(call, `The target will not receive delivery ${id} unless you redeliver it.`);
-    await call.server.demand("POST", `${path}/executions/${id}/stop`);
+    await call.server.demand(`POST ${route}/executions/:execution/stop`, {
+      params: { ...params, execution: id },
+    });
     printDone(call, { text: `skipped delivery ${id}`, json: { id } });
   },
 });

@@ -1,5 +1,6 @@
 // `sampan webhook`: sends events to HTTP, Slack and Teams targets.
 
+import type { BodyOf } from "@sampan/registry/api";
 import type { ApiWebhookPolicy, ApiWebhookTarget } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
@@ -8,7 +9,7 @@ import { printList } from "../client/lists.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { type Noun, verb } from "../client/verb.ts";
 import { deliveryVerbs } from "./deliveries.ts";
-import { findWebhook, systemOwner, webhooksPath, webhookWords } from "./lookup.ts";
+import { findWebhook, systemOwner, webhookOwner, webhookWords } from "./lookup.ts";
 import {
   eventName,
   eventNotes,
@@ -21,6 +22,8 @@ import {
   targetOptions,
   targetResetOptions,
 } from "./options.ts";
+
+type Target = NonNullable<BodyOf<"POST /system/webhook/policies">["targets"]>[number];
 
 interface PolicyOptions extends TargetOptions {
   readonly event?: readonly string[];
@@ -39,9 +42,10 @@ const list = verb({
   description: "List the webhooks of a project.",
   quiet: "the names",
   examples: ["sampan webhook list team-a"],
-  run: (call, project) =>
-    printList<ApiWebhookPolicy>(call, {
-      path: webhooksPath(project),
+  run(call, project) {
+    const { route, params } = webhookOwner(project);
+    return printList(call, `GET ${route}/webhook/policies`, {
+      params,
       plural: `webhooks in ${project}`,
       name: (row) => row.name,
       columns: {
@@ -52,7 +56,8 @@ const list = verb({
         // The path of a URL often holds a token, so only `show` prints it.
         TARGETS: (row) => row.targets?.map(({ address }) => URL.parse(address)?.host).join(","),
       },
-    }),
+    });
+  },
 });
 
 function stateOf({ enabled, targets = [] }: Partial<ApiWebhookPolicy>): string {
@@ -115,7 +120,10 @@ webhookAllow setting (SAMPAN_WEBHOOK_ALLOW) lists their network.`,
     const event = eventsFor(project, call.options.event ?? ["PUSH_ARTIFACT"]);
     const targets = [await targetOf(call.options, address)];
     const body = { name, description, targets, event_types: event, enabled: disable !== true };
-    const id = createdId(await call.server.demand("POST", webhooksPath(project), body));
+    const { route, params } = webhookOwner(project);
+    const id = createdId(
+      await call.server.demand(`POST ${route}/webhook/policies`, { params, body }),
+    );
     const text = `created webhook ${name} for these events: ${event.map(eventName).join(", ")}`;
     printDone(call, { text, json: { project, name, id } });
   },
@@ -150,18 +158,21 @@ const update = verb<PolicyOptions & { address?: string; target?: string; enable?
       }
     }
 
-    const { path, policy } = await findWebhook(call, project, name);
-    const targets: object[] = [...policy.targets];
+    const { route, params, policy } = await findWebhook(call, project, name);
+    const targets: Target[] = [...policy.targets];
     if (changesTarget) {
       const { index, target } = chooseTarget(policy, options.target);
       targets[index] = await targetOf(options, address ?? target.address, target);
     }
-    await call.server.demand("PUT", path, {
-      ...policy,
-      targets,
-      event_types: eventsFor(project, event ?? policy.event_types),
-      description: description ?? policy.description,
-      enabled: disable === true ? false : (enable ?? policy.enabled),
+    await call.server.demand(`PUT ${route}`, {
+      params,
+      body: {
+        ...policy,
+        targets,
+        event_types: eventsFor(project, event ?? policy.event_types),
+        description: description ?? policy.description,
+        enabled: disable === true ? false : (enable ?? policy.enabled),
+      },
     });
     printDone(call, { text: `updated webhook ${name}`, json: { project, name } });
   },
@@ -189,9 +200,9 @@ const remove = verb<{ yes?: boolean }>({
   options: [yesOption],
   examples: ["sampan webhook delete team-a deploy --yes"],
   async run(call, project, name) {
-    const { path } = await findWebhook(call, project, name);
+    const { route, params } = await findWebhook(call, project, name);
     await confirm(call, `The webhook ${name}, its history and its backlog will be deleted.`);
-    await call.server.demand("DELETE", path);
+    await call.server.demand(`DELETE ${route}`, { params });
     printDone(call, { text: `deleted webhook ${name}`, json: { project, name } });
   },
 });
@@ -203,9 +214,9 @@ const addTarget = verb<TargetOptions>({
   options: targetOptions,
   examples: ["sampan webhook target add team-a deploy https://eu.ci.test/hook"],
   async run(call, project, name, address) {
-    const { path, policy } = await findWebhook(call, project, name);
+    const { route, params, policy } = await findWebhook(call, project, name);
     const targets = [...policy.targets, await targetOf(call.options, address)];
-    await call.server.demand("PUT", path, { ...policy, targets });
+    await call.server.demand(`PUT ${route}`, { params, body: { ...policy, targets } });
     const text = `added target ${targets.length} to webhook ${name}`;
     printDone(call, { text, json: { project, name, target: targets.length } });
   },
@@ -218,7 +229,7 @@ const removeTarget = verb<{ yes?: boolean }>({
   options: [yesOption],
   examples: ["sampan webhook target remove team-a deploy 2 --yes"],
   async run(call, project, name, number) {
-    const { path, policy } = await findWebhook(call, project, name);
+    const { route, params, policy } = await findWebhook(call, project, name);
     const { index, target } = chooseTarget(policy, number);
     if (policy.targets.length === 1) {
       throw new CommandFailure(
@@ -226,9 +237,9 @@ const removeTarget = verb<{ yes?: boolean }>({
       );
     }
     await confirm(call, `The target ${target.address} and its backlog will be removed.`);
-    await call.server.demand("PUT", path, {
-      ...policy,
-      targets: policy.targets.toSpliced(index, 1),
+    await call.server.demand(`PUT ${route}`, {
+      params,
+      body: { ...policy, targets: policy.targets.toSpliced(index, 1) },
     });
     const text = `removed target ${index + 1} from webhook ${name}`;
     printDone(call, { text, json: { project, name, target: index + 1 } });
