@@ -2,9 +2,9 @@
 
 import type { Key } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
-import { projectKey } from "../features/projects/project-keys.store.ts";
+import { projectRecords } from "../features/projects/tables.store.ts";
 import type { Values } from "../meta/groups.ts";
-import { projectDeletionKey } from "./gc/gc-keys.ts";
+import { projectDeletions } from "./gc/tables.ts";
 
 /** The project does not exist, or soon will not. */
 export interface ProjectUnknown {
@@ -13,7 +13,7 @@ export interface ProjectUnknown {
 }
 
 export function admissionKeys(project: ProjectName): Key[] {
-  return [projectKey(project), projectDeletionKey(project)];
+  return [projectRecords.key(project), projectDeletions.key(project)];
 }
 
 /** Takes the values of `admissionKeys`. Returns null if the project takes content. */

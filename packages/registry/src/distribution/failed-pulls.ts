@@ -3,10 +3,12 @@
 import { errorCode } from "@sampan/env";
 import { parseDigest, parseRepositoryName, parseTag } from "@sampan/oci/model";
 import { isAccessDenied } from "@sampan/oci/s3/errors";
-import { decodeTag } from "../content/manifests/manifest-records.ts";
+import { blobRecords } from "../content/blobs/blob-records.ts";
+import { manifestContents } from "../content/manifests/content-records.ts";
+import { manifestLinks, tagRecords } from "../content/manifests/manifest-records.ts";
+import { blobLinks } from "../content/references.ts";
 import { addSuspects, suspectAt } from "../features/storage/suspects.store.ts";
 import { isBrokenFile } from "../features/storage/verification.ts";
-import { blobKey, blobLinkKey, contentKey, manifestKey, tagKey } from "../meta/keys.ts";
 import { isUnreadable, readable } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { DistributionContext } from "./context.ts";
@@ -24,16 +26,19 @@ export async function noteFailedPull(
   const repository = parseRepositoryName(match.name);
   if (!repository.ok) return;
   const [named, tag] = [parseDigest(match.argument), parseTag(match.argument)];
-  const keys = tag.ok ? [tagKey(repository.value, tag.value)] : [];
+  const keys = tag.ok ? [tagRecords.key({ repository: repository.value, tag: tag.value })] : [];
   const [tagged = null] = await withSnapshot(store, (reader) => reader.getMany(keys)).catch(
     () => [],
   );
-  const digest = named.ok ? named.value : readable(tagged, decodeTag)?.digest;
+  const digest = named.ok ? named.value : readable(tagged, tagRecords.decode)?.digest;
   if (digest !== undefined) {
     await damage.report(digest, isBroken ? "digest" : "size");
     if (isAccessDenied(error)) return;
-    keys.push(blobKey(digest), contentKey(digest));
-    keys.push(blobLinkKey(repository.value, digest), manifestKey(repository.value, digest));
+    keys.push(blobRecords.key(digest), manifestContents.key(digest));
+    keys.push(
+      blobLinks.key({ repository: repository.value, digest }),
+      manifestLinks.key({ repository: repository.value, digest }),
+    );
   }
   await addSuspects(env, store, keys.map(suspectAt));
 }

@@ -7,15 +7,12 @@ import { BoundedCache } from "@sampan/env/cache";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { type Digest, parseManifest } from "@sampan/oci/model";
 import type { BlobOf } from "../content/blobs/blob-links.ts";
-import { type LayerLease, leaseKey, putLease } from "../content/blobs/layer-leases.ts";
+import { type LayerLease, layerLeases, putLease } from "../content/blobs/layer-leases.ts";
 import { readContents } from "../content/manifests/batch-lookups.ts";
 import { findOrigin } from "../content/manifests/lazy-copies.ts";
+import { listReferring } from "../content/references.ts";
 import { isReadOnly } from "../features/configuration/configuration.store.ts";
-import {
-  findDeletedImage,
-  leaseFor,
-  listImagesWith,
-} from "../features/lazy-pull/kept-layers.store.ts";
+import { findDeletedImage, leaseFor } from "../features/lazy-pull/kept-layers.store.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import { runTransaction } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
@@ -83,9 +80,9 @@ export function createLayerReads(
 async function findUse(reader: Reader, of: BlobOf): Promise<LayerUse | null> {
   const [lease, [image, other]] = await Promise.all([
     leaseFor(reader, of),
-    listImagesWith(reader, of, 2),
+    listReferring(reader, of, "blob", 2),
   ]);
-  if (lease === null || (await reader.get(leaseKey(lease))) === null) {
+  if (lease === null || (await reader.get(layerLeases.key(lease))) === null) {
     const manifest = image ?? (lease && (await findDeletedImage(reader, lease)));
     if (manifest === null || !(await marksAsLazy(reader, manifest, of.digest))) return null;
   }

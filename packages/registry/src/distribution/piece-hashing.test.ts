@@ -5,7 +5,7 @@ import { computeDigest, createPieceHasher, pieceHashesHeader } from "@sampan/oci
 import type { BlobStore } from "../blobs/blobs.ts";
 import { overriding } from "../blobs/overriding.ts";
 import { locateBlob } from "../content/blobs/blob-links.ts";
-import { pieceHashesKey } from "../content/blobs/piece-hashes.ts";
+import { pieceHashRecords } from "../content/blobs/piece-hashes.ts";
 import { changeConfiguration } from "../features/configuration/configuration.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { PieceHashing } from "./piece-hashing.ts";
@@ -54,7 +54,7 @@ async function hashesOf(world: RegistryWorld): Promise<Buffer | number> {
 }
 
 const recordOf = ({ store }: RegistryWorld) =>
-  withSnapshot(store, (reader) => reader.get(pieceHashesKey(digest)));
+  withSnapshot(store, (reader) => reader.get(pieceHashRecords.key(digest)));
 
 check("the hashes are computed once, and survive a restart", async (world, reads) => {
   await world.expect(404, "GET", path, onlyStored);
@@ -115,7 +115,7 @@ check("a damaged record is computed again", async (world) => {
   await hashesOf(world);
   const record = Buffer.from((await recordOf(world)) ?? []);
   await world.store.transact(async (transaction) => {
-    transaction.put(pieceHashesKey(digest), record.fill(0, record.length - 4));
+    transaction.put(pieceHashRecords.key(digest), record.fill(0, record.length - 4));
   });
   assert.deepEqual(await hashesOf(world), expected);
 });

@@ -13,10 +13,9 @@ import {
   tombstoneKey,
 } from "../content/tags/tag-versions.ts";
 import type { ProjectName } from "../core/project-name.ts";
-import { decodeEvent } from "../events/outbox.ts";
+import { outboxRows } from "../events/tables.ts";
 import { createImmutableRule } from "../features/immutability/immutable-tags.store.ts";
 import { deleteProject } from "../features/projects/project-removal.store.ts";
-import { outboxRange } from "../meta/keys.ts";
 import { runTransaction } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { errorCodes } from "./testing/http-client.ts";
@@ -82,9 +81,9 @@ worldTest("the newer state wins, and only a change emits an event", {}, async (w
   const { low, high, put, remove, state } = await setUp(world);
   const events = async () => {
     const rows = await withSnapshot(world.store, (reader) =>
-      reader.scan(outboxRange(0n), { limit: 100 }),
+      reader.scan(outboxRows.range(), { limit: 100 }),
     );
-    return rows.map(({ value }) => decodeEvent(value).type);
+    return rows.map(({ value }) => outboxRows.decode(value).type);
   };
   const steps = [
     // The image or a deletion, its version, the outcome, the event.

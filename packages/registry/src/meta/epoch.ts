@@ -1,17 +1,13 @@
 // The store's epoch, which changes whenever the store has lost commits or may have lost some.
 // features/lost-commits notices that. Code that remembers anything about the store subscribes here.
-//
-//   SV epoch 1   JSON: Epoch
 
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Epoch } from "../core/epoch.ts";
-import { bytes, featurePrefix } from "./keys.ts";
-import { decodeJson, encodeJson, readable } from "./record-bytes.ts";
+import { single } from "./key-formats.ts";
+import { readable } from "./record-bytes.ts";
+import { json, table } from "./table.ts";
 
 export type { Epoch, Loss } from "../core/epoch.ts";
-
-const version = 1;
-export const epochKey = () => bytes(featurePrefix("epoch", 1));
 
 export const firstEpoch: Epoch = { id: "first", loss: null };
 
@@ -20,6 +16,14 @@ const unreadable: Epoch = {
   loss: { evidence: "the record of its epoch is damaged" },
   isOver: true,
 };
+
+export const epochRecord = table({
+  prefix: ["epoch", 1],
+  key: single,
+  value: json<Epoch>(),
+  name: "the store's epoch",
+  repair: () => unreadable,
+});
 
 export interface Epochs {
   /** Returns the ID of the epoch that this process is in, or null before its first use of the store. */
@@ -45,11 +49,7 @@ export function epochsOf(store: Store & { readonly epochs?: Epochs }): Epochs {
 }
 
 export async function readEpoch(reader: Reader): Promise<Epoch> {
-  const value = await reader.get(epochKey());
+  const value = await reader.get(epochRecord.key(null));
   if (value === null) return firstEpoch;
-  return readable(value, (stored) => decodeJson<Epoch>(stored, version)) ?? unreadable;
-}
-
-export function putEpoch(transaction: Transaction, epoch: Epoch): void {
-  transaction.put(epochKey(), encodeJson(version, epoch));
+  return readable(value, epochRecord.decode) ?? unreadable;
 }

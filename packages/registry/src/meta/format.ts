@@ -1,4 +1,17 @@
-// The versions in the format record, which every start reads first.
+// The format record, which every start reads first, and its versions.
+
+import { single } from "./key-formats.ts";
+import { table } from "./table.ts";
+import { raw } from "./value-formats.ts";
+
+/** Its first byte is the version. An unfinished upgrade or restore adds more. */
+export const formatRecord = table({
+  prefix: "Sv",
+  key: single,
+  value: raw,
+  name: "the format version",
+  repair: { advice: "restore a backup" },
+});
 
 /**
  * Incremented when the key layout changes so that an older release would damage the data.

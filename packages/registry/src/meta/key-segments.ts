@@ -112,6 +112,13 @@ export class KeyReader {
     return value;
   }
 
+  /** Returns the remaining bytes as a latin1 string, for a key that ends without a terminator. */
+  rest(): string {
+    const rest = this.#key.toString("latin1", this.#offset);
+    this.#offset = this.#key.length;
+    return rest;
+  }
+
   /** Reads a `fallingSegment`. */
   falling(): number {
     return Number(u64Max - this.u64());

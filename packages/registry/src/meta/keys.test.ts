@@ -5,10 +5,22 @@ import test from "node:test";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { seededRandom } from "@sampan/oci/testing";
 import type { BlobLocation } from "../blobs/blobs.ts";
+import { locationOwners } from "../content/blobs/locations.ts";
+import { pushTimeRows } from "../content/manifests/list-rows.ts";
+import {
+  manifestLinks,
+  referrerRecords,
+  tagRecords,
+  tagsRange,
+} from "../content/manifests/manifest-records.ts";
+import { referenceRows } from "../content/references.ts";
+import { repositoriesRange, repositoryRecords } from "../content/repositories/repositories.ts";
+import { manifestTags } from "../content/tags/tag-times.ts";
 import type { ProjectName } from "../core/project-name.ts";
-import { userKey } from "../features/users/user-keys.store.ts";
+import { loggedEvents, outboxRows } from "../events/tables.ts";
+import { userRecords } from "../features/users/tables.store.ts";
 import { textSegment } from "./key-segments.ts";
-import * as keys from "./keys.ts";
+import { bytes, featureBytes, featurePrefix } from "./keys.ts";
 
 const random = seededRandom(7);
 const pick = <T>(items: readonly T[]): T => items[random.int(items.length)] as T;
@@ -60,31 +72,41 @@ function checkOrder(
 
 checkOrder("repository", () => {
   const name = anyRepository();
-  return { fields: [name], key: keys.repositoryKey(name) };
+  return { fields: [name], key: repositoryRecords.key(name) };
 });
 checkOrder("tag", () => {
   const fields = [anyRepository(), anyTag()] as const;
-  return { fields, key: keys.tagKey(...fields) };
+  return { fields, key: tagRecords.key({ repository: fields[0], tag: fields[1] }) };
 });
 checkOrder("manifest", () => {
   const fields = [anyRepository(), anyDigest()] as const;
-  return { fields, key: keys.manifestKey(...fields) };
+  return { fields, key: manifestLinks.key({ repository: fields[0], digest: fields[1] }) };
 });
 checkOrder("tag of a manifest", () => {
   const fields = [anyRepository(), anyDigest(), anyTag()] as const;
-  return { fields, key: keys.manifestTagKey(...fields) };
+  return {
+    fields,
+    key: manifestTags.key({ repository: fields[0], digest: fields[1], tag: fields[2] }),
+  };
 });
 checkOrder("referrer", () => {
   const fields = [anyRepository(), anyDigest(), anyDigest()] as const;
-  return { fields, key: keys.referrerKey(...fields) };
+  return {
+    fields,
+    key: referrerRecords.key({ repository: fields[0], subject: fields[1], digest: fields[2] }),
+  };
 });
 checkOrder("reference", () => {
-  const kind = pick(["link", "blob", "child", "content"] as const);
+  const kinds = ["link", "blob", "child", "content"] as const;
+  const kind = pick(kinds);
   const manifest = kind === "blob" || kind === "child" ? anyDigest() : null;
   const digest = anyDigest();
   const repository = anyRepository();
-  const fields = [digest, BigInt(keys.referenceKinds[kind]), repository, manifest];
-  return { fields, key: keys.referenceKey(digest, kind, { repository, manifest }) };
+  const fields = [digest, BigInt(kinds.indexOf(kind)), repository, manifest];
+  return {
+    fields,
+    key: referenceRows.key({ digest, kind, repository, ...(manifest && { manifest }) }),
+  };
 });
 checkOrder("push time", () => {
   const fields = [
@@ -95,7 +117,7 @@ checkOrder("push time", () => {
   const [repository, pushedMs, digest] = fields;
   return {
     fields: [repository, -pushedMs, digest],
-    key: keys.pushTimeKey(repository, Number(pushedMs), digest),
+    key: pushTimeRows.key({ repository, pushedMs: Number(pushedMs), digest }),
   };
 });
 checkOrder("outbox", () => {
@@ -103,13 +125,13 @@ checkOrder("outbox", () => {
     BigInt(random.int(4)) << BigInt(random.int(60)),
     BigInt(random.int(300)),
   ] as const;
-  return { fields, key: keys.outboxKey(fields[0], Number(fields[1])) };
+  return { fields, key: outboxRows.key({ startTs: fields[0], n: Number(fields[1]) }) };
 });
 
 test("texts beyond ASCII sort by code point", () => {
   const texts = ["a", "é", "😀", "z", "\uffff", "ab", ""];
   const sorted = [...texts].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
-  const byKey = [...texts].sort((a, b) => Buffer.compare(userKey(a), userKey(b)));
+  const byKey = [...texts].sort((a, b) => Buffer.compare(userRecords.key(a), userRecords.key(b)));
   assert.deepEqual(byKey, sorted);
 });
 
@@ -123,27 +145,25 @@ test("keys read back", () => {
     const subject = anyDigest();
     const digest = anyDigest();
     const tag = anyTag();
-    const referrer = keys.readKey(keys.referrerKey(repository, subject, digest));
-    const fields = [referrer.text(), referrer.digest(), referrer.digest()];
-    assert.deepEqual(fields, [repository, subject, digest]);
-    const tagged = keys.readKey(keys.manifestTagKey(repository, digest, tag));
-    assert.deepEqual([tagged.text(), tagged.digest(), tagged.text()], [repository, digest, tag]);
+    const referrer = { repository, subject, digest };
+    assert.deepEqual(referrerRecords.idOf(referrerRecords.key(referrer)), referrer);
+    const tagged = { repository, digest, tag };
+    assert.deepEqual(manifestTags.idOf(manifestTags.key(tagged)), tagged);
+    for (const id of [
+      { digest, kind: "link", repository },
+      { digest, kind: "blob", repository, manifest: subject },
+    ] as const) {
+      assert.deepEqual(referenceRows.idOf(referenceRows.key(id)), id);
+    }
   }
-  assert.equal(keys.readKey(keys.eventKey(2 ** 40)).u64(), 2n ** 40n);
-});
-
-test("no two kinds of key share their letters", () => {
-  const prefixes = Object.values(keys.keyPrefixes);
-  assert.equal(new Set(prefixes).size, prefixes.length);
-  for (const prefix of prefixes) assert.equal(prefix.length, keys.prefixBytes);
+  assert.equal(loggedEvents.idOf(loggedEvents.key(2 ** 40)), 2 ** 40);
 });
 
 test("each feature has its own range of keys", () => {
-  const numbers = Object.values(keys.featureBytes);
+  const numbers = Object.values(featureBytes);
   assert.equal(new Set(numbers).size, numbers.length);
-  const key = keys.bytes(`${keys.featurePrefix("quotas", 7)}library\0`);
+  const key = bytes(`${featurePrefix("quotas", 7)}library\0`);
   assert.equal(Buffer.from(key).subarray(0, 4).toString("hex"), "53560207");
-  assert.equal(keys.readFeatureKey(key).text(), "library");
 });
 
 const within = (key: Uint8Array, range: { start: Uint8Array; end: Uint8Array | null }) =>
@@ -158,15 +178,18 @@ test("a range behind a text holds what sorts behind it, whatever the text", () =
     const behind = Buffer.compare(Buffer.from(tag), Buffer.from(after)) > 0;
     // A zero byte in client input looks like a tag's terminator, so the input counts as that tag.
     const expected = after.includes("\0") ? true : behind;
-    assert.equal(within(keys.tagKey(repository, tag), keys.tagsRange(repository, after)), expected);
+    assert.equal(
+      within(tagRecords.key({ repository, tag }), tagsRange(repository, after)),
+      expected,
+    );
   }
 });
 
 test("the repositories of a project are those that start with its name and a slash", () => {
   const project = "ab" as ProjectName;
   const check = (name: string, after: string | null, expected: boolean) => {
-    const key = keys.repositoryKey(name as RepositoryName);
-    assert.equal(within(key, keys.repositoriesRange(project, after)), expected, name);
+    const key = repositoryRecords.key(name as RepositoryName);
+    assert.equal(within(key, repositoriesRange(project, after)), expected, name);
   };
   check("ab/c", null, true);
   check("ab/c/d", null, true);
@@ -181,17 +204,29 @@ test("the repositories of a project are those that start with its name and a sla
 test("a range ends where the last byte cannot grow", () => {
   const full = `sha256:${"ff".repeat(32)}` as Digest;
   const repository = "library/x" as RepositoryName;
-  const range = keys.manifestTagsRange(repository, full);
-  assert.ok(within(keys.manifestTagKey(repository, full, "t" as Tag), range));
-  assert.ok(!within(keys.manifestTagKey("library/y" as RepositoryName, full, "t" as Tag), range));
-  const behind = keys.referrersRange(repository, full, full);
-  assert.ok(!within(keys.referrerKey(repository, full, full), behind));
+  const range = manifestTags.range({ repository, digest: full });
+  assert.ok(within(manifestTags.key({ repository, digest: full, tag: "t" as Tag }), range));
+  assert.ok(
+    !within(
+      manifestTags.key({
+        repository: "library/y" as RepositoryName,
+        digest: full,
+        tag: "t" as Tag,
+      }),
+      range,
+    ),
+  );
+  const behind = referrerRecords.range(
+    { repository, subject: full },
+    { repository, subject: full, digest: full },
+  );
+  assert.ok(!within(referrerRecords.key({ repository, subject: full, digest: full }), behind));
 });
 
 test("the longest names make keys that every store takes", () => {
   const repository = "a".repeat(255) as RepositoryName;
   const digest = `sha512:${"ff".repeat(64)}` as Digest;
   const by = { repository, manifest: digest };
-  assert.ok(keys.referenceKey(digest, "blob", by).length < 1_024);
-  assert.ok(keys.locationKey("x".repeat(1_000) as BlobLocation).length < 4_096);
+  assert.ok(referenceRows.key({ digest, kind: "blob", ...by }).length < 1_024);
+  assert.ok(locationOwners.key("x".repeat(1_000) as BlobLocation).length < 4_096);
 });

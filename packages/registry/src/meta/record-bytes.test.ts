@@ -4,26 +4,12 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
 import { seededRandom } from "@sampan/oci/testing";
-import {
-  decodeBlob,
-  decodeBlobLink,
-  encodeBlob,
-  encodeBlobLink,
-} from "../content/blobs/blob-records.ts";
-import { decodeLocation, encodeLocation } from "../content/blobs/locations.ts";
-import {
-  decodeContent,
-  decodeOutline,
-  encodeContent,
-  encodeOutline,
-} from "../content/manifests/content-records.ts";
-import {
-  decodeManifest,
-  decodeTag,
-  encodeManifest,
-  encodeTag,
-} from "../content/manifests/manifest-records.ts";
-import { encodeRepository, parseRepository } from "../content/repositories/repositories.ts";
+import { blobRecords } from "../content/blobs/blob-records.ts";
+import { locationOwners } from "../content/blobs/locations.ts";
+import { manifestContents, manifestOutlines } from "../content/manifests/content-records.ts";
+import { manifestLinks, tagRecords } from "../content/manifests/manifest-records.ts";
+import { blobLinks } from "../content/references.ts";
+import { repositoryRecords } from "../content/repositories/repositories.ts";
 import {
   decodeJson,
   decodeVersionedJson,
@@ -48,8 +34,8 @@ const codec = <Record>(all: Codec<Record>) => all;
 
 const codecs = {
   tag: codec({
-    encode: encodeTag,
-    decode: decodeTag,
+    encode: tagRecords.encode,
+    decode: tagRecords.decode,
     records: [
       {
         digest: digestOf("a"),
@@ -70,40 +56,40 @@ const codecs = {
     ],
   }),
   manifest: codec({
-    encode: encodeManifest,
-    decode: decodeManifest,
+    encode: manifestLinks.encode,
+    decode: manifestLinks.decode,
     records: [
       { mediaType: docker, bytes: 1, pushedMs: 2, totalBytes: 2 ** 52, artifactType: null },
       { mediaType: "x/y", bytes: 2 ** 22, pushedMs: 2, totalBytes: 9, artifactType: "a/é" },
     ],
   }),
   blob: codec({
-    encode: encodeBlob,
-    decode: decodeBlob,
+    encode: blobRecords.encode,
+    decode: blobRecords.decode,
     records: [
       { state: live, bytes: 2 ** 40, location: location("ab/cd") },
       { state: condemned, bytes: 0, location: location("x") },
     ],
   }),
   blobLink: codec({
-    encode: encodeBlobLink,
-    decode: decodeBlobLink,
+    encode: blobLinks.encode,
+    decode: blobLinks.decode,
     records: [
       { state: live, linkedMs: 1 },
       { state: condemned, linkedMs: 2 },
     ],
   }),
   repository: codec({
-    encode: encodeRepository,
-    decode: parseRepository,
+    encode: repositoryRecords.encode,
+    decode: repositoryRecords.decode,
     records: [
       { state: live, createdMs: 5 },
       { state: condemned, createdMs: 6 },
     ],
   }),
   outline: codec({
-    encode: encodeOutline,
-    decode: decodeOutline,
+    encode: manifestOutlines.encode,
+    decode: manifestOutlines.decode,
     records: [
       { subject: null, isAccessory: false, blobs: [digestOf("a"), sha512], children: [] },
       { subject: null, isAccessory: true, blobs: [digestOf("a")], children: [] },
@@ -111,8 +97,8 @@ const codecs = {
     ],
   }),
   location: codec({
-    encode: encodeLocation,
-    decode: decodeLocation,
+    encode: locationOwners.encode,
+    decode: locationOwners.decode,
     records: [
       { type: "upload", id: "11111111-1111-4111-8111-111111111111" },
       { type: "blob", digest: digestOf("a") },
@@ -144,13 +130,13 @@ for (const [name, { encode, decode, records }] of Object.entries(codecs) as [
 
 test("manifest content reads back without being copied", () => {
   const bytes = Buffer.from("{}");
-  const stored = encodeContent({ state: live, content: { type: "inline", bytes } });
-  const { state, content } = decodeContent(stored);
+  const stored = manifestContents.encode({ state: live, content: { type: "inline", bytes } });
+  const { state, content } = manifestContents.decode(stored);
   assert.deepEqual(state, live);
   assert.ok(content.type === "inline" && Buffer.from(content.bytes).equals(bytes));
   assert.equal(content.bytes.buffer, stored.buffer);
   const elsewhere = { state: condemned, content: { type: "location", location: location("l") } };
-  assert.deepEqual(decodeContent(encodeContent(elsewhere as never)), elsewhere);
+  assert.deepEqual(manifestContents.decode(manifestContents.encode(elsewhere as never)), elsewhere);
 });
 
 test("whole numbers of any size read back", () => {
@@ -180,9 +166,9 @@ test("texts longer than a writer's first bytes read back", () => {
 
 test("the hot records stay below what a cluster keeps beside its commit record", () => {
   const longest = { mediaType: docker, bytes: 4 * 2 ** 20, pushedMs: 2 ** 44 };
-  assert.ok(encodeTag({ ...longest, digest: sha512, tagVersion: 2 ** 45 }).length < 255);
+  assert.ok(tagRecords.encode({ ...longest, digest: sha512, tagVersion: 2 ** 45 }).length < 255);
   const blob = { state: live, bytes: 2 ** 40, location: location("x".repeat(80)) };
-  assert.ok(encodeBlob(blob).length < 255);
+  assert.ok(blobRecords.encode(blob).length < 255);
 });
 
 test("JSON records carry a version, and a newer one is refused", () => {

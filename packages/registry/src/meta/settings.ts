@@ -1,11 +1,9 @@
-// Named values, such as secrets and id sequences, each in its own record.
+// The sequences that give out IDs.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { settingKey } from "./keys.ts";
+import { text } from "./key-formats.ts";
 import type { Attempt } from "./outcome.ts";
-import { decodeJson, encodeJson } from "./record-bytes.ts";
-
-const settingVersion = 1;
+import { json, table } from "./table.ts";
 
 /** These names are stored. features/numbers moves the sequences past the numbers of lost commits. */
 export const sequences = [
@@ -32,24 +30,18 @@ export const sequences = [
 
 type Sequence = (typeof sequences)[number];
 
-/**
- * Returns null if the setting was never written. The fields are not validated: the caller wrote
- * them.
- */
-export async function findSetting<Fields extends object>(
-  reader: Reader,
-  name: string,
-): Promise<Fields | null> {
-  return decodeSetting<Fields>(await reader.get(settingKey(name)));
-}
-
-export function decodeSetting<Fields extends object>(value: Uint8Array | null): Fields | null {
-  return value === null ? null : decodeJson<Fields>(value, settingVersion);
-}
-
-export function putSetting(transaction: Transaction, name: string, fields: object): void {
-  transaction.put(settingKey(name), encodeJson(settingVersion, fields));
-}
+/** The keys are beside those of `setting`, whose longer prefixes set them apart. */
+export const lastNumbers = table({
+  prefix: "Ss",
+  key: text,
+  value: json<{ readonly last: number }>(),
+  name: "the sequence",
+  // The lost number is unknown, and deleted objects had numbers too. So the sequence continues far above
+  // what installations reach, and a later repair continues above that.
+  repair: ({ nowMs }) => ({
+    last: 100_000_000 + Math.max(0, Math.floor((nowMs - Date.UTC(2026, 0)) / 1_000)),
+  }),
+});
 
 /**
  * Call it first in a transaction that calls `nextNumber`. A retry then waits for a pessimistic lock
@@ -60,7 +52,7 @@ export async function lineUpForNumber(
   sequence: string,
   { isRetry }: Pick<Attempt, "isRetry">,
 ): Promise<void> {
-  if (isRetry) await transaction.lock([settingKey(sequence)], { hot: true });
+  if (isRetry) await transaction.lock([lastNumbers.key(sequence)], { hot: true });
 }
 
 const numberMax = 2 ** 32 - 1;
@@ -78,7 +70,7 @@ export function isSequenceNumber(number: number): boolean {
  */
 export async function nextNumber(transaction: Transaction, sequence: Sequence): Promise<number> {
   const number = (await lastNumber(transaction, sequence)) + 1;
-  putSetting(transaction, sequence, { last: number });
+  lastNumbers.put(transaction, sequence, { last: number });
   return number;
 }
 
@@ -89,9 +81,9 @@ export async function reserveNumber(
   number: number,
 ): Promise<void> {
   const last = await lastNumber(transaction, sequence);
-  if (last < number) putSetting(transaction, sequence, { last: number });
+  if (last < number) lastNumbers.put(transaction, sequence, { last: number });
 }
 
 export async function lastNumber(reader: Reader, sequence: string): Promise<number> {
-  return (await findSetting<{ readonly last: number }>(reader, sequence))?.last ?? 0;
+  return (await lastNumbers.get(reader, sequence))?.last ?? 0;
 }

@@ -8,10 +8,10 @@ type Years = readonly (readonly Census[])[];
 const slack = { share: 0.1, records: 2 };
 
 /** These have at most one record for each audit entry that is meant to stay. */
-const auditKinds = ["audit entries", "SO eventGap", "SZ projectStart"];
+const auditKinds = ["audit entries", "eventGaps", "projectStarts"];
 
 /** These gain a record with each start or crash, so only their limits are checked. */
-const processKinds = ["SV epoch 2", "SV pulls 1", "files epochs"];
+const processKinds = ["storedMarks", "pullCounters", "files epochs"];
 
 type Limits = readonly (readonly [kinds: RegExp, records: number])[];
 

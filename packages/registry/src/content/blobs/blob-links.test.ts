@@ -5,7 +5,6 @@ import test from "node:test";
 import type { ProjectName } from "../../core/project-name.ts";
 import { deleteProject } from "../../features/projects/project-removal.store.ts";
 import { createProject } from "../../features/projects/projects.store.ts";
-import { blobKey } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {
@@ -26,7 +25,7 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { createUpload, deleteUpload, findUpload, listUploadsOlder } from "../uploads/uploads.ts";
 import { commitBlob, deleteBlob, findBlob, listBlobRepositories, mountBlob } from "./blob-links.ts";
-import { decodeBlob, encodeBlob } from "./blob-records.ts";
+import { blobRecords } from "./blob-records.ts";
 import { findLocations } from "./locations.ts";
 
 const repo = repository("library/app");
@@ -217,9 +216,11 @@ check("an upload that meets a condemned blob makes it live again, where it lies"
   await uploadBlobs(meta.store, repo, [digest]);
   const before = await find(meta);
   await meta.calm.transact(async (transaction) => {
-    const blob = decodeBlob((await transaction.get(blobKey(digest))) ?? Buffer.alloc(0));
+    const blob = blobRecords.decode(
+      (await transaction.get(blobRecords.key(digest))) ?? Buffer.alloc(0),
+    );
     const state = { type: "condemned", atTs: 1n } as const;
-    transaction.put(blobKey(digest), encodeBlob({ ...blob, state }));
+    blobRecords.put(transaction, digest, { ...blob, state });
   });
   // Its link still counts, so garbage collection will not delete it.
   assert.deepEqual(await find(meta), before);

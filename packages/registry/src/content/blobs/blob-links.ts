@@ -13,26 +13,15 @@ import type { BlobLocation } from "../../blobs/blobs.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { noteForJournal } from "../../features/journal/notes.store.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
-import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
-import { decodeQuota } from "../../features/quotas/quota-records.store.ts";
 import {
   bytesIn,
-  pendingLinkKey,
   refreshPendingLinks,
   reserveBlob,
 } from "../../features/quotas/quota-reservations.store.ts";
+import { pendingLinks, quotaRecords } from "../../features/quotas/tables.store.ts";
 import { type GroupedWrite, runGrouped } from "../../meta/group-commit.ts";
 import { getGroups } from "../../meta/groups.ts";
-import {
-  blobKey,
-  blobLinkKey,
-  keyAfter,
-  locationKey,
-  readKey,
-  referenceKey,
-  referencesRange,
-  uploadKey,
-} from "../../meta/keys.ts";
+import { keyAfter } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
@@ -40,10 +29,11 @@ import type { RecordState } from "../../meta/record-state.ts";
 import { live } from "../../meta/record-state.ts";
 import { addNewLink, addWork, type WorkItem } from "../gc/work-queue.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
-import { decodeUpload } from "../uploads/uploads.ts";
-import type { BlobLinkRecord, BlobRecord } from "./blob-records.ts";
-import { decodeBlob, decodeBlobLink, encodeBlob, encodeBlobLink } from "./blob-records.ts";
-import { encodeLocation } from "./locations.ts";
+import { type BlobLinkRecord, blobLinks, referenceRows } from "../references.ts";
+import { uploadRecords } from "../uploads/uploads.ts";
+import type { BlobRecord } from "./blob-records.ts";
+import { blobRecords } from "./blob-records.ts";
+import { locationOwners } from "./locations.ts";
 import { findAdopter, holdBlob } from "./optional-blob-adoption.ts";
 
 export interface FoundBlob {
@@ -59,12 +49,12 @@ export async function findBlob(
   repository: RepositoryName,
   digest: Digest,
 ): Promise<FoundBlob | null> {
-  const keys = [blobLinkKey(repository, digest), blobKey(digest)];
+  const keys = [blobLinks.key({ repository, digest }), blobRecords.key(digest)];
   const [link = null, blob = null] = await reader.getMany(keys);
   if (link === null || blob === null) return null;
   if (!(await linkCounts(reader, link, { repository, digest }))) return null;
   // The blob's state does not matter: garbage collection never deletes a blob whose link counts.
-  const record = readable(blob, decodeBlob);
+  const record = readable(blob, blobRecords.decode);
   // The client then uploads the blob, which replaces the unreadable record.
   if (record === null) return null;
   const { location, bytes, isDamaged } = record;
@@ -76,9 +66,9 @@ export async function findBlob(
  * access. Returns null if the blob does not exist or is condemned.
  */
 export async function locateBlob(reader: Reader, digest: Digest): Promise<FoundBlob | null> {
-  const record = await reader.get(blobKey(digest));
+  const record = await blobRecords.get(reader, digest);
   if (record === null) return null;
-  const { state, location, bytes, isDamaged } = decodeBlob(record);
+  const { state, location, bytes, isDamaged } = record;
   return state.type === "live" ? { location, bytes, ...(isDamaged && { isDamaged }) } : null;
 }
 
@@ -89,12 +79,12 @@ export interface BlobOf {
 
 /** Returns true if the link gives the repository the blob. A live link needs no further read. */
 export async function linkCounts(reader: Reader, link: Uint8Array, of: BlobOf): Promise<boolean> {
-  return readable(link, decodeBlobLink)?.state.type === "live" || (await isNamed(reader, of));
+  return readable(link, blobLinks.decode)?.state.type === "live" || (await isNamed(reader, of));
 }
 
 /** Returns true if a manifest of the repository references the blob. */
 export async function isNamed(reader: Reader, of: BlobOf): Promise<boolean> {
-  const range = referencesRange(of.digest, "blob", of.repository);
+  const range = referenceRows.range({ digest: of.digest, kind: "blob", repository: of.repository });
   return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
 }
 
@@ -199,9 +189,9 @@ async function runLinking<Value, Failure>(
   const project = projectOf(repository);
   if (project === null) return err({ code: "project-unknown" });
   return await runGrouped(store, {
-    key: quotaKey(project),
+    key: quotaRecords.key(project),
     needsKey: () => met.isLimited,
-    contested: () => [blobKey(digest), blobLinkKey(repository, digest)],
+    contested: () => [blobRecords.key(digest), blobLinks.key({ repository, digest })],
     weight: linkWeight,
     body,
   });
@@ -215,7 +205,7 @@ async function runCommit(
   const { repository, digest, location } = commit;
   const seen = await readCommit(transaction, commit);
   known.isLimited = seen.quota !== null;
-  const blob = readable(seen.blob, decodeBlob);
+  const blob = readable(seen.blob, blobRecords.decode);
   const isOurs = blob?.location === location;
   // The caller deletes the bytes after a refusal, so an earlier attempt that committed must not get one.
   if (seen.refusal !== null && isOurs) return ok({ location, surplus: null });
@@ -231,22 +221,22 @@ async function runCommit(
   const link = { repository, digest, bytes: commit.bytes };
   const excess = await linkBlob(transaction, link, isOurs ? null : seen.quota, commit.nowMs);
   if (excess !== null) return err({ code: "quota-exceeded", ...excess });
-  if (commit.uploadId !== null) transaction.delete(uploadKey(commit.uploadId));
+  if (commit.uploadId !== null) uploadRecords.delete(transaction, commit.uploadId);
   if (!isReused) {
     const record: BlobRecord = { state: live, bytes: commit.bytes, location };
-    transaction.put(blobKey(digest), encodeBlob(record));
-    transaction.put(locationKey(location), encodeLocation({ type: "blob", digest }));
+    blobRecords.put(transaction, digest, record);
+    locationOwners.put(transaction, location, { type: "blob", digest });
     if (seen.blob !== null || seen.link) noteForJournal(transaction, { type: "blob", digest });
-    if (blob !== null) transaction.delete(locationKey(blob.location));
+    if (blob !== null) locationOwners.delete(transaction, blob.location);
     return ok({ location, surplus: blob?.location ?? null });
   }
   if (blob.isDamaged === true && !isOurs) {
     // `isStored` has found the marked bytes intact after all.
-    transaction.put(blobKey(digest), encodeBlob({ ...blob, state: live, isDamaged: false }));
+    blobRecords.put(transaction, digest, { ...blob, state: live, isDamaged: false });
   } else {
     rescueBlob(transaction, digest, blob);
   }
-  if (!isOurs) transaction.delete(locationKey(location));
+  if (!isOurs) locationOwners.delete(transaction, location);
   return ok({ location: blob.location, surplus: isOurs ? null : location });
 }
 
@@ -255,9 +245,9 @@ async function readCommit(transaction: Transaction, commit: BlobCommit) {
   const project = projectOf(repository);
   const values = await getGroups(transaction, {
     project: project === null ? [] : admissionKeys(project),
-    quota: project === null ? [] : [quotaKey(project)],
-    upload: uploadId === null ? [] : [uploadKey(uploadId)],
-    blob: [blobKey(digest), blobLinkKey(repository, digest)],
+    quota: project === null ? [] : [quotaRecords.key(project)],
+    upload: uploadId === null ? [] : [uploadRecords.key(uploadId)],
+    blob: [blobRecords.key(digest), blobLinks.key({ repository, digest })],
   });
   const [blob = null, link = null] = values.blob;
   const [upload = null] = values.upload;
@@ -268,7 +258,7 @@ async function readCommit(transaction: Transaction, commit: BlobCommit) {
 function ownsUpload(commit: BlobCommit, value: Uint8Array | null): boolean {
   if (commit.uploadId === null) return true;
   if (value === null) return false;
-  const upload = decodeUpload(commit.uploadId, value);
+  const upload = uploadRecords.decode(value);
   // Each request that finishes a staged upload writes to a location of its own.
   const isItsLocation = upload.staged !== undefined || upload.location === commit.location;
   return upload.repository === commit.repository && isItsLocation;
@@ -288,7 +278,7 @@ async function linkBlob(
   const project = projectOf(of.repository);
   assert(project !== null, "the caller has found the project");
   const pending = { ...blob, project };
-  const usage = quota === null ? null : decodeQuota(quota);
+  const usage = quota === null ? null : quotaRecords.decode(quota);
   const [excess, adopter] = await Promise.all([
     usage === null ? null : reserveBlob(transaction, pending, usage),
     findAdopter(transaction, of),
@@ -305,16 +295,18 @@ async function linkBlob(
 }
 
 export function putLink(transaction: Transaction, of: BlobOf, link: BlobLinkRecord): void {
-  const record = encodeBlobLink(link);
-  transaction.put(blobLinkKey(of.repository, of.digest), record);
-  const by = { repository: of.repository, manifest: null };
-  transaction.put(referenceKey(of.digest, "link", by), record);
+  blobLinks.put(transaction, of, link);
+  referenceRows.put(
+    transaction,
+    { digest: of.digest, kind: "link", repository: of.repository },
+    link,
+  );
 }
 
 /** Rewrites a condemned blob as live. The write conflicts with a concurrent garbage collection. */
 export function rescueBlob(transaction: Transaction, digest: Digest, blob: BlobRecord): void {
   if (blob.state.type === "live") return;
-  transaction.put(blobKey(digest), encodeBlob({ ...blob, state: live }));
+  blobRecords.put(transaction, digest, { ...blob, state: live });
 }
 
 export interface BlobMount extends BlobOf {
@@ -341,7 +333,11 @@ export function mountBlob(
   return runLinking<FoundBlob, BlobMountFailure>(store, mount, met, async (transaction) => {
     const project = projectOf(repository);
     if (project === null) return err({ code: "project-unknown" });
-    const keys = [quotaKey(project), blobLinkKey(from, digest), blobKey(digest)];
+    const keys = [
+      quotaRecords.key(project),
+      blobLinks.key({ repository: from, digest }),
+      blobRecords.key(digest),
+    ];
     const [quota = null, link = null, value = null, ...admission] = await transaction.getMany([
       ...keys,
       ...admissionKeys(project),
@@ -349,7 +345,7 @@ export function mountBlob(
     met.isLimited = quota !== null;
     const refusal = refusalIn(admission);
     if (refusal !== null) return err(refusal);
-    const blob = readable(value, decodeBlob);
+    const blob = readable(value, blobRecords.decode);
     if (link === null || blob === null || blob.isDamaged) return err({ code: "blob-unknown" });
     const counts = await linkCounts(transaction, link, { repository: from, digest });
     if (!counts) return err({ code: "blob-unknown" });
@@ -367,17 +363,11 @@ export async function listBlobRepositories(
   digest: Digest,
   limit: number,
 ): Promise<RepositoryName[]> {
-  const range = referencesRange(digest, "link", null);
-  const entries = await reader.scan(range, { limit });
-  const repositories: RepositoryName[] = [];
-  for (const { key, value } of entries) {
-    const segments = readKey(key);
-    segments.digest();
-    segments.u8();
-    const repository = segments.text() as RepositoryName;
-    if (readable(value, decodeBlobLink)?.state.type === "live") repositories.push(repository);
-  }
-  return repositories;
+  const range = referenceRows.range({ digest, kind: "link" });
+  const rows = await referenceRows.readable.scan(reader, range, { limit });
+  return rows.flatMap(({ id, value }) =>
+    value !== true && value.state.type === "live" ? id.repository : [],
+  );
 }
 
 export interface BlobDeletion extends BlobOf {
@@ -401,9 +391,9 @@ export function deleteBlob(
     const project = projectOf(repository);
     if (project === null) return err({ code: "blob-unknown" });
     if (attempt.isRetry) await transaction.lock(contested, { hot: true });
-    const keys = [blobLinkKey(repository, digest), pendingLinkKey({ ...of, project })];
+    const keys = [blobLinks.key({ repository, digest }), pendingLinks.key({ ...of, project })];
     const [value = null, pending = null] = await transaction.getMany(keys);
-    const link = value === null ? null : decodeBlobLink(value);
+    const link = value === null ? null : blobLinks.decode(value);
     const condemned = link === null || link.state.type !== "live";
     if (condemned && attempt.mayBeDone) return ok(null);
     if (link === null) return err({ code: "blob-unknown" });
@@ -412,7 +402,7 @@ export function deleteBlob(
     condemnLink(transaction, of, link);
     addWork(transaction, "freed", { atMs: nowMs, items: [{ kind: "link", ...of }] });
     if (pending !== null) {
-      contested = [quotaKey(project)];
+      contested = [quotaRecords.key(project)];
       await refreshPendingLinks(transaction, project, [
         { ...of, project, bytes: bytesIn(pending) },
       ]);
@@ -441,9 +431,8 @@ export async function condemnLinksPage(
   // Garbage collection skips a link that is newer than its work item, and no later item would follow.
   let atMs = nowMs;
   for (const { key, value } of entries) {
-    const segments = readKey(key);
-    const of = { repository: segments.text() as RepositoryName, digest: segments.digest() };
-    const link = readable(value, decodeBlobLink) ?? { state: live, linkedMs: 0 };
+    const of = blobLinks.idOf(key);
+    const link = readable(value, blobLinks.decode) ?? { state: live, linkedMs: 0 };
     if (link.state.type === "condemned" && !isUrgent) continue;
     condemnLink(transaction, of, link);
     items.push({ kind: "link", ...of });

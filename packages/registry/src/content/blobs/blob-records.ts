@@ -1,16 +1,16 @@
-// The records that a blob pull reads: the blob, shared by all repositories, and a repository's
-// link.
+// The record of a blob, which all repositories share.
 //
-//   blob        version ‖ state ‖ size:varint ‖ location:text [‖ 01 if damaged]
-//   blob link   version ‖ state ‖ linkedMs:varint
+//   version ‖ state ‖ size:varint ‖ location:text [‖ 01 if damaged]
 
 import type { BlobLocation } from "../../blobs/blobs.ts";
+import { digest } from "../../meta/key-formats.ts";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { readState, writeState } from "../../meta/record-state.ts";
+import { table } from "../../meta/table.ts";
+import { namedByUsers, pushOrDelete } from "../references.ts";
 
 const blobVersion = 1;
-const blobLinkVersion = 1;
 /** An optional last byte needs no new version: a reader that does not know it ignores it. */
 const damagedByte = 1;
 
@@ -22,12 +22,15 @@ export interface BlobRecord {
   readonly isDamaged?: boolean;
 }
 
-export interface BlobLinkRecord {
-  readonly state: RecordState;
-  readonly linkedMs: number;
-}
+export const blobRecords = table({
+  prefix: "Sb",
+  key: digest,
+  value: { encode: encodeBlob, decode: decodeBlob },
+  name: namedByUsers("a blob of", "blob"),
+  repair: pushOrDelete,
+});
 
-export function encodeBlob(record: BlobRecord): Uint8Array {
+function encodeBlob(record: BlobRecord): Uint8Array {
   const writer = new RecordWriter(blobVersion);
   writeState(writer, record.state);
   writer.varint(record.bytes);
@@ -37,23 +40,10 @@ export function encodeBlob(record: BlobRecord): Uint8Array {
 }
 
 /** Hot path. */
-export function decodeBlob(bytes: Uint8Array): BlobRecord {
+function decodeBlob(bytes: Uint8Array): BlobRecord {
   const reader = new RecordReader(bytes, blobVersion);
   const state = readState(reader);
   const size = reader.varint();
   const record = { state, bytes: size, location: reader.text() as BlobLocation };
   return reader.done ? record : { ...record, isDamaged: reader.u8() === damagedByte };
-}
-
-export function encodeBlobLink(record: BlobLinkRecord): Uint8Array {
-  const writer = new RecordWriter(blobLinkVersion);
-  writeState(writer, record.state);
-  writer.varint(record.linkedMs);
-  return writer.finish();
-}
-
-/** Hot path. */
-export function decodeBlobLink(bytes: Uint8Array): BlobLinkRecord {
-  const reader = new RecordReader(bytes, blobLinkVersion);
-  return { state: readState(reader), linkedMs: reader.varint() };
 }

@@ -3,12 +3,11 @@
 import { forEachConcurrently } from "@sampan/env/async";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { readKey, referenceKinds, referencesRange } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { blobLinks, referenceRows } from "../references.ts";
 import { type BlobOf, isNamed } from "./blob-links.ts";
-import { decodeBlobLink } from "./blob-records.ts";
 import { hasLeases } from "./layer-leases.ts";
 
 export interface BlobUses {
@@ -45,17 +44,14 @@ export async function readBlobUses(
 
 async function readReferences(reader: Reader, digest: Digest): Promise<Omit<BlobUses, "isLeased">> {
   // References of the kinds `link` and `blob` are adjacent, so one scan reads both.
-  const { start } = referencesRange(digest, "link", null);
-  const { end } = referencesRange(digest, "blob", null);
+  const { start } = referenceRows.range({ digest, kind: "link" });
+  const { end } = referenceRows.range({ digest, kind: "blob" });
   const entries = await reader.scan({ start, end }, { limit: usesPage });
   const linking = new Set<RepositoryName>();
   const naming = new Set<RepositoryName>();
   for (const { key, value } of entries) {
-    const segments = readKey(key);
-    segments.digest();
-    const kind = segments.u8();
-    const repository = segments.text() as RepositoryName;
-    if (kind === referenceKinds.blob) naming.add(repository);
+    const { kind, repository } = referenceRows.idOf(key);
+    if (kind === "blob") naming.add(repository);
     else if (isLive(value)) linking.add(repository);
   }
   return { linking, naming, isWhole: entries.length < usesPage };
@@ -79,23 +75,17 @@ export async function isBlobNeeded(
   if (uses.naming.size > 0 || uses.isLeased) return true;
   for (const repository of uses.linking) if (!without.has(repository)) return true;
   if (uses.isWhole) return false;
-  const named = referencesRange(digest, "blob", null);
+  const named = referenceRows.range({ digest, kind: "blob" });
   if ((await reader.scan(named, { limit: 1, keysOnly: true })).length > 0) return true;
-  const links = referencesRange(digest, "link", null);
+  const links = referenceRows.range({ digest, kind: "link" });
   for await (const page of scanPages(oneSnapshot(reader), links, { limit: linksPage })) {
-    if (page.some(({ key, value }) => isLive(value) && !without.has(linkedBy(key)))) return true;
+    const linking = page.filter(({ value }) => isLive(value));
+    if (linking.some(({ key }) => !without.has(referenceRows.idOf(key).repository))) return true;
   }
   return false;
 }
 
 /** An unreadable link may be live, so it keeps its blob. */
 function isLive(link: Uint8Array): boolean {
-  return (readable(link, decodeBlobLink)?.state.type ?? "live") === "live";
-}
-
-function linkedBy(referenceKey: Uint8Array): RepositoryName {
-  const segments = readKey(referenceKey);
-  segments.digest();
-  segments.u8();
-  return segments.text() as RepositoryName;
+  return (readable(link, blobLinks.decode)?.state.type ?? "live") === "live";
 }

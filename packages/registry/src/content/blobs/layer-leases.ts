@@ -1,21 +1,18 @@
 // Leases on the layers that snapshotters have mounted (ADR 0047). A lease keeps the blob from garbage
 // collection, and lets its repository serve ranges of it, whatever becomes of the image.
-//
-//   featurePrefix("lazyPull", 6) layer:digest project:u32 path:text   LeaseRecord
-//
-// The key has the project's ID, so a later project of the same name gets none of its layers.
 
 import { type Clock, ok, type Result } from "@sampan/env";
-import type { Entry, Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { readAge } from "../../meta/ages/ages.ts";
-import { digestSegment, textSegment, u32Segment } from "../../meta/key-segments.ts";
-import { blobKey, bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
+import { digest, fields, text, u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead } from "../../meta/snapshot.ts";
+import { json, table } from "../../meta/table.ts";
 import { addWork } from "../gc/work-queue.ts";
+import { blobRecords } from "./blob-records.ts";
 
 export interface LayerLease {
   readonly digest: Digest;
@@ -37,26 +34,23 @@ export const layerLeaseMs = 7 * 24 * 3_600_000;
  * this much notice, in which every node reports its layers again.
  */
 export const leaseNoticeMs = 12 * 3_600_000;
-const recordVersion = 1;
 const leasesPage = 256;
-const prefix = featurePrefix("lazyPull", 6);
 
-export function leaseKey({ digest, projectId, path }: LayerLease): Key {
-  return bytes(prefix + digestSegment(digest) + u32Segment(projectId) + textSegment(path));
-}
-
-function leaseIn(key: Uint8Array): LayerLease {
-  const segments = readFeatureKey(key);
-  return { digest: segments.digest(), projectId: segments.u32(), path: segments.text() };
-}
-
-function leasesRange(digest: Digest | null): Range {
-  return under(digest === null ? prefix : prefix + digestSegment(digest));
-}
+/** The key has the project's ID, so a later project of the same name gets none of its layers. */
+export const layerLeases = table({
+  prefix: ["lazyPull", 6],
+  key: fields<LayerLease>({ digest, projectId: u32, path: text }),
+  value: json<LeaseRecord>(),
+  name: "the lease of the layer",
+  repair: ({ nowMs }): LeaseRecord => ({ readMs: nowMs }),
+});
 
 /** Returns true if the blob has a lease or, for null, if any blob has. */
 export async function hasLeases(reader: Reader, digest: Digest | null): Promise<boolean> {
-  return (await reader.scan(leasesRange(digest), { limit: 1, keysOnly: true })).length > 0;
+  return (
+    (await reader.scan(layerLeases.range(digest && { digest }), { limit: 1, keysOnly: true }))
+      .length > 0
+  );
 }
 
 export async function putLease(
@@ -64,17 +58,18 @@ export async function putLease(
   lease: LayerLease,
   readMs: number,
 ): Promise<void> {
-  const key = leaseKey(lease);
+  const key = layerLeases.key(lease);
   // The mark phase locks the blob too, so it cannot overlook a new lease.
-  if ((await transaction.get(key)) === null) await transaction.lock([blobKey(lease.digest)]);
-  transaction.put(key, encodeJson(recordVersion, { readMs }));
+  if ((await transaction.get(key)) === null)
+    await transaction.lock([blobRecords.key(lease.digest)]);
+  layerLeases.put(transaction, lease, { readMs });
 }
 
 export async function listLeasedLayers(store: Store, projectId: number): Promise<Set<Digest>> {
   const layers = new Set<Digest>();
   const paged = { limit: leasesPage, keysOnly: true };
-  for await (const page of scanPages(snapshotPerRead(store), leasesRange(null), paged)) {
-    for (const lease of page.map(({ key }) => leaseIn(key))) {
+  for await (const page of scanPages(snapshotPerRead(store), layerLeases.range(), paged)) {
+    for (const lease of page.map(({ key }) => layerLeases.idOf(key))) {
       if (lease.projectId === projectId) layers.add(lease.digest);
     }
   }
@@ -87,10 +82,10 @@ export async function revokeLeases(
   isRevoked: (lease: LayerLease) => boolean,
   nowMs: number,
 ): Promise<Result<null, CommitFailure>> {
-  for await (const page of scanPages(snapshotPerRead(store), leasesRange(null), {
+  for await (const page of scanPages(snapshotPerRead(store), layerLeases.range(), {
     limit: leasesPage,
   })) {
-    const rows = page.filter(({ key }) => isRevoked(leaseIn(key)));
+    const rows = page.filter(({ key }) => isRevoked(layerLeases.idOf(key)));
     if (rows.length === 0) continue;
     const ended = await runTransaction<null, never>(store, async (transaction) => {
       endLeases(transaction, rows, { atMs: nowMs, isUrgent: true });
@@ -104,7 +99,7 @@ export async function revokeLeases(
 /** Ends the leases of the layers that are no longer read. The next call makes up for a failed commit. */
 export async function expireLeases(clock: Clock, store: Store, signal: AbortSignal): Promise<void> {
   const paged = { limit: leasesPage, signal };
-  for await (const page of scanPages(snapshotPerRead(store), leasesRange(null), paged)) {
+  for await (const page of scanPages(snapshotPerRead(store), layerLeases.range(), paged)) {
     const due: Entry[] = [];
     for (const row of page) {
       const { readMs, noticeMs } = recordIn(row.value);
@@ -121,7 +116,7 @@ export async function expireLeases(clock: Clock, store: Store, signal: AbortSign
         if (!value || Buffer.compare(value, row.value) !== 0) continue;
         const { readMs, noticeMs } = recordIn(value);
         if (noticeMs !== undefined) ended.push(row);
-        else transaction.put(row.key, encodeJson(recordVersion, { readMs, noticeMs: clock.now() }));
+        else transaction.put(row.key, layerLeases.encode({ readMs, noticeMs: clock.now() }));
       }
       if (ended.length > 0) endLeases(transaction, ended, { atMs: clock.now(), isUrgent: false });
       return ok(null);
@@ -131,9 +126,7 @@ export async function expireLeases(clock: Clock, store: Store, signal: AbortSign
 
 /** A damaged record counts as unused. */
 function recordIn(value: Uint8Array): LeaseRecord {
-  return (
-    readable(value, (record) => decodeJson<LeaseRecord>(record, recordVersion)) ?? { readMs: 0 }
-  );
+  return readable(value, layerLeases.decode) ?? { readMs: 0 };
 }
 
 function endLeases(
@@ -142,7 +135,7 @@ function endLeases(
   work: { readonly atMs: number; readonly isUrgent: boolean },
 ): void {
   for (const { key } of rows) transaction.delete(key);
-  const digests = new Set(rows.map(({ key }) => leaseIn(key).digest));
+  const digests = new Set(rows.map(({ key }) => layerLeases.idOf(key).digest));
   addWork(transaction, "freed", {
     ...work,
     items: [...digests].map((digest) => ({ kind: "blob", digest })),

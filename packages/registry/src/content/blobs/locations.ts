@@ -7,8 +7,9 @@ import { IoError } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { locationKey } from "../../meta/keys.ts";
+import { type KeyFormat, text } from "../../meta/key-formats.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
+import { table } from "../../meta/table.ts";
 
 const locationVersion = 1;
 
@@ -19,7 +20,16 @@ export type LocationOwner =
 
 const ownerNumbers = { upload: 1, blob: 2, manifest: 3 } as const;
 
-export function encodeLocation(owner: LocationOwner): Uint8Array {
+export const locationOwners = table({
+  prefix: "Sw",
+  key: text as KeyFormat<BlobLocation>,
+  value: { encode: encodeLocation, decode: decodeLocation },
+  name: "the owner of the data at",
+  // Any owner keeps the sweep away from the bytes, and the real one removes this record when it goes.
+  repair: (): LocationOwner => ({ type: "upload", id: "unknown" }),
+});
+
+function encodeLocation(owner: LocationOwner): Uint8Array {
   const writer = new RecordWriter(locationVersion);
   writer.u8(ownerNumbers[owner.type]);
   if (owner.type === "upload") writer.text(owner.id);
@@ -27,7 +37,7 @@ export function encodeLocation(owner: LocationOwner): Uint8Array {
   return writer.finish();
 }
 
-export function decodeLocation(bytes: Uint8Array): LocationOwner {
+function decodeLocation(bytes: Uint8Array): LocationOwner {
   const reader = new RecordReader(bytes, locationVersion);
   const number = reader.u8();
   if (number === ownerNumbers.upload) return { type: "upload", id: reader.text() };
@@ -45,7 +55,7 @@ export async function findLocations(
   reader: Reader,
   locations: readonly BlobLocation[],
 ): Promise<(LocationOwner | { readonly type: "unreadable" } | null)[]> {
-  const values = await reader.getMany(locations.map(locationKey));
+  const values = await reader.getMany(locations.map(locationOwners.key));
   return values.map(
     (value) => value && (readable(value, decodeLocation) ?? { type: "unreadable" as const }),
   );

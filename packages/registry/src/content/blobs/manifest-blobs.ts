@@ -3,9 +3,9 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { referenceKey } from "../../meta/keys.ts";
 import type { Outline } from "../manifests/content-records.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { referenceRows } from "../references.ts";
 
 /** Returns the required blobs of a stored manifest and the optional blobs that it holds. */
 export async function heldBlobs(
@@ -16,7 +16,7 @@ export async function heldBlobs(
   if (optionalBlobs.length === 0) return blobs;
   const by = { repository, manifest: digest };
   const references = await reader.getMany(
-    optionalBlobs.map((blob) => referenceKey(blob, "blob", by)),
+    optionalBlobs.map((blob) => referenceRows.key({ digest: blob, kind: "blob", ...by })),
   );
   return [...blobs, ...optionalBlobs.filter((_, index) => references[index] !== null)];
 }

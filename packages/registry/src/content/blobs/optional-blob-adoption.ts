@@ -5,11 +5,10 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../../core/project-name.ts";
 import { noteForJournal } from "../../features/journal/notes.store.ts";
 import { isNamedIn } from "../../features/quotas/quota-charge.store.ts";
-import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
-import { decodeQuota, encodeQuota } from "../../features/quotas/quota-records.store.ts";
-import { noteCount } from "../../features/quotas/usage-count.store.ts";
-import { manifestKey, readFeatureKey, referenceKey, referencesRange } from "../../meta/keys.ts";
-import { awaitedBlobKey, awaitedBlobRange } from "../gc/gc-keys.ts";
+import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
+import { awaitedBlobs } from "../gc/tables.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
+import { referenceRows } from "../references.ts";
 
 interface BlobOf {
   readonly repository: RepositoryName;
@@ -22,14 +21,14 @@ export async function findAdopter(
   { repository, digest }: BlobOf,
 ): Promise<Digest | null> {
   const first = { limit: 1, keysOnly: true };
-  const [waiting] = await reader.scan(awaitedBlobRange(digest, repository), first);
+  const [waiting] = await reader.scan(awaitedBlobs.range({ blob: digest, repository }), first);
   if (waiting === undefined) return null;
-  const [holding] = await reader.scan(referencesRange(digest, "blob", repository), first);
+  const [holding] = await reader.scan(
+    referenceRows.range({ digest, kind: "blob", repository }),
+    first,
+  );
   if (holding !== undefined) return null;
-  const segments = readFeatureKey(waiting.key);
-  segments.digest();
-  segments.text();
-  return segments.digest();
+  return awaitedBlobs.idOf(waiting.key).manifest;
 }
 
 /** The caller makes sure that the blob and its link are live. */
@@ -41,21 +40,21 @@ export async function holdBlob(
   const project = projectOf(repository);
   if (project === null) return;
   // Conflicts with a deletion of the manifest, which would leave the new reference behind.
-  await transaction.lock([manifestKey(repository, manifest)]);
+  await transaction.lock([manifestLinks.key({ repository, digest: manifest })]);
   noteForJournal(transaction, { type: "manifest", repository, digest: manifest });
-  const value = await transaction.get(quotaKey(project));
+  const value = await transaction.get(quotaRecords.key(project));
   if (value === null) {
     noteCount(transaction, project);
   } else {
     // The blob is already stored and in use, so it is charged even if that exceeds the limit.
-    const quota = decodeQuota(value);
+    const quota = quotaRecords.decode(value);
     const addedBytes = (await isNamedIn(transaction, project, { kind: "blob", digest }))
       ? 0
       : bytes;
     const usedBytes = quota.usedBytes + addedBytes;
     const changeBytes = quota.changeBytes + addedBytes;
-    transaction.put(quotaKey(project), encodeQuota({ ...quota, usedBytes, changeBytes }));
+    quotaRecords.put(transaction, project, { ...quota, usedBytes, changeBytes });
   }
-  transaction.delete(awaitedBlobKey(digest, repository, manifest));
-  transaction.put(referenceKey(digest, "blob", { repository, manifest }), Buffer.alloc(0));
+  awaitedBlobs.delete(transaction, { blob: digest, repository, manifest });
+  referenceRows.put(transaction, { digest, kind: "blob", repository, manifest }, true);
 }

@@ -5,7 +5,6 @@ import test from "node:test";
 import { type Digest, mediaTypes } from "@sampan/oci/model";
 import { deleteArtifact } from "../../features/artifacts/deletion/artifact-removal.store.ts";
 import { countUsage } from "../../features/quotas/usage-count.store.ts";
-import { keyPrefixes } from "../../meta/keys.ts";
 import {
   app,
   blobBytes,
@@ -33,7 +32,9 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { referenceRows } from "../references.ts";
 import { deleteBlob, findBlob, locateBlob, mountBlob } from "./blob-links.ts";
+import { blobRecords } from "./blob-records.ts";
 
 const layer = descriptor(foreignType, "windows base");
 const one = imageOf("one", [layer]);
@@ -59,7 +60,7 @@ function check(name: string, body: (meta: MetaWorld) => Promise<void>): void {
 async function assertAllFreed(meta: MetaWorld): Promise<void> {
   await collect(meta);
   assert.equal(await usedBytes(meta), 0);
-  for (const prefix of [keyPrefixes.blob, keyPrefixes.reference, `${keyPrefixes.feature}\x01`]) {
+  for (const prefix of [blobRecords.prefix, referenceRows.prefix, "SV\x01"]) {
     assert.deepEqual(await meta.read((reader) => entriesOf(reader, prefix)), []);
   }
 }

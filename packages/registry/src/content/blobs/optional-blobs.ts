@@ -13,15 +13,14 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { getGroups } from "../../meta/groups.ts";
-import { blobKey, blobLinkKey, manifestKey, referenceKey } from "../../meta/keys.ts";
 import { live } from "../../meta/record-state.ts";
-import { allAwaitedBlobsRange, awaitedBlobKey } from "../gc/gc-keys.ts";
+import { awaitedBlobs } from "../gc/tables.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
+import { blobLinks, referenceRows } from "../references.ts";
 import { type BlobOf, isNamed, putLink, rescueBlob } from "./blob-links.ts";
-import { decodeBlob, decodeBlobLink } from "./blob-records.ts";
+import { blobRecords } from "./blob-records.ts";
 import { findAdopter, holdBlob } from "./optional-blob-adoption.ts";
-
-const noBytes = Buffer.alloc(0);
 
 /** Returns the digests that the repository has. A blob that a client deleted does not count. */
 export async function availableBlobs(
@@ -31,21 +30,25 @@ export async function availableBlobs(
 ): Promise<Digest[]> {
   if (digests.length === 0) return [];
   const { links, blobs } = await getGroups(reader, {
-    links: digests.map((digest) => blobLinkKey(repository, digest)),
-    blobs: digests.map(blobKey),
+    links: digests.map((digest) => blobLinks.key({ repository, digest })),
+    blobs: digests.map(blobRecords.key),
   });
   const available: Digest[] = [];
   for (const [index, digest] of digests.entries()) {
     const link = links[index] ?? null;
     if (link === null || blobs[index] === null) continue;
-    const isDeleted = decodeBlobLink(link).state.type === "condemned";
+    const isDeleted = blobLinks.decode(link).state.type === "condemned";
     if (!isDeleted || (await isNamed(reader, { repository, digest }))) available.push(digest);
   }
   return available;
 }
 
 export function awaitBlob(transaction: Transaction, manifest: ManifestOf, blob: Digest): void {
-  transaction.put(awaitedBlobKey(blob, manifest.repository, manifest.digest), noBytes);
+  awaitedBlobs.put(
+    transaction,
+    { blob, repository: manifest.repository, manifest: manifest.digest },
+    true,
+  );
 }
 
 /**
@@ -60,12 +63,15 @@ export async function trackOptionalBlobs(
   if (optionalBlobs.length === 0) return;
   const { repository, digest: manifest } = of;
   const { held, awaited } = await getGroups(transaction, {
-    held: optionalBlobs.map((blob) => referenceKey(blob, "blob", { repository, manifest })),
-    awaited: optionalBlobs.map((blob) => awaitedBlobKey(blob, repository, manifest)),
+    held: optionalBlobs.map((blob) =>
+      referenceRows.key({ digest: blob, kind: "blob", repository, manifest }),
+    ),
+    awaited: optionalBlobs.map((blob) => awaitedBlobs.key({ blob, repository, manifest })),
   });
   const untracked = optionalBlobs.filter((_, at) => held[at] === null && awaited[at] === null);
   // Conflicts with a deletion of the manifest, which would leave the new records behind.
-  if (untracked.length > 0) await transaction.lock([manifestKey(repository, manifest)]);
+  if (untracked.length > 0)
+    await transaction.lock([manifestLinks.key({ repository, digest: manifest })]);
   for (const blob of untracked) awaitBlob(transaction, of, blob);
   const notHeld = optionalBlobs.filter((_, at) => held[at] === null);
   await adoptBlobs(
@@ -87,7 +93,7 @@ export async function adoptBlobs(
   if (blobs.length === 0) return;
   const first = { limit: 1, keysOnly: true };
   // In most registries no manifest awaits anything, which one scan shows.
-  if (blobs.length > 1 && (await transaction.scan(allAwaitedBlobsRange(), first)).length === 0) {
+  if (blobs.length > 1 && (await transaction.scan(awaitedBlobs.range(), first)).length === 0) {
     return;
   }
   let adoptions = 0;
@@ -108,13 +114,13 @@ async function adoptIfLinked(
   manifest: Digest,
 ): Promise<boolean> {
   const { repository, digest } = of;
-  const keys = [blobLinkKey(repository, digest), blobKey(digest)];
+  const keys = [blobLinks.key({ repository, digest }), blobRecords.key(digest)];
   const [linkValue = null, blobValue = null] = await transaction.getMany(keys);
   if (linkValue === null || blobValue === null) return false;
-  const link = decodeBlobLink(linkValue);
+  const link = blobLinks.decode(linkValue);
   if (link.state.type === "condemned") return false;
   if (link.state.type === "unused") putLink(transaction, of, { ...link, state: live });
-  const blob = decodeBlob(blobValue);
+  const blob = blobRecords.decode(blobValue);
   rescueBlob(transaction, digest, blob);
   await holdBlob(transaction, { repository, digest, bytes: blob.bytes }, manifest);
   return true;

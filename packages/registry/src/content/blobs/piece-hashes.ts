@@ -1,15 +1,16 @@
 // The stored piece hashes of a blob (ADR 0048). Garbage collection deletes them with the blob. They are
 // derived from its bytes, so a damaged record counts as missing.
-//
-//   featurePrefix("pieceHashes", 1) digest      version ‖ SHA-256 of the digest and the hashes ‖ hashes
 
 import { createHash } from "node:crypto";
 import { assert, ok } from "@sampan/env";
-import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type Digest, pieceHashesBytes } from "@sampan/oci/model";
-import { digestSegment } from "../../meta/key-segments.ts";
-import { blobKey, bytes, featurePrefix } from "../../meta/keys.ts";
+import { digest } from "../../meta/key-formats.ts";
+
 import { runTransaction } from "../../meta/outcome.ts";
+import { table } from "../../meta/table.ts";
+import { raw } from "../../meta/value-formats.ts";
+import { blobRecords } from "./blob-records.ts";
 
 const version = Uint8Array.of(1);
 const headBytes = version.length + 32;
@@ -28,12 +29,17 @@ export function hasPieceHashes(blobBytes: number): boolean {
   return blobBytes >= blobBytesMin && blobBytes <= blobBytesMax;
 }
 
-export function pieceHashesKey(digest: Digest): Key {
-  return bytes(featurePrefix("pieceHashes", 1) + digestSegment(digest));
-}
+/** The value is the version, the SHA-256 of the digest and the hashes, and then the hashes. */
+export const pieceHashRecords = table({
+  prefix: ["pieceHashes", 1],
+  key: digest,
+  value: raw,
+  name: "the piece hashes of",
+  repair: "delete",
+});
 
 export async function findPieceHashes(reader: Reader, digest: Digest): Promise<Uint8Array | null> {
-  const record = await reader.get(pieceHashesKey(digest));
+  const record = await pieceHashRecords.get(reader, digest);
   if (record === null) return null;
   const hashes = record.subarray(headBytes);
   return headOf(digest, hashes).equals(record.subarray(0, headBytes)) ? hashes : null;
@@ -52,17 +58,17 @@ export async function storePieceHashes(
   assert(hasPieceHashes(blob.bytes), "a blob of this size has no piece hashes");
   assert(hashes.length === pieceHashesBytes(blob.bytes), "each piece must have one hash");
   const stored = await runTransaction<boolean, never>(store, async (transaction) => {
-    if ((await transaction.get(blobKey(digest))) === null) return ok(false);
+    if ((await transaction.get(blobRecords.key(digest))) === null) return ok(false);
     // The lock conflicts with a deletion of the blob, which would leave the record behind.
-    await transaction.lock([blobKey(digest)]);
-    transaction.put(pieceHashesKey(digest), Buffer.concat([headOf(digest, hashes), hashes]));
+    await transaction.lock([blobRecords.key(digest)]);
+    pieceHashRecords.put(transaction, digest, Buffer.concat([headOf(digest, hashes), hashes]));
     return ok(true);
   });
   return stored.ok && stored.value;
 }
 
 export function removePieceHashes(transaction: Transaction, blob: SizedBlob): void {
-  if (hasPieceHashes(blob.bytes)) transaction.delete(pieceHashesKey(blob.digest));
+  if (hasPieceHashes(blob.bytes)) pieceHashRecords.delete(transaction, blob.digest);
 }
 
 function headOf(digest: Digest, hashes: Uint8Array): Buffer {

@@ -10,14 +10,10 @@
 import type { Entry, Range, Reader, ScanOptions, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { CollectableKind } from "../../features/gc/collection.core.ts";
-import {
-  type CollectionStage,
-  collectionKey,
-  collectionRange,
-  keyAfter,
-  readKey,
-} from "../../meta/keys.ts";
+import { fields, oneOf, u64 } from "../../meta/key-formats.ts";
+import { keyAfter } from "../../meta/keys.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
+import { table } from "../../meta/table.ts";
 
 const workVersion = 1;
 
@@ -30,6 +26,13 @@ export interface LinkItem {
 }
 
 export type WorkItem = LinkItem | { readonly kind: "blob" | "content"; readonly digest: Digest };
+
+/**
+ * - `freed`: references were removed, so check now.
+ * - `linked`: a link was created, so check after the grace period.
+ * - `condemned`: check again when no push that saw the record live can remain.
+ */
+export type CollectionStage = "freed" | "linked" | "condemned";
 
 export interface WorkRow {
   readonly key: Uint8Array;
@@ -44,6 +47,18 @@ export interface WorkRow {
 }
 
 type Work = Pick<WorkRow, "atMs" | "items" | "isUrgent">;
+
+export const workQueue = table({
+  prefix: "Sd",
+  key: fields({ stage: oneOf({ freed: 1, linked: 2, condemned: 3 }), startTs: u64 }),
+  value: { encode: encodeWork, decode: parseWork },
+  name: "the garbage collection work",
+  repair: "delete",
+});
+
+function rangeAfter(stage: CollectionStage, after: Uint8Array | null): Range {
+  return workQueue.range({ stage }, after && workQueue.idOf(after));
+}
 
 /** The links that each transaction has queued. The writes of a group commit share one row. */
 const newLinks = new WeakMap<Transaction, Work>();
@@ -60,7 +75,7 @@ export function addNewLink(transaction: Transaction, item: LinkItem, linkedMs: n
 /** Queues work. Call it at most once per stage in a transaction. */
 export function addWork(transaction: Transaction, stage: CollectionStage, work: Work): void {
   if (work.items.length === 0) return;
-  transaction.put(collectionKey(stage, transaction.startTs), encodeWork(work));
+  workQueue.put(transaction, { stage, startTs: transaction.startTs }, work);
 }
 
 /** Returns up to `limit` rows after the key `after`, up to `through` if given, oldest first. */
@@ -74,7 +89,7 @@ export async function listWork(
   },
 ): Promise<WorkRow[]> {
   const { after, through = null } = page;
-  const all: Range = collectionRange(stage, after);
+  const all = rangeAfter(stage, after);
   const range = through === null ? all : { ...all, end: keyAfter(through) };
   return (await reader.scan(range, { limit: page.limit })).map((entry) => decodeWork(stage, entry));
 }
@@ -88,7 +103,7 @@ export async function listWorkKeys(
     ...page
   }: Pick<ScanOptions, "limit" | "mayBeSlow"> & { readonly after: Uint8Array | null },
 ): Promise<Uint8Array[]> {
-  const range: Range = collectionRange(stage, after);
+  const range = rangeAfter(stage, after);
   const options = { ...page, keysOnly: true };
   return (await reader.scan(range, options)).map(({ key }) => key);
 }
@@ -106,7 +121,7 @@ export async function readWork(
   });
 }
 
-export function encodeWork(work: Work): Uint8Array {
+function encodeWork(work: Work): Uint8Array {
   const writer = new RecordWriter(workVersion);
   writer.varint(work.atMs);
   writer.varint(work.items.length);
@@ -120,14 +135,12 @@ export function encodeWork(work: Work): Uint8Array {
 }
 
 function decodeWork(stage: CollectionStage, { key, value }: Entry): WorkRow {
-  const segments = readKey(key);
-  segments.u8();
-  const startTs = segments.u64();
+  const { startTs } = workQueue.idOf(key);
   // An unreadable row is processed as an empty one, so what it named is kept.
   return { key, stage, startTs, ...(readable(value, parseWork) ?? { atMs: 0, items: [] }) };
 }
 
-export function parseWork(value: Uint8Array): Work {
+function parseWork(value: Uint8Array): Work {
   const reader = new RecordReader(value, workVersion);
   const atMs = reader.varint();
   const items = reader.list(() => readItem(reader));

@@ -10,23 +10,16 @@
 
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import {
-  manifestKey,
-  manifestTagKey,
-  manifestTagsRange,
-  outlineKey,
-  pushTimeKey,
-  readKey,
-  referencesRange,
-  tagKey,
-} from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { listReferring, referenceRows } from "../references.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 import { listTagsOf } from "../tags/tags.ts";
-import { decodeOutline, type Outline } from "./content-records.ts";
+import { manifestOutlines, type Outline } from "./content-records.ts";
 import { isGenerated } from "./lazy-copies.ts";
-import { putUntaggedRow } from "./list-rows.ts";
+import { pushTimeOf, pushTimeRows, untaggedRows } from "./list-rows.ts";
+import { manifestLinks, tagRecords } from "./manifest-records.ts";
 import { deletePushTime, putPushTime, readListed } from "./push-times.ts";
 
 interface ManifestOf {
@@ -45,16 +38,9 @@ export async function isChild(reader: Reader, of: ManifestOf): Promise<boolean> 
   return (await listParents(reader, of, 1)).length > 0;
 }
 
-/** Returns up to `limit` indexes of the repository that list the manifest. */
-export async function listParents(
-  reader: Reader,
-  { repository, digest }: ManifestOf,
-  limit: number,
-): Promise<Digest[]> {
-  const parents = referencesRange(digest, "child", repository);
-  return (await reader.scan(parents, { limit, keysOnly: true })).map(({ key }) =>
-    manifestInReference(key),
-  );
+/** Lists up to `limit` indexes of the repository that list the manifest. */
+export function listParents(reader: Reader, of: ManifestOf, limit: number): Promise<Digest[]> {
+  return listReferring(reader, of, "child", limit);
 }
 
 /** Returns true if the manifest is listed as an artifact. Do not call it for an accessory. */
@@ -73,16 +59,16 @@ async function hasHidingParent(
   reader: Reader,
   { repository, digest }: ManifestOf,
 ): Promise<boolean> {
-  const parents = referencesRange(digest, "child", repository);
+  const parents = referenceRows.range({ digest, kind: "child", repository });
   const options = { limit: parentsTogether, keysOnly: true };
   for await (const page of scanPages(oneSnapshot(reader), parents, options)) {
-    const outlines = await reader.getMany(
-      page.map(({ key }) => outlineKey(manifestInReference(key))),
-    );
+    const indexes = page.flatMap(({ key }) => referenceRows.idOf(key).manifest ?? []);
+    const outlines = await reader.getMany(indexes.map(manifestOutlines.key));
     if (
       outlines.some(
         (value) =>
-          value !== null && hidesChildren(readable(value, decodeOutline) ?? { children: [] }),
+          value !== null &&
+          hidesChildren(readable(value, manifestOutlines.decode) ?? { children: [] }),
       )
     ) {
       return true;
@@ -93,15 +79,6 @@ async function hasHidingParent(
 
 function hidesChildren({ children }: Pick<Outline, "children">): boolean {
   return children.length <= hiddenChildrenMax;
-}
-
-/** Returns the manifest that holds a blob or child reference. */
-export function manifestInReference(referenceKey: Uint8Array): Digest {
-  const segments = readKey(referenceKey);
-  segments.digest();
-  segments.u8();
-  segments.text();
-  return segments.digest();
 }
 
 export async function hasTag(reader: Reader, of: ManifestOf): Promise<boolean> {
@@ -123,23 +100,23 @@ export async function noteTagRemoval(
   removed: Tag,
 ): Promise<void> {
   const { repository, digest } = of;
-  const tags = manifestTagsRange(repository, digest);
-  const later = { start: manifestTagKey(repository, digest, removed), end: tags.end };
+  const tags = manifestTags.range({ repository, digest });
+  const later = { start: manifestTags.key({ repository, digest, tag: removed }), end: tags.end };
   const first = (range: Range) => transaction.scan(range, { limit: 1, keysOnly: true });
   const [hidden, next, any] = await Promise.all([
     isHidden(transaction, of),
     first(later),
     first(tags),
   ]);
-  if (hidden) await transaction.lock([manifestKey(repository, digest)]);
+  if (hidden) await transaction.lock([manifestLinks.key({ repository, digest })]);
   // The tag that stays must not be removed meanwhile. Taking the next one spreads the conflicts.
   const staying = next[0] ?? any[0];
   if (staying !== undefined) return transaction.lock([staying.key]);
   const [listed] = await readListed(transaction, [of]);
   if (!listed) return;
   if (hidden) return deletePushTime(transaction, listed);
-  const row = await transaction.get(pushTimeKey(repository, listed.link.pushedMs, digest));
-  if (row !== null) putUntaggedRow(transaction, listed);
+  const row = pushTimeOf(listed);
+  if ((await pushTimeRows.get(transaction, row)) !== null) untaggedRows.put(transaction, row, true);
 }
 
 /** The children of an index. The repository may lack some. */
@@ -160,7 +137,7 @@ export async function unlistChildren(transaction: Transaction, children: Childre
     Promise.all(manifests.map((each) => tagOf(transaction, each))),
   ]);
   const kept = tags.filter((tag) => tag !== null);
-  await transaction.lock(kept.map((tag) => tagKey(repository, tag)));
+  await transaction.lock(kept.map((tag) => tagRecords.key({ repository, tag })));
   for (const [index, each] of listed.entries()) {
     if (each !== null && tags[index] === null) await deletePushTime(transaction, each);
   }
@@ -176,16 +153,16 @@ export async function relistChildren(
   digests: readonly Digest[],
 ): Promise<void> {
   if (digests.length === 0 || !hidesChildren({ children: digests })) return;
-  const keys = digests.map((digest) => manifestKey(repository, digest));
+  const keys = digests.map((digest) => manifestLinks.key({ repository, digest }));
   await transaction.lock(keys);
   const listed = await readListed(
     transaction,
     digests.map((digest) => ({ repository, digest })),
   );
-  const outlines = await transaction.getMany(digests.map(outlineKey));
+  const outlines = await transaction.getMany(digests.map(manifestOutlines.key));
   for (const [index, digest] of digests.entries()) {
     const child = listed[index] ?? null;
-    const outline = readable(outlines[index], decodeOutline);
+    const outline = readable(outlines[index], manifestOutlines.decode);
     if (child === null || outline === null || outline.isAccessory) continue;
     if (await isHidden(transaction, { repository, digest })) continue;
     await putPushTime(transaction, child);

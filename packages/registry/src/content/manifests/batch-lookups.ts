@@ -4,10 +4,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { blobKey, contentKey } from "../../meta/keys.ts";
-import { readable } from "../../meta/record-bytes.ts";
-import { decodeBlob } from "../blobs/blob-records.ts";
-import { decodeContent, type ManifestContent } from "./content-records.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { type ManifestContent, manifestContents } from "./content-records.ts";
 
 /**
  * Returns the contents in the order of `digests`, with null for one that is deleted or unreadable.
@@ -16,8 +14,8 @@ export async function readContents(
   reader: Reader,
   digests: readonly Digest[],
 ): Promise<(ManifestContent | null)[]> {
-  const values = await reader.getMany(digests.map(contentKey));
-  return values.map((value) => readable(value, decodeContent)?.content ?? null);
+  const records = await manifestContents.readable.getMany(reader, digests);
+  return records.map((record) => record?.content ?? null);
 }
 
 export interface LocatedBlob {
@@ -31,9 +29,7 @@ export async function locateBlobs(
   reader: Reader,
   digests: readonly Digest[],
 ): Promise<(LocatedBlob | null)[]> {
-  const values = await reader.getMany(digests.map(blobKey));
-  return values.map((value) => {
-    const blob = readable(value, decodeBlob);
+  return (await blobRecords.readable.getMany(reader, digests)).map((blob) => {
     if (blob === null) return null;
     const { location, bytes, isDamaged } = blob;
     return { location, bytes, ...(isDamaged && { isDamaged }) };

@@ -8,9 +8,12 @@
 import type { Digest, Manifest } from "@sampan/oci/model";
 import { optionalBlobs, requiredBlobs, requiredManifests } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
+import { digest } from "../../meta/key-formats.ts";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { readState, writeState } from "../../meta/record-state.ts";
+import { table } from "../../meta/table.ts";
+import { namedByUsers, pushOrDelete } from "../references.ts";
 
 const contentVersion = 1;
 const outlineVersion = 1;
@@ -27,7 +30,15 @@ export interface ContentRecord {
   readonly content: ManifestContent;
 }
 
-export function encodeContent(record: ContentRecord): Uint8Array {
+export const manifestContents = table({
+  prefix: "Sc",
+  key: digest,
+  value: { encode: encodeContent, decode: decodeContent },
+  name: namedByUsers("the content of", "content"),
+  repair: pushOrDelete,
+});
+
+function encodeContent(record: ContentRecord): Uint8Array {
   const writer = new RecordWriter(contentVersion);
   writeState(writer, record.state);
   if (record.content.type === "inline") {
@@ -41,7 +52,7 @@ export function encodeContent(record: ContentRecord): Uint8Array {
 }
 
 /** The bytes are a view of `bytes`. Hot path. */
-export function decodeContent(bytes: Uint8Array): ContentRecord {
+function decodeContent(bytes: Uint8Array): ContentRecord {
   const reader = new RecordReader(bytes, contentVersion);
   const state = readState(reader);
   const content: ManifestContent =
@@ -63,6 +74,14 @@ export interface Outline {
   /** See optional-blobs.ts; absent if there are none. Those of an index are also among `children`. */
   readonly optionalBlobs?: readonly Digest[];
 }
+
+export const manifestOutlines = table({
+  prefix: "Sg",
+  key: digest,
+  value: { encode: encodeOutline, decode: decodeOutline },
+  name: namedByUsers("the references of", "content"),
+  repair: pushOrDelete,
+});
 
 export function outlineOf(manifest: Manifest): Outline {
   const subject = manifest.subject?.digest ?? null;
@@ -94,7 +113,7 @@ const aboutNothing = 0;
 const aboutSubject = 1;
 const aboutTag = 2;
 
-export function encodeOutline(outline: Outline): Uint8Array {
+function encodeOutline(outline: Outline): Uint8Array {
   const writer = new RecordWriter(outlineVersion);
   if (outline.subject === null) {
     writer.u8(outline.isAccessory ? aboutTag : aboutNothing);
@@ -113,7 +132,7 @@ export function encodeOutline(outline: Outline): Uint8Array {
   return writer.finish();
 }
 
-export function decodeOutline(bytes: Uint8Array): Outline {
+function decodeOutline(bytes: Uint8Array): Outline {
   const reader = new RecordReader(bytes, outlineVersion);
   const about = reader.u8();
   const subject = about === aboutSubject ? reader.digest() : null;

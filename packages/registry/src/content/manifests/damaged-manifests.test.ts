@@ -7,14 +7,6 @@ import { deleteProject } from "../../features/projects/project-removal.store.ts"
 import { condemnRepository } from "../../features/projects/repository-deletion.store.ts";
 import { listDueCounts, storeCount } from "../../features/quotas/usage-count.store.ts";
 import {
-  blobKey,
-  blobLinkKey,
-  contentKey,
-  manifestKey,
-  outlineKey,
-  tagKey,
-} from "../../meta/keys.ts";
-import {
   app,
   by,
   collect,
@@ -32,7 +24,11 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { blobLinks } from "../references.ts";
 import { finishDeletion } from "../repositories/repository-removal.ts";
+import { manifestContents, manifestOutlines } from "./content-records.ts";
+import { manifestLinks, tagRecords } from "./manifest-records.ts";
 
 const images = [1, 2, 3].map((n) => testImage(`image ${n}`, { layers: ["shared"] }));
 const [image = assert.fail()] = images;
@@ -46,13 +42,13 @@ const subject = {
 const signature = imageOf("signature", [], { subject });
 
 const records: Readonly<Record<string, Key>> = {
-  "the link of a child": manifestKey(app, digest),
-  "the outline of a child": outlineKey(digest),
-  "the link of an index": manifestKey(app, index.digest),
-  "the outline of an index": outlineKey(index.digest),
-  "the outline of a signature": outlineKey(signature.digest),
-  "a tag": tagKey(app, tag("v0")),
-  "a blob link": blobLinkKey(app, digestOf("shared")),
+  "the link of a child": manifestLinks.key({ repository: app, digest }),
+  "the outline of a child": manifestOutlines.key(digest),
+  "the link of an index": manifestLinks.key({ repository: app, digest: index.digest }),
+  "the outline of an index": manifestOutlines.key(index.digest),
+  "the outline of a signature": manifestOutlines.key(signature.digest),
+  "a tag": tagRecords.key({ repository: app, tag: tag("v0") }),
+  "a blob link": blobLinks.key({ repository: app, digest: digestOf("shared") }),
 };
 
 for (const [name, key] of Object.entries(records)) {
@@ -75,7 +71,7 @@ for (const [name, key] of Object.entries(records)) {
           value(await storeCount(calm, due));
         }
         assert.equal(await usedBytes(meta), 0);
-        assert.equal(await read((reader) => reader.get(blobKey(digestOf("shared")))), null);
+        assert.equal(await read((reader) => reader.get(blobRecords.key(digestOf("shared")))), null);
         value(await deleteProject(meta.env, calm, { name: team, ...by }));
       });
     }
@@ -87,10 +83,12 @@ test("unreadable content is kept, and does not stop garbage collection", () =>
     const { calm, read } = meta;
     await createTeam(meta);
     await pushImage(calm, app, image);
-    await calm.transact(async (transaction) => transaction.put(contentKey(digest), Buffer.of(0)));
+    await calm.transact(async (transaction) =>
+      transaction.put(manifestContents.key(digest), Buffer.of(0)),
+    );
     value(await condemnRepository(calm, { repository: app, ...by }));
     value(await finishDeletion(calm, app));
     await collect(meta);
-    assert.equal(await read((reader) => reader.get(blobKey(digestOf("shared")))), null);
-    assert.notEqual(await read((reader) => reader.get(contentKey(digest))), null);
+    assert.equal(await read((reader) => reader.get(blobRecords.key(digestOf("shared")))), null);
+    assert.notEqual(await read((reader) => reader.get(manifestContents.key(digest))), null);
   }));

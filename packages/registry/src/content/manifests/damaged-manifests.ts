@@ -5,36 +5,26 @@
 // repository for rows whose manifest is gone. A push of that manifest writes the same rows, so it
 // conflicts with the scan's transaction.
 
-import type { Entry, Key, Range, Transaction } from "@sampan/kv/txn";
+import type { Entry, Key, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { createOutbox } from "../../events/outbox.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { pullTimes } from "../../features/pulls/tables.store.ts";
 import { findProjectOf } from "../../features/trash/entries/capture.store.ts";
-import {
-  blobLinksRange,
-  keyAfter,
-  manifestKey,
-  manifestTagKey,
-  pushTimesRange,
-  readKey,
-  referenceKey,
-  referencesRange,
-  repositoryReferrersRange,
-  tagKey,
-} from "../../meta/keys.ts";
-import { isUnreadable, unlessUnreadable } from "../../meta/record-bytes.ts";
-import { decodeBlobLink } from "../blobs/blob-records.ts";
-import { manifestCleanups } from "../cleanup.ts";
-import { repushKey } from "../gc/gc-keys.ts";
+import { keyAfter } from "../../meta/keys.ts";
+import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { type LeftoversPosition, repushes } from "../gc/tables.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
+import { blobLinks, listReferring, referenceRows } from "../references.ts";
+import { deleteRecordsOf } from "../tables.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 import { deletionVersion, putTombstones, seenByUser, tagStateOf } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
-import { listParents, manifestInReference } from "./artifact-visibility.ts";
-import { chartKey } from "./list-rows.ts";
-import { decodeTag, type ManifestOf } from "./manifest-records.ts";
+import { listParents } from "./artifact-visibility.ts";
+import { chartRows, pushTimeRows } from "./list-rows.ts";
+import { type ManifestOf, manifestLinks, referrerRecords, tagRecords } from "./manifest-records.ts";
 import { type ManifestDeletion, recordTagDeletion, tagsTogetherMax } from "./manifest-removal.ts";
-import { salvagePushTime } from "./push-times.ts";
+import { type PushTime, salvagePushTime } from "./push-times.ts";
 
 const rowsPerStep = 32;
 /** The most references to one digest that a step checks. */
@@ -48,13 +38,13 @@ export async function dropManifest(
   const { repository, digest, actor, nowMs } = what;
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   const tags = await listTagsOf(transaction, repository, { digest, limit: tagsTogetherMax });
-  const records = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
+  const records = await transaction.getMany(tags.map((tag) => tagRecords.key({ repository, tag })));
   const project = await findProjectOf(transaction, repository);
-  const previous = records.map((record) => unlessUnreadable(() => record && decodeTag(record)));
+  const previous = records.map((record) => readable(record, tagRecords.decode));
   const tombstones = tags.map((tag, index) => {
     recordTagDeletion(transaction, { ...what, project }, tag, previous[index] ?? null);
-    transaction.delete(tagKey(repository, tag));
-    transaction.delete(manifestTagKey(repository, digest, tag));
+    tagRecords.delete(transaction, { repository, tag });
+    manifestTags.delete(transaction, { repository, digest, tag });
     const state = unlessUnreadable(() => tagStateOf(records[index] ?? null, null));
     const seen = seenByUser(previous[index] ?? null);
     return { repository, tag, version: deletionVersion(state), deletedMs: nowMs, seen };
@@ -67,19 +57,15 @@ export async function dropManifest(
     for (const tag of tags) outbox.add({ type: "tag.deleted", repository, digest, tag });
     return;
   }
-  transaction.delete(manifestKey(repository, digest));
-  transaction.delete(manifestPullKey(repository, digest));
-  transaction.delete(chartKey(what));
-  transaction.delete(repushKey(repository, digest));
-  transaction.delete(referenceKey(digest, "content", { repository, manifest: null }));
+  manifestLinks.delete(transaction, { repository, digest });
+  pullTimes.delete(transaction, { repository, digest });
+  chartRows.delete(transaction, what);
+  repushes.delete(transaction, { repository, digest });
+  referenceRows.delete(transaction, { digest, kind: "content", repository });
   for (const manifest of await listParents(transaction, what, referencesMax)) {
-    transaction.delete(referenceKey(digest, "child", { repository, manifest }));
+    referenceRows.delete(transaction, { digest, kind: "child", repository, manifest });
   }
-  for (const cleanup of manifestCleanups) {
-    await cleanup(transaction, what).catch((error: unknown) => {
-      if (!isUnreadable(error)) throw error;
-    });
-  }
+  await deleteRecordsOf(transaction, "manifest", what);
   addWork(transaction, "freed", {
     atMs: nowMs,
     items: [{ kind: "content", digest }],
@@ -94,26 +80,16 @@ export async function hasStoredParent(transaction: Transaction, of: ManifestOf):
   const parents = await listParents(transaction, of, referencesMax);
   const gone = await goneOf(transaction, repository, parents);
   for (const manifest of gone) {
-    transaction.delete(referenceKey(digest, "child", { repository, manifest }));
+    referenceRows.delete(transaction, { digest, kind: "child", repository, manifest });
   }
   return gone.length < parents.length || parents.length === referencesMax;
 }
 
 const kinds = ["push-times", "referrers", "links"] as const;
 
-export interface LeftoversPosition {
-  readonly kind: (typeof kinds)[number];
-  /** A key in hexadecimal, or null for the first row of the kind. */
-  readonly from: string | null;
-}
-
 export const firstLeftovers: LeftoversPosition = { kind: "push-times", from: null };
 
-const ranges: Readonly<Record<LeftoversPosition["kind"], (repository: RepositoryName) => Range>> = {
-  "push-times": pushTimesRange,
-  referrers: repositoryReferrersRange,
-  links: (repository) => blobLinksRange({ repository }),
-};
+const rowsOf = { "push-times": pushTimeRows, referrers: referrerRecords, links: blobLinks };
 
 /** Deletes a page of the rows that dropped manifests have left. Returns null after the last. */
 export async function deleteLeftovers(
@@ -121,7 +97,7 @@ export async function deleteLeftovers(
   { repository, nowMs }: { readonly repository: RepositoryName; readonly nowMs: number },
   { kind, from }: LeftoversPosition,
 ): Promise<LeftoversPosition | null> {
-  const all = ranges[kind](repository);
+  const all = rowsOf[kind].range({ repository });
   const range = from === null ? all : { ...all, start: Buffer.from(from, "hex") };
   const entries = await transaction.scan(range, { limit: rowsPerStep });
   const freed: WorkItem[] = [];
@@ -132,7 +108,7 @@ export async function deleteLeftovers(
       next = isDone ? keyAfter(entry.key) : entry.key;
       if (!isDone) break;
     } else {
-      await deleteIfOrphaned(transaction, repository, { kind, key: entry.key });
+      await deleteIfOrphaned(transaction, rowsOf[kind].idOf(entry.key));
       next = keyAfter(entry.key);
     }
   }
@@ -144,16 +120,11 @@ export async function deleteLeftovers(
 
 async function deleteIfOrphaned(
   transaction: Transaction,
-  repository: RepositoryName,
-  { kind, key }: { readonly kind: "push-times" | "referrers"; readonly key: Key },
+  row: PushTime | (ManifestOf & { readonly subject: Digest }),
 ): Promise<void> {
-  const segments = readKey(key);
-  segments.text();
-  const pushedMsOrSubject = kind === "push-times" ? segments.falling() : segments.digest();
-  const digest = segments.digest();
-  if ((await transaction.get(manifestKey(repository, digest))) !== null) return;
-  if (typeof pushedMsOrSubject !== "number") transaction.delete(key);
-  else await salvagePushTime(transaction, { repository, digest, pushedMs: pushedMsOrSubject });
+  if ((await transaction.get(manifestLinks.key(row))) !== null) return;
+  if ("subject" in row) referrerRecords.delete(transaction, row);
+  else await salvagePushTime(transaction, row);
 }
 
 /**
@@ -165,23 +136,19 @@ async function releaseBlob(
   repository: RepositoryName,
   { entry, freed }: { readonly entry: Entry; readonly freed: WorkItem[] },
 ): Promise<boolean> {
-  const segments = readKey(entry.key);
-  segments.text();
-  const digest = segments.digest();
-  const page = { limit: referencesMax, keysOnly: true };
-  const references = await transaction.scan(referencesRange(digest, "blob", repository), page);
-  const manifests = references.map(({ key }) => manifestInReference(key));
+  const { digest } = blobLinks.idOf(entry.key);
+  const manifests = await listReferring(transaction, { digest, repository }, "blob", referencesMax);
   const gone = await goneOf(transaction, repository, manifests);
   for (const manifest of gone) {
-    transaction.delete(referenceKey(digest, "blob", { repository, manifest }));
+    referenceRows.delete(transaction, { digest, kind: "blob", repository, manifest });
   }
   if (gone.length === referencesMax) return false;
-  if (unlessUnreadable(() => decodeBlobLink(entry.value)) !== null) {
+  if (readable(entry.value, blobLinks.decode) !== null) {
     if (gone.length > 0) freed.push({ kind: "link", repository, digest });
     return true;
   }
   transaction.delete(entry.key);
-  transaction.delete(referenceKey(digest, "link", { repository, manifest: null }));
+  referenceRows.delete(transaction, { digest, kind: "link", repository });
   freed.push({ kind: "blob", digest });
   return true;
 }
@@ -192,6 +159,8 @@ async function goneOf(
   repository: RepositoryName,
   manifests: readonly Digest[],
 ): Promise<Digest[]> {
-  const links = await transaction.getMany(manifests.map((each) => manifestKey(repository, each)));
+  const links = await transaction.getMany(
+    manifests.map((each) => manifestLinks.key({ repository, digest: each })),
+  );
   return manifests.filter((_, index) => links[index] === null);
 }

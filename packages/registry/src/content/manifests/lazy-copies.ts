@@ -1,31 +1,21 @@
 // The records that tie an eStargz copy to its original, in the same repository (ADR 0047). A converted
 // child of an index is tied to the original child in the same way. Only a conversion, or the restore of
-// a copy, writes them: nothing in a manifest makes it a copy. The keys follow
-// `featurePrefix("lazyPull", kind)`:
-//
-//   1  repository:text original:digest   the digest of its copy
-//   2  repository:text copy:digest       `CopyOrigin`
+// a copy, writes them: nothing in a manifest makes it a copy.
 //
 // Both exist as long as the copy does, so a deletion of the original still finds it. Release 0.3.0
 // deletes manifests without them, so readers also check that the other manifest is there.
 
-import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
-import { digestSegment, textSegment } from "../../meta/key-segments.ts";
-import {
-  bytes,
-  featurePrefix,
-  keyAfter,
-  manifestKey,
-  readFeatureKey,
-  under,
-} from "../../meta/keys.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { byManifest } from "../../meta/key-formats.ts";
+import { inProject } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { snapshotPerRead } from "../../meta/snapshot.ts";
+import { json, table } from "../../meta/table.ts";
 import type { ManifestOf } from "./manifest-records.ts";
-
-const recordVersion = 1;
+import { manifestLinks } from "./manifest-records.ts";
 
 /** The `details` of the audit event for a new copy are this, a space and its digest. */
 export const copyAddedDetails = "added the eStargz copy";
@@ -40,35 +30,43 @@ export interface CopyOrigin {
   readonly isPushed: boolean;
 }
 
-const copiesPrefix = (repository: RepositoryName): string =>
-  featurePrefix("lazyPull", 1) + textSegment(repository);
+/** By the digest of the original. In both tables, an unreadable record ties nothing. */
+export const lazyCopies = table({
+  prefix: ["lazyPull", 1],
+  key: byManifest,
+  value: json<{ readonly copy: Digest }>(),
+  name: "the eStargz copy of",
+  ifDamaged: "absent",
+  repair: "delete",
+});
 
-export function copyKey({ repository, digest }: ManifestOf): Key {
-  return bytes(copiesPrefix(repository) + digestSegment(digest));
-}
+/** By the digest of the copy. */
+export const copyOrigins = table({
+  prefix: ["lazyPull", 2],
+  key: byManifest,
+  value: json<CopyOrigin>(),
+  name: "the original of the eStargz copy",
+  ifDamaged: "absent",
+  repair: "delete",
+  deletedWith: { manifest: untieCopy },
+});
 
-export function originKey({ repository, digest }: ManifestOf): Key {
-  return bytes(featurePrefix("lazyPull", 2) + textSegment(repository) + digestSegment(digest));
-}
-
-/** Decodes the value of `copyKey`. An unreadable record ties nothing. */
 export function copyIn(value: Uint8Array | null | undefined): Digest | null {
-  return readable(value, (record) => decodeJson<{ copy: Digest }>(record, recordVersion).copy);
+  return readable(value, lazyCopies.decode)?.copy ?? null;
 }
 
-/** Decodes the value of `originKey`. An unreadable record ties nothing. */
 export function originIn(value: Uint8Array | null | undefined): CopyOrigin | null {
-  return readable(value, (record) => decodeJson<CopyOrigin>(record, recordVersion));
+  return readable(value, copyOrigins.decode);
 }
 
 /** In most repositories this one scan saves a read per artifact or tag. */
 export async function hasCopies(reader: Reader, repository: RepositoryName): Promise<boolean> {
-  const range = under(copiesPrefix(repository));
+  const range = lazyCopies.range({ repository });
   return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
 }
 
 export async function projectHasCopies(reader: Reader, project: ProjectName): Promise<boolean> {
-  const range = under(`${featurePrefix("lazyPull", 1)}${project}/`);
+  const range = inProject(lazyCopies, project);
   return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
 }
 
@@ -76,16 +74,9 @@ const originalsPage = 256;
 
 /** Lists the manifests of all repositories that have a copy. */
 export async function* listOriginals(store: Store): AsyncGenerator<ManifestOf> {
-  for (let range = under(featurePrefix("lazyPull", 1)); ; ) {
-    const rows = await withSnapshot(store, (reader) =>
-      reader.scan(range, { limit: originalsPage, keysOnly: true }),
-    );
-    for (const { key } of rows) {
-      const segments = readFeatureKey(key);
-      yield { repository: segments.text() as RepositoryName, digest: segments.digest() };
-      range = { ...range, start: keyAfter(key) };
-    }
-    if (rows.length < originalsPage) return;
+  const options = { limit: originalsPage, keysOnly: true };
+  for await (const rows of scanPages(snapshotPerRead(store), lazyCopies.range(), options)) {
+    yield* rows.map(({ key }) => lazyCopies.idOf(key));
   }
 }
 
@@ -95,12 +86,16 @@ export async function findCopies(
   repository: RepositoryName,
   originals: readonly Digest[],
 ): Promise<(Digest | null)[]> {
-  if (originals.length === 0) return [];
-  const values = await reader.getMany(originals.map((digest) => copyKey({ repository, digest })));
-  const copies = values.map(copyIn);
+  const records = await lazyCopies.getMany(
+    reader,
+    originals.map((digest) => ({ repository, digest })),
+  );
+  const copies = records.map((record) => record?.copy ?? null);
   const tied = copies.filter((copy) => copy !== null);
   if (tied.length === 0) return copies;
-  const links = await reader.getMany(tied.map((copy) => manifestKey(repository, copy)));
+  const links = await reader.getMany(
+    tied.map((copy) => manifestLinks.key({ repository, digest: copy })),
+  );
   const present = new Set(tied.filter((_, index) => links[index] !== null));
   return copies.map((copy) => (copy !== null && present.has(copy) ? copy : null));
 }
@@ -111,9 +106,13 @@ export async function findCopy(reader: Reader, original: ManifestOf): Promise<Di
 
 /** Returns null unless the manifest is the copy of an original that the repository still has. */
 export async function findOrigin(reader: Reader, copy: ManifestOf): Promise<CopyOrigin | null> {
-  const origin = originIn(await reader.get(originKey(copy)));
+  const origin = await copyOrigins.get(reader, copy);
   if (origin === null) return null;
-  return (await reader.get(manifestKey(copy.repository, origin.original))) === null ? null : origin;
+  return (await reader.get(
+    manifestLinks.key({ repository: copy.repository, digest: origin.original }),
+  )) === null
+    ? null
+    : origin;
 }
 
 /** Returns false if the push attaches a copy to an original that is gone or has another one. */
@@ -124,7 +123,7 @@ export async function mayAttach(
   const { repository, convertedFrom: digest } = push;
   if (digest === undefined) return true;
   const [link, copy] = await Promise.all([
-    reader.get(manifestKey(repository, digest)),
+    reader.get(manifestLinks.key({ repository, digest })),
     findCopy(reader, { repository, digest }),
   ]);
   return link !== null && (copy ?? push.digest) === push.digest;
@@ -133,44 +132,43 @@ export async function mayAttach(
 /** The transaction must also link or lock the copy, and lock the original. */
 export function tieCopy(transaction: Transaction, copy: ManifestOf, origin: CopyOrigin): void {
   const original = { repository: copy.repository, digest: origin.original };
-  transaction.put(copyKey(original), encodeJson(recordVersion, { copy: copy.digest }));
+  lazyCopies.put(transaction, original, { copy: copy.digest });
   putOrigin(transaction, copy, origin);
 }
 
 export function putOrigin(transaction: Transaction, copy: ManifestOf, origin: CopyOrigin): void {
   const { isPushed, original } = origin;
   // `countGenerated` relies on the order of the fields.
-  transaction.put(originKey(copy), encodeJson(recordVersion, { isPushed, original }));
+  copyOrigins.put(transaction, copy, { isPushed, original });
 }
 
 /** Returns true for a copy that no user has pushed or tagged. It is no artifact of its own. */
 export async function isGenerated(reader: Reader, of: ManifestOf): Promise<boolean> {
-  return originIn(await reader.get(originKey(of)))?.isPushed === false;
+  return (await copyOrigins.get(reader, of))?.isPushed === false;
 }
 
 export async function withoutGenerated<Manifest extends ManifestOf>(
   reader: Reader,
   manifests: readonly Manifest[],
 ): Promise<Manifest[]> {
-  if (manifests.length === 0) return [];
-  const values = await reader.getMany(manifests.map(originKey));
-  return manifests.filter((_, index) => originIn(values[index])?.isPushed !== false);
+  const origins = await copyOrigins.getMany(reader, manifests);
+  return manifests.filter((_, index) => origins[index]?.isPushed !== false);
 }
 
 /** Counts the generated copies of all repositories. */
 export async function countGenerated(reader: Snapshot): Promise<number> {
-  const valueStart = encodeJson(recordVersion, { isPushed: false }).subarray(0, -1);
-  const all = under(featurePrefix("lazyPull", 2));
-  return (await reader.count(all, { skip: 0, limit: 0, valueStart })).total;
+  const valueStart = Buffer.from('{"v":1,"isPushed":false');
+  return (await reader.count(copyOrigins.range(), { skip: 0, limit: 0, valueStart })).total;
 }
 
-/** Removes both records if the manifest is a copy. The transaction that deletes a manifest calls it. */
-export async function untieCopy(transaction: Transaction, copy: ManifestOf): Promise<void> {
-  const value = await transaction.get(originKey(copy));
+/** Removes both records if the manifest is a copy. */
+async function untieCopy(transaction: Transaction, copy: ManifestOf): Promise<void> {
+  const value = await transaction.get(copyOrigins.key(copy));
   if (value === null) return;
-  transaction.delete(originKey(copy));
+  copyOrigins.delete(transaction, copy);
   const origin = originIn(value);
   if (origin === null) return;
-  const key = copyKey({ repository: copy.repository, digest: origin.original });
-  if (copyIn(await transaction.get(key)) === copy.digest) transaction.delete(key);
+  const original = { repository: copy.repository, digest: origin.original };
+  if ((await lazyCopies.get(transaction, original))?.copy === copy.digest)
+    lazyCopies.delete(transaction, original);
 }

@@ -1,57 +1,71 @@
-// The list index: rows that order a repository's artifacts by size and by pull time, that name its charts
-// and its untagged artifacts, and that order its tags (ADR 0008). The keys follow
-// `featurePrefix("lists", kind)`. Those up to 5 have no values:
-//
-//   1  repository:text ~bytes:u64 ~pushedMs:u64 digest      by size
-//   2  repository:text ~pulledMs:u64 ~pushedMs:u64 digest   by pull time, which is 0 before the first pull
-//   3  repository:text digest                               the charts, listed or not
-//   4                                                       the artifacts of older releases have rows
-//   5  repository:text ~pushedMs:u64 digest                 the artifacts without a tag
-//   6  repository:text ~pushedMs:u64 tag:text               the tags (tags/tag-rows.ts)
-//   7  name:text                                            when a list last needed these rows compared
-//
-// The value of an artifact's push-time row is `indexedMark` if rows 1 to 3 were written with it. Older
-// releases write an empty value and leave these rows alone, so counts show what they have pushed or deleted.
+// The list index: rows that order a repository's artifacts by push time, size and pull time, and that name
+// its charts and its untagged artifacts (ADR 0008). tags/tag-rows.ts has the rows of its tags.
 //
 // A transaction that lists an existing manifest locks its pull time, and one that unlists it deletes the
 // row that a pull would move. Both therefore conflict with the recording of a pull.
 
-import type { Key, Transaction } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
+import type { Transaction } from "@sampan/kv/txn";
 import { helmTypePrefix } from "../../features/charts/chart.core.ts";
-import { decodeNumber, parseNumber } from "../../features/pulls/pull-records.store.ts";
-import { digestSegment, fallingSegment, textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, pushTimeKey, under } from "../../meta/keys.ts";
+import {
+  byManifest,
+  digest,
+  falling,
+  fields,
+  project,
+  repository,
+  single,
+} from "../../meta/key-formats.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { empty, table } from "../../meta/table.ts";
+import { flag, varint } from "../../meta/value-formats.ts";
 import type { ManifestOf, ManifestRecord } from "./manifest-records.ts";
 
-export const orderPrefixes = {
-  size: featurePrefix("lists", 1),
-  pull_time: featurePrefix("lists", 2),
-} as const;
-export type Order = keyof typeof orderPrefixes;
-export const orders = Object.keys(orderPrefixes) as readonly Order[];
+const byPushTime = fields({ repository, pushedMs: falling, digest });
+const row = { value: empty, name: "a row of the list index for", repair: "delete" } as const;
 
-export const chartsPrefix = featurePrefix("lists", 3);
-export const listsBuiltKey = (): Key => bytes(featurePrefix("lists", 4));
-export const untaggedPrefix = featurePrefix("lists", 5);
-export const wantedPrefix = featurePrefix("lists", 7);
+/**
+ * The value is true if the rows of the orders and of a chart were written with it. Older releases write an
+ * empty value and leave those rows alone, so counts show what they have pushed or deleted.
+ */
+export const pushTimeRows = table({ ...row, prefix: "Sy", key: byPushTime, value: flag });
 
-export function untaggedKey({ repository, digest }: ManifestOf, pushedMs: number): Key {
-  return bytes(
-    untaggedPrefix + textSegment(repository) + fallingSegment(pushedMs) + digestSegment(digest),
-  );
+/** The same order, for all repositories of a project. */
+export const projectPushTimeRows = table({
+  prefix: "SY",
+  key: fields({ project, pushedMs: falling, repository, digest }),
+  ...row,
+});
+
+const byValue = fields({ repository, value: falling, pushedMs: falling, digest });
+export const sizeRows = table({ prefix: ["lists", 1], key: byValue, ...row });
+/** The time is 0 before the first pull. */
+export const pullTimeRows = table({ prefix: ["lists", 2], key: byValue, ...row });
+/** The charts, whether they are listed or not. */
+export const chartRows = table({ prefix: ["lists", 3], key: byManifest, ...row });
+export const untaggedRows = table({ prefix: ["lists", 5], key: byPushTime, ...row });
+
+/** It exists once the artifacts of older releases have their rows. */
+export const listsBuilt = table({
+  prefix: ["lists", 4],
+  key: single,
+  value: flag,
+  name: "the state of the list index",
+  repair: "delete",
+});
+
+export const orderRows = { size: sizeRows, pull_time: pullTimeRows } as const;
+export type Order = keyof typeof orderRows;
+export const orders = Object.keys(orderRows) as readonly Order[];
+
+/** Returns the ID of the manifest's rows that are ordered by push time. */
+export function pushTimeOf({ repository, digest, link }: Omit<Listed, "pull">) {
+  return { repository, digest, pushedMs: link.pushedMs };
 }
 
-export function putUntaggedRow(transaction: Transaction, of: Listed): void {
-  transaction.put(untaggedKey(of, of.link.pushedMs), noBytes);
-}
-
-export const indexedMark = Uint8Array.of(1);
 export const isIndexed = (pushTimeRow: Uint8Array | null | undefined): boolean =>
-  pushTimeRow?.[0] === indexedMark[0];
+  pushTimeRow != null && pushTimeRows.decode(pushTimeRow);
 
 /** A manifest with the records that its rows follow from. */
 export interface Listed extends ManifestOf {
@@ -60,24 +74,11 @@ export interface Listed extends ManifestOf {
   readonly pull: Uint8Array | null;
 }
 
-const noBytes = Buffer.alloc(0);
 const rowsPage = 1_000;
 
-export function orderPrefix(order: Order, repository: RepositoryName): string {
-  return orderPrefixes[order] + textSegment(repository);
-}
-
-function rowKey(order: Order, { repository, digest, link }: Listed, value: number): Key {
-  const place = fallingSegment(value) + fallingSegment(link.pushedMs);
-  return bytes(orderPrefix(order, repository) + place + digestSegment(digest));
-}
-
-export function orderKey(order: Order, of: Listed): Key {
-  return rowKey(order, of, order === "size" ? of.link.totalBytes : decodeNumber(of.pull));
-}
-
-export function chartKey({ repository, digest }: ManifestOf): Key {
-  return bytes(chartsPrefix + textSegment(repository) + digestSegment(digest));
+export function orderRowOf(order: Order, { repository, digest, link, pull }: Listed) {
+  const value = order === "size" ? link.totalBytes : (readable(pull, varint.decode) ?? 0);
+  return { repository, value, pushedMs: link.pushedMs, digest };
 }
 
 export function isChart({ artifactType }: Pick<ManifestRecord, "artifactType">): boolean {
@@ -85,12 +86,12 @@ export function isChart({ artifactType }: Pick<ManifestRecord, "artifactType">):
 }
 
 export function putChartRow(transaction: Transaction, of: Omit<Listed, "pull">): void {
-  if (isChart(of.link)) transaction.put(chartKey(of), noBytes);
+  if (isChart(of.link)) chartRows.put(transaction, of, true);
 }
 
 export function putListRows(transaction: Transaction, of: Listed): void {
-  transaction.put(pushTimeKey(of.repository, of.link.pushedMs, of.digest), indexedMark);
-  for (const order of orders) transaction.put(orderKey(order, of), noBytes);
+  pushTimeRows.put(transaction, pushTimeOf(of), true);
+  for (const order of orders) orderRows[order].put(transaction, orderRowOf(order, of), true);
   putChartRow(transaction, of);
 }
 
@@ -99,9 +100,9 @@ export async function deleteOrderRow(
   order: Order,
   of: Listed,
 ): Promise<void> {
-  const isUnknown = order === "pull_time" && of.pull && readable(of.pull, parseNumber) === null;
+  const isUnknown = order === "pull_time" && of.pull && readable(of.pull, varint.decode) === null;
   if (isUnknown) await searchAndDelete(transaction, order, of);
-  else transaction.delete(orderKey(order, of));
+  else orderRows[order].delete(transaction, orderRowOf(order, of));
 }
 
 /** Scans the repository's rows, for a manifest whose records are unreadable or gone. */
@@ -110,12 +111,11 @@ export async function searchAndDelete(
   order: Order,
   { repository, digest }: ManifestOf,
 ): Promise<void> {
-  const range = under(orderPrefix(order, repository));
-  const ending = bytes(digestSegment(digest));
+  const range = orderRows[order].range({ repository });
   const options = { limit: rowsPage, keysOnly: true };
   for await (const rows of scanPages(oneSnapshot(transaction), range, options)) {
     for (const { key } of rows) {
-      if (Buffer.compare(key.subarray(-ending.length), ending) === 0) transaction.delete(key);
+      if (orderRows[order].idOf(key).digest === digest) transaction.delete(key);
     }
   }
 }
@@ -126,12 +126,10 @@ export async function movePullRows(
   pulls: readonly (Listed & { readonly pulledMs: number })[],
 ): Promise<void> {
   if (pulls.length === 0) return;
-  const marks = await transaction.getMany(
-    pulls.map(({ repository, digest, link }) => pushTimeKey(repository, link.pushedMs, digest)),
-  );
+  const marks = await transaction.getMany(pulls.map((each) => pushTimeRows.key(pushTimeOf(each))));
   for (const [index, each] of pulls.entries()) {
     if (!isIndexed(marks[index])) continue;
     await deleteOrderRow(transaction, "pull_time", each);
-    transaction.put(rowKey("pull_time", each, each.pulledMs), noBytes);
+    pullTimeRows.put(transaction, { ...pushTimeOf(each), value: each.pulledMs }, true);
   }
 }

@@ -11,8 +11,7 @@ import { bareMediaType, mediaTypes, parseManifest } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { cacheLimit } from "../../meta/cache-limit.ts";
-import { blobKey } from "../../meta/keys.ts";
-import { decodeBlob } from "../blobs/blob-records.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
 import { mayBeArchive, mayBeImageConfig, tarBlockBytes } from "../blobs/runnable.core.ts";
 import { readContents } from "./batch-lookups.ts";
 import type { ManifestStat } from "./manifests.ts";
@@ -54,10 +53,10 @@ interface Stored {
 
 /** Returns up to `bytesMax` leading bytes, or null if the registry does not store the blob. */
 async function readStart({ reader, blobs }: Stored, { digest }: Descriptor, bytesMax: number) {
-  const value = await reader.get(blobKey(digest));
+  const value = await reader.get(blobRecords.key(digest));
   if (value === null) return null;
   // An unreadable record throws, because the answer decides whether a pull policy applies.
-  const stored = decodeBlob(value);
+  const stored = blobRecords.decode(value);
   const end = Math.min(stored.bytes, bytesMax);
   if (end === 0) return new Uint8Array();
   return readBlobBody(blobs.body(stored.location, { start: 0, end }));

@@ -22,43 +22,32 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { EventSource } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
 import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
-import { noteImportOf } from "../../features/imported-content/import-keys.store.ts";
+import { immutableRules } from "../../features/immutability/immutable-tags.store.ts";
+import { noteImportOf } from "../../features/imported-content/tables.store.ts";
 import { noteForJournal } from "../../features/journal/notes.store.ts";
-import { projectKey } from "../../features/projects/project-keys.store.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { projectRecords } from "../../features/projects/tables.store.ts";
+import { pullTimes } from "../../features/pulls/tables.store.ts";
 import type { QuotaExcess } from "../../features/quotas/quota.core.ts";
 import type { Named, QuotaCharged } from "../../features/quotas/quota-charge.store.ts";
 import { chargeQuota } from "../../features/quotas/quota-charge.store.ts";
-import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
 import { noteRefusal } from "../../features/quotas/quotas.store.ts";
-import { minimumsKey } from "../../features/system-policy/policy.store.ts";
+import { quotaRecords } from "../../features/quotas/tables.store.ts";
+import { policyMinimums } from "../../features/system-policy/policy.store.ts";
 import { runGrouped } from "../../meta/group-commit.ts";
 import type { Values } from "../../meta/groups.ts";
 import { getGroups } from "../../meta/groups.ts";
-import {
-  blobKey,
-  blobLinkKey,
-  contentKey,
-  locationKey,
-  manifestKey,
-  outlineKey,
-  referenceKey,
-  referrerKey,
-  repositoryKey,
-  tagKey,
-} from "../../meta/keys.ts";
 import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
 import { unlessDone } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
-import { decodeBlob } from "../blobs/blob-records.ts";
-import { encodeLocation } from "../blobs/locations.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { locationOwners } from "../blobs/locations.ts";
 import { availableBlobs, awaitBlob, trackOptionalBlobs } from "../blobs/optional-blobs.ts";
-import { childBucketKey } from "../gc/gc-keys.ts";
+import { childBucketKey } from "../gc/tables.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
-import { decodeRepository, encodeRepository } from "../repositories/repositories.ts";
+import { blobLinks, referenceRows } from "../references.ts";
+import { decodeRepository, repositoryRecords } from "../repositories/repositories.ts";
 import {
   finishDeletion,
   isBeingDeleted,
@@ -76,23 +65,17 @@ import type { WriteStamp } from "../tags/tag-ages.core.ts";
 import { type TagSuperseded, tombstoneKey } from "../tags/tag-versions.ts";
 import { isListed, unlistChildren } from "./artifact-visibility.ts";
 import type { ManifestContent, Outline } from "./content-records.ts";
-import {
-  decodeContent,
-  decodeOutline,
-  encodeContent,
-  encodeOutline,
-  outlineOf,
-} from "./content-records.ts";
+import { manifestContents, manifestOutlines, outlineOf } from "./content-records.ts";
 import {
   copyAddedDetails,
+  copyOrigins,
   mayAttach,
   originIn,
-  originKey,
   putOrigin,
   tieCopy,
 } from "./lazy-copies.ts";
 import { putChartRow } from "./list-rows.ts";
-import { decodeManifest, encodeManifest } from "./manifest-records.ts";
+import { manifestLinks, referrerRecords, tagRecords } from "./manifest-records.ts";
 import { manifestInlineBytesMax } from "./manifests.ts";
 import {
   convertedFromOf,
@@ -229,11 +212,11 @@ async function commitPush(
     outline.blobs.length + (outline.optionalBlobs?.length ?? 0) + 2 * outline.children.length;
   for (;;) {
     const pushed = await runGrouped(store, {
-      key: quotaKey(project),
+      key: quotaRecords.key(project),
       needsKey: () => met.limited,
       contested: () => contestedKeys(plan),
       // A tag's history has one row for each transaction.
-      exclusive: push.tags.map((tag) => tagKey(push.repository, tag)),
+      exclusive: push.tags.map((tag) => tagRecords.key({ repository: push.repository, tag })),
       weight: manifestWeight + referenceWeight * (named + push.tags.length),
       body: async (transaction, attempt) =>
         unlessDone(await runPush(transaction, plan, attempt), attempt),
@@ -263,8 +246,8 @@ interface Plan {
  * project, for a new manifest) and the tags.
  */
 function contestedKeys({ push, project, met }: Plan): Key[] {
-  const first = met.linked ? manifestKey(push.repository, push.digest) : projectKey(project);
-  return [first, ...push.tags.map((tag) => tagKey(push.repository, tag))];
+  const first = met.linked ? manifestLinks.key(push) : projectRecords.key(project);
+  return [first, ...push.tags.map((tag) => tagRecords.key({ repository: push.repository, tag }))];
 }
 
 async function runPush(
@@ -349,7 +332,7 @@ async function runPush(
     plan.outline.isAccessory,
   );
   if (linked && moved.length > 0) {
-    await transaction.lock([manifestKey(push.repository, push.digest)]);
+    await transaction.lock([manifestLinks.key(push)]);
   }
   const isChanged = !linked || isClaimed || moved.length > 0;
   if (isChanged) await listManifest(transaction, plan, seen);
@@ -379,7 +362,10 @@ async function recordOrigin(
     putOrigin(transaction, push, { ...origin, isPushed: true });
     return true;
   }
-  await transaction.lock([manifestKey(repository, original), manifestKey(repository, digest)]);
+  await transaction.lock([
+    manifestLinks.key({ repository, digest: original }),
+    manifestLinks.key({ repository, digest }),
+  ]);
   const isPushed = seen.manifest[0] !== null && (origin?.isPushed ?? true);
   tieCopy(transaction, push, { original, isPushed });
   return false;
@@ -402,13 +388,13 @@ function completeOutline(
   { push, outline }: Plan,
   value: Uint8Array | null,
 ): void {
-  const stored = readable(value, decodeOutline);
+  const stored = readable(value, manifestOutlines.decode);
   if (
     stored !== null &&
     (outline.optionalBlobs === undefined || stored.optionalBlobs !== undefined)
   )
     return;
-  transaction.put(outlineKey(push.digest), encodeOutline(outline));
+  manifestOutlines.put(transaction, push.digest, outline);
 }
 
 type Seen = Record<keyof ReturnType<typeof keysOfPush>, Values>;
@@ -422,19 +408,19 @@ export function keysOfPush(
   const { repository, digest } = push;
   return {
     project: admissionKeys(project),
-    quota: [quotaKey(project)],
-    rules: [immutableTagsKey(project), minimumsKey],
-    repository: [repositoryKey(repository)],
-    manifest: [manifestKey(repository, digest)],
-    pull: [manifestPullKey(repository, digest)],
-    origin: [originKey(push)],
-    content: [contentKey(digest)],
-    outline: [outlineKey(digest)],
-    tags: push.tags.map((tag) => tagKey(repository, tag)),
+    quota: [quotaRecords.key(project)],
+    rules: [immutableRules.key(project), policyMinimums.key(null)],
+    repository: [repositoryRecords.key(repository)],
+    manifest: [manifestLinks.key({ repository, digest })],
+    pull: [pullTimes.key({ repository, digest })],
+    origin: [copyOrigins.key(push)],
+    content: [manifestContents.key(digest)],
+    outline: [manifestOutlines.key(digest)],
+    tags: push.tags.map((tag) => tagRecords.key({ repository, tag })),
     tombstones: push.tags.map((tag) => tombstoneKey({ repository, tag })),
-    links: outline.blobs.map((blob) => blobLinkKey(repository, blob)),
-    blobs: outline.blobs.map((blob) => blobKey(blob)),
-    children: outline.children.map((child) => manifestKey(repository, child)),
+    links: outline.blobs.map((blob) => blobLinks.key({ repository, digest: blob })),
+    blobs: outline.blobs.map((blob) => blobRecords.key(blob)),
+    children: outline.children.map((child) => manifestLinks.key({ repository, digest: child })),
   };
 }
 
@@ -449,7 +435,7 @@ async function chargePush(
   const named: Named[] = [{ kind: "content", digest: push.digest, bytes: push.bytes }];
   for (const [index, digest] of outline.blobs.entries()) {
     const blob = seen.blobs[index] ?? null;
-    if (blob !== null) named.push({ kind: "blob", digest, bytes: decodeBlob(blob).bytes });
+    if (blob !== null) named.push({ kind: "blob", digest, bytes: blobRecords.decode(blob).bytes });
   }
   const { repository, nowMs } = push;
   return chargeQuota(
@@ -467,18 +453,18 @@ function putContent(
 ): BlobLocation | null {
   const { digest, content } = push;
   const own = content.type === "location" ? content.location : null;
-  const stored = readable(value, decodeContent);
+  const stored = readable(value, manifestContents.decode);
   if (stored === null) {
     if (value !== null) noteForJournal(transaction, { type: "blob", digest });
-    transaction.put(contentKey(digest), encodeContent({ state: live, content }));
-    transaction.put(outlineKey(digest), encodeOutline(outline));
+    manifestContents.put(transaction, digest, { state: live, content });
+    manifestOutlines.put(transaction, digest, outline);
     if (own !== null) {
-      transaction.put(locationKey(own), encodeLocation({ type: "manifest", digest }));
+      locationOwners.put(transaction, own, { type: "manifest", digest });
     }
     return null;
   }
   if (stored.state.type !== "live") {
-    transaction.put(contentKey(digest), encodeContent({ ...stored, state: live }));
+    manifestContents.put(transaction, digest, { ...stored, state: live });
   }
   const kept = stored.content.type === "location" ? stored.content.location : null;
   return own === kept ? null : own;
@@ -490,9 +476,9 @@ async function createRepository(
   value: Uint8Array | null,
 ): Promise<void> {
   if (value !== null && decodeRepository(value).state.type === "live") return;
-  await transaction.lock([projectKey(project)]);
+  await transaction.lock([projectRecords.key(project)]);
   const record = { state: live, createdMs: push.nowMs };
-  transaction.put(repositoryKey(push.repository), encodeRepository(record));
+  repositoryRecords.put(transaction, push.repository, record);
 }
 
 /** More than any image has platforms. Each child adds a reference and a lock to the transaction. */
@@ -502,14 +488,18 @@ const lockedChildrenMax = 2_000;
 async function lockChildren(transaction: Transaction, { push, outline }: Plan): Promise<void> {
   const { children } = outline;
   // A deletion also locks the bucket of its digest, and there are only 256 buckets.
-  const keyOf = children.length > lockedChildrenMax ? childBucketKey : manifestKey;
-  await transaction.lock(children.map((child) => keyOf(push.repository, child)));
+  const { repository } = push;
+  const keyOf = (digest: Digest) =>
+    children.length > lockedChildrenMax
+      ? childBucketKey(repository, digest)
+      : manifestLinks.key({ repository, digest });
+  await transaction.lock(children.map(keyOf));
 }
 
 function linkManifest(transaction: Transaction, plan: Plan, children: Values): void {
   const { push, outline, referrer } = plan;
   const { repository, digest, manifest } = push;
-  const record = encodeManifest({
+  manifestLinks.put(transaction, push, {
     mediaType: manifest.mediaType,
     bytes: push.bytes,
     pushedMs: originalPushMsOf(push) ?? push.nowMs,
@@ -517,9 +507,8 @@ function linkManifest(transaction: Transaction, plan: Plan, children: Values): v
     artifactType: referrerArtifactType(manifest),
     presence: push.origin?.type === "restore" ? push.origin.presence : [push.nowMs],
   });
-  transaction.put(manifestKey(repository, digest), record);
   const refer = (to: Digest, kind: "blob" | "child") =>
-    transaction.put(referenceKey(to, kind, { repository, manifest: digest }), noBytes);
+    referenceRows.put(transaction, { digest: to, kind, repository, manifest: digest }, true);
   for (const blob of outline.blobs) refer(blob, "blob");
   const held = new Set(outline.blobs);
   for (const [index, child] of outline.children.entries()) {
@@ -528,14 +517,14 @@ function linkManifest(transaction: Transaction, plan: Plan, children: Values): v
   for (const blob of outline.optionalBlobs ?? []) {
     if (!held.has(blob)) awaitBlob(transaction, push, blob);
   }
-  const byRepository = referenceKey(digest, "content", { repository, manifest: null });
-  transaction.put(byRepository, noBytes);
+  referenceRows.put(transaction, { digest, kind: "content", repository }, true);
   if (referrer !== null && outline.subject !== null) {
-    transaction.put(referrerKey(repository, outline.subject, digest), referrer);
+    transaction.put(
+      referrerRecords.key({ repository, subject: outline.subject, digest }),
+      referrer,
+    );
   }
 }
-
-const noBytes = Buffer.alloc(0);
 
 /** Updates the artifact list for the manifest and, if it is a new index, for its children. */
 async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): Promise<void> {
@@ -543,9 +532,15 @@ async function listManifest(transaction: Transaction, plan: Plan, seen: Seen): P
   const { repository, digest } = push;
   const isNew = seen.manifest[0] === null;
   // A new link is read from the transaction's own writes.
-  const link = seen.manifest[0] ?? (await transaction.get(manifestKey(repository, digest)));
+  const link =
+    seen.manifest[0] ?? (await transaction.get(manifestLinks.key({ repository, digest })));
   assert(link !== null, "the push has linked the manifest");
-  const listed = { repository, digest, link: decodeManifest(link), pull: seen.pull[0] ?? null };
+  const listed = {
+    repository,
+    digest,
+    link: manifestLinks.decode(link),
+    pull: seen.pull[0] ?? null,
+  };
   const isArtifact = !outline.isAccessory;
   if (isArtifact && (push.tags.length > 0 || (await isListed(transaction, push)))) {
     await putPushTime(transaction, listed, { isNew, isTagged: push.tags.length > 0 });

@@ -4,17 +4,19 @@
 //   tag             version ‖ digest ‖ media ‖ size:varint ‖ pushedMs:varint ‖
 //                   tagVersion:varint (only in version 2; version 1 is a user's write, whose
 //                   tagVersion equals pushedMs)
-//   manifest's tag  version ‖ pushedMs:varint, as the tag has it; empty in old rows
 //   manifest link   version ‖ media ‖ size:varint ‖ pushedMs:varint ‖ totalBytes:varint ‖
 //                   artifactType:text (may be empty) ‖ presence:varint… (only if it is not just pushedMs)
 
-import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { Range } from "@sampan/kv/txn";
+import type { Annotations, Digest, RepositoryName } from "@sampan/oci/model";
+import { byManifest, digest, fields, repository, tag } from "../../meta/key-formats.ts";
+import { underAfter } from "../../meta/keys.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 import type { WriteStamp } from "../tags/tag-ages.core.ts";
 
 const plainTagVersion = 1;
 const versionedTagVersion = 2;
-const tagTimeVersion = 1;
 const manifestVersion = 1;
 
 export interface ManifestOf {
@@ -49,7 +51,47 @@ export interface ManifestRecord {
   readonly presence?: readonly number[] | undefined;
 }
 
-export function encodeTag(record: TagRecord): Uint8Array {
+export const tagRecords = table({
+  prefix: "St",
+  key: fields({ repository, tag }),
+  value: { encode: encodeTag, decode: decodeTag },
+  name: (id) => `the tag ${id.repository}:${id.tag}`,
+  repair: { advice: "push the tag again, or delete it" },
+});
+
+/** The repository's tags that follow `after`, which may be any text. */
+export function tagsRange(name: RepositoryName, after: string | null): Range {
+  return underAfter(tagRecords.prefix + repository.encode(name), after);
+}
+
+const deleteIt = { advice: "delete the image, and push it again if it is needed" };
+
+export const manifestLinks = table({
+  prefix: "Sm",
+  key: byManifest,
+  value: { encode: encodeManifest, decode: decodeManifest },
+  name: "the manifest",
+  repair: deleteIt,
+});
+
+/** The descriptor that the referrers list shows, without its digest. */
+export interface ReferrerRecord {
+  readonly mediaType: string;
+  /** Bytes. */
+  readonly size: number;
+  readonly artifactType: string | null;
+  readonly annotations: Annotations;
+}
+
+export const referrerRecords = table({
+  prefix: "SR",
+  key: fields({ repository, subject: digest, digest }),
+  value: json<ReferrerRecord>(),
+  name: (id) => `the referrer ${id.repository}@${id.digest}`,
+  repair: deleteIt,
+});
+
+function encodeTag(record: TagRecord): Uint8Array {
   const isPlain = record.tagVersion === record.pushedMs && record.isReplicated !== true;
   const writer = new RecordWriter(isPlain ? plainTagVersion : versionedTagVersion);
   writer.digest(record.digest);
@@ -63,7 +105,7 @@ export function encodeTag(record: TagRecord): Uint8Array {
 }
 
 /** Hot path. */
-export function decodeTag(bytes: Uint8Array): TagRecord {
+function decodeTag(bytes: Uint8Array): TagRecord {
   const reader = new RecordReader(bytes, versionedTagVersion);
   const digest = reader.digest();
   const mediaType = reader.media();
@@ -76,13 +118,7 @@ export function decodeTag(bytes: Uint8Array): TagRecord {
   return { digest, mediaType, bytes: size, pushedMs, tagVersion, isReplicated, stamp };
 }
 
-export function encodeTagTime({ pushedMs }: Pick<TagRecord, "pushedMs">): Uint8Array {
-  const writer = new RecordWriter(tagTimeVersion);
-  writer.varint(pushedMs);
-  return writer.finish();
-}
-
-export function encodeManifest(record: ManifestRecord): Uint8Array {
+function encodeManifest(record: ManifestRecord): Uint8Array {
   const writer = new RecordWriter(manifestVersion);
   writer.media(record.mediaType);
   writer.varint(record.bytes);
@@ -97,7 +133,7 @@ export function encodeManifest(record: ManifestRecord): Uint8Array {
 }
 
 /** Hot path. */
-export function decodeManifest(bytes: Uint8Array): ManifestRecord {
+function decodeManifest(bytes: Uint8Array): ManifestRecord {
   const reader = new RecordReader(bytes, manifestVersion);
   const mediaType = reader.media();
   const size = reader.varint();

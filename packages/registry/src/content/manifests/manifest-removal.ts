@@ -7,23 +7,22 @@ import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import { transactionKeysMax } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, SeenPushes, Tag } from "@sampan/oci/model";
 import { isNewerTagState } from "@sampan/oci/model";
-import { byUser, type Cause } from "../../core/cause.ts";
+import { byUser } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { markHeldLinks } from "../../features/gc/mark-phase.store.ts";
-import { immutableTagsKey } from "../../features/immutability/immutable-keys.store.ts";
 import {
   findImmutable,
+  immutableRules,
   readImmutableTags,
   type TagImmutable,
 } from "../../features/immutability/immutable-tags.store.ts";
-import { projectKey } from "../../features/projects/project-keys.store.ts";
+import { projectRecords } from "../../features/projects/tables.store.ts";
 import { proxyCacheActor } from "../../features/proxy-cache/names.core.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { pullTimes } from "../../features/pulls/tables.store.ts";
 import { type Named, refundQuota, sizedBlobs } from "../../features/quotas/quota-charge.store.ts";
-import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
-import { noteCount } from "../../features/quotas/usage-count.store.ts";
-import { minimumsKey } from "../../features/system-policy/policy.store.ts";
+import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
+import { policyMinimums } from "../../features/system-policy/policy.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import {
   type Capture,
@@ -32,25 +31,19 @@ import {
   type DeletingProject,
   findProjectOf,
 } from "../../features/trash/entries/capture.store.ts";
-import {
-  manifestKey,
-  manifestTagKey,
-  outlineKey,
-  referenceKey,
-  referrerKey,
-  tagKey,
-} from "../../meta/keys.ts";
 import type { Attempt, Body, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { heldBlobs } from "../blobs/manifest-blobs.ts";
 import { adoptBlobs } from "../blobs/optional-blobs.ts";
-import { manifestCleanups } from "../cleanup.ts";
-import { awaitedBlobKey, childBucketKey, repushKey } from "../gc/gc-keys.ts";
+import { awaitedBlobs, childBucketKey, type DeletionOrigin, repushes } from "../gc/tables.ts";
 import { addWork, type LinkItem, type WorkItem } from "../gc/work-queue.ts";
+import { referenceRows } from "../references.ts";
+import { deleteRecordsOf } from "../tables.ts";
 import { forgetFormerSubjects, recordTagLoss } from "../tags/accessory-tags.ts";
 import { isOwnWrite } from "../tags/tag-ages.core.ts";
 import { deleteTagRow } from "../tags/tag-rows.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 import {
   deletionVersion,
   putTombstones,
@@ -61,23 +54,18 @@ import {
 } from "../tags/tag-versions.ts";
 import { listTagsOf } from "../tags/tags.ts";
 import { hiddenChildrenMax, noteTagRemoval, relistChildren } from "./artifact-visibility.ts";
-import { decodeOutline, type Outline } from "./content-records.ts";
-import { copyRemovedDetails, findOrigin, originIn, originKey } from "./lazy-copies.ts";
-import { chartKey, isChart } from "./list-rows.ts";
-import { decodeManifest, decodeTag, describeManifest, type TagRecord } from "./manifest-records.ts";
+import { manifestOutlines, type Outline } from "./content-records.ts";
+import { copyOrigins, copyRemovedDetails, findOrigin, originIn } from "./lazy-copies.ts";
+import { chartRows, isChart } from "./list-rows.ts";
+import {
+  describeManifest,
+  manifestLinks,
+  referrerRecords,
+  type TagRecord,
+  tagRecords,
+} from "./manifest-records.ts";
 import { deletePushTime, salvagePushTime } from "./push-times.ts";
 import { repairTag, type Salvaged } from "./salvage.ts";
-
-/** What all steps of one deletion share. */
-export interface DeletionOrigin {
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
-  /** The default is a user's request. */
-  readonly cause?: Cause | undefined;
-  /** Skips the recycle bin and the grace period of garbage collection. */
-  readonly isPermanent?: boolean | undefined;
-}
 
 interface DeletionStep extends DeletionOrigin {
   readonly repository: RepositoryName;
@@ -194,21 +182,22 @@ export async function deleteManifestIn(
   if (project === null) return err({ code: "manifest-unknown" });
   const [link = null, pull = null, outline = null, quota = null, tie = null, ...rules] =
     await transaction.getMany([
-      manifestKey(repository, digest),
-      manifestPullKey(repository, digest),
-      outlineKey(digest),
-      quotaKey(project),
-      originKey(what),
-      immutableTagsKey(project),
-      minimumsKey,
+      manifestLinks.key({ repository, digest }),
+      pullTimes.key({ repository, digest }),
+      manifestOutlines.key(digest),
+      quotaRecords.key(project),
+      copyOrigins.key(what),
+      immutableRules.key(project),
+      policyMinimums.key(null),
     ]);
   const references =
-    what.salvaged?.outline ?? (link === null || outline === null ? null : decodeOutline(outline));
+    what.salvaged?.outline ??
+    (link === null || outline === null ? null : manifestOutlines.decode(outline));
   // Indexes with the same children lock all of them, so a retry need only wait for the first.
   const [child] = references?.children ?? [];
   met.contested = [
-    ...(quota === null ? [] : [quotaKey(project)]),
-    ...(child === undefined ? [] : [manifestKey(repository, child)]),
+    ...(quota === null ? [] : [quotaRecords.key(project)]),
+    ...(child === undefined ? [] : [manifestLinks.key({ repository, digest: child })]),
   ];
   if (link === null) return err({ code: "manifest-unknown" });
   if (await what.isNeeded(transaction)) return ok("needed");
@@ -251,7 +240,7 @@ export async function deleteManifestIn(
   else released.freed.push({ kind: "content", digest }, ...links);
   await relistChildren(transaction, repository, references.children);
   await forgetFormerSubjects(transaction, what);
-  for (const cleanup of manifestCleanups) await cleanup(transaction, what).catch(ignoreUnreadable);
+  await deleteRecordsOf(transaction, "manifest", what);
   if (quota !== null) {
     const { bytes } = describeManifest(link);
     const sized = await sizedBlobs(transaction, held).catch(ignoreUnreadable);
@@ -266,9 +255,9 @@ export async function deleteManifestIn(
   if (what.salvaged) {
     await salvagePushTime(transaction, { repository, digest, pushedMs: what.salvaged.pushedMs });
   } else {
-    const listed = { repository, digest, link: decodeManifest(link), pull };
+    const listed = { repository, digest, link: manifestLinks.decode(link), pull };
     await deletePushTime(transaction, listed);
-    if (isChart(listed.link)) transaction.delete(chartKey(listed));
+    if (isChart(listed.link)) chartRows.delete(transaction, listed);
   }
   if (!isGenerated) outbox.add({ type: "artifact.deleted", repository, digest, tags });
   if (origin !== null) {
@@ -320,21 +309,21 @@ async function unlinkManifest(
 ): Promise<void> {
   const { subject, children, optionalBlobs = [] } = outline;
   const by = { repository, manifest: digest };
-  for (const blob of held) transaction.delete(referenceKey(blob, "blob", by));
+  for (const blob of held) referenceRows.delete(transaction, { digest: blob, kind: "blob", ...by });
   // Only the keys that exist are deleted, or an index of many blobs would exceed a transaction.
   const keys = [
-    ...children.map((child) => referenceKey(child, "child", by)),
-    ...optionalBlobs.map((blob) => awaitedBlobKey(blob, repository, digest)),
+    ...children.map((child) => referenceRows.key({ digest: child, kind: "child", ...by })),
+    ...optionalBlobs.map((blob) => awaitedBlobs.key({ blob, repository, manifest: digest })),
   ];
   const values = optionalBlobs.length === 0 ? [] : await transaction.getMany(keys);
   for (const [index, key] of keys.entries()) if (values[index] !== null) transaction.delete(key);
   // Conflicts with the push of an index that has too many children to lock each one.
   await transaction.lock([childBucketKey(repository, digest)]);
-  transaction.delete(repushKey(repository, digest));
-  transaction.delete(referenceKey(digest, "content", { repository, manifest: null }));
-  if (subject !== null) transaction.delete(referrerKey(repository, subject, digest));
-  transaction.delete(manifestKey(repository, digest));
-  transaction.delete(manifestPullKey(repository, digest));
+  repushes.delete(transaction, { repository, digest });
+  referenceRows.delete(transaction, { digest, kind: "content", repository });
+  if (subject !== null) referrerRecords.delete(transaction, { repository, subject, digest });
+  manifestLinks.delete(transaction, { repository, digest });
+  pullTimes.delete(transaction, { repository, digest });
 }
 
 interface TagOf {
@@ -349,8 +338,8 @@ async function removeTag(
   record: { readonly pushedMs: number } | null,
 ): Promise<void> {
   await deleteTagRow(transaction, { repository, tag }, record);
-  transaction.delete(tagKey(repository, tag));
-  transaction.delete(manifestTagKey(repository, digest, tag));
+  tagRecords.delete(transaction, { repository, tag });
+  manifestTags.delete(transaction, { repository, digest, tag });
 }
 
 /**
@@ -368,16 +357,20 @@ async function removeTags(
 ): Promise<void> {
   const { repository, digest, actor, nowMs } = what;
   if (tags.length === 0) return;
-  const values = await transaction.getMany(tags.map((tag) => tagKey(repository, tag)));
+  const values = await transaction.getMany(tags.map((tag) => tagRecords.key({ repository, tag })));
   const tombstones = tags.map((tag, index) => {
     const value = values[index] ?? null;
-    const record = readable(value, decodeTag);
+    const record = readable(value, tagRecords.decode);
     recordTagDeletion(transaction, what, tag, record);
     const version = deletionVersion(tagStateOf(value, null));
     return { repository, tag, version, deletedMs: nowMs, seen: seenByUser(record) };
   });
   for (const [index, tag] of tags.entries()) {
-    await removeTag(transaction, { repository, digest, tag }, readable(values[index], decodeTag));
+    await removeTag(
+      transaction,
+      { repository, digest, tag },
+      readable(values[index], tagRecords.decode),
+    );
   }
   if (!isEviction(actor)) await putTombstones(transaction, tombstones);
 }
@@ -416,16 +409,20 @@ export async function deleteTagUnless(
     if (attempt.isRetry && manifest !== null) await transaction.lock([manifest], { hot: true });
     const project = projectOf(repository);
     if (project === null) return err({ code: "tag-unknown" });
-    const keys = [tagKey(repository, tag), immutableTagsKey(project), minimumsKey];
+    const keys = [
+      tagRecords.key({ repository, tag }),
+      immutableRules.key(project),
+      policyMinimums.key(null),
+    ];
     const [stored = null, ...rules] = await transaction.getMany(keys);
     const value = await repairTag(transaction, what, stored);
     if (value === null) {
-      const isRaised = await raiseTombstone(transaction, what, projectKey(project));
+      const isRaised = await raiseTombstone(transaction, what, projectRecords.key(project));
       return isRaised || attempt.mayBeDone ? ok(null) : err({ code: "tag-unknown" });
     }
-    const record = decodeTag(value);
+    const record = tagRecords.decode(value);
     const { digest } = record;
-    manifest = manifestKey(repository, digest);
+    manifest = manifestLinks.key({ repository, digest });
     if ((what.digest ?? digest) !== digest) return err({ code: "tag-unknown" });
     const state = { version: record.tagVersion, digest };
     const version = what.tagVersion ?? deletionVersion(state);
@@ -475,7 +472,7 @@ async function raiseTombstone(
   if (!isNewerTagState({ version, digest: null }, state)) return false;
   if ((await transaction.get(project)) === null) return false;
   // Conflicts with a deletion of the project and with a push of the tag.
-  await transaction.lock([project, tagKey(repository, tag)]);
+  await transaction.lock([project, tagRecords.key({ repository, tag })]);
   await putTombstones(transaction, [{ repository, tag, version, deletedMs: nowMs, seen }]);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "tag.version-raised", repository, tag });

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Reference } from "@sampan/oci/model";
-import { blobKey, contentKey } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {
@@ -21,10 +20,10 @@ import {
   value,
   withMeta,
 } from "../../meta/testing/meta-world.ts";
-import { decodeBlob, encodeBlob } from "../blobs/blob-records.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
 import { findRepository, listRepositories } from "../repositories/repositories.ts";
 import { listTags } from "../tags/tags.ts";
-import { decodeContent, encodeContent } from "./content-records.ts";
+import { manifestContents } from "./content-records.ts";
 import { putManifest } from "./manifest-push.ts";
 import { deleteManifest, deleteTag } from "./manifest-removal.ts";
 import { findManifest, statManifest } from "./manifests.ts";
@@ -343,21 +342,23 @@ check("a push that meets condemned blobs and content makes them live again", asy
   const state = { type: "condemned", atTs: 1n } as const;
   await meta.calm.transact(async (transaction) => {
     for (const digest of image.blobs) {
-      const blob = decodeBlob((await transaction.get(blobKey(digest))) ?? Buffer.alloc(0));
-      transaction.put(blobKey(digest), encodeBlob({ ...blob, state }));
+      const blob = blobRecords.decode(
+        (await transaction.get(blobRecords.key(digest))) ?? Buffer.alloc(0),
+      );
+      blobRecords.put(transaction, digest, { ...blob, state });
     }
-    const content = decodeContent(
-      (await transaction.get(contentKey(image.digest))) ?? Buffer.alloc(0),
+    const content = manifestContents.decode(
+      (await transaction.get(manifestContents.key(image.digest))) ?? Buffer.alloc(0),
     );
-    transaction.put(contentKey(image.digest), encodeContent({ ...content, state }));
+    manifestContents.put(transaction, image.digest, { ...content, state });
   });
   value(await pushManifest(meta.store, repo, image, ["v1"]));
   const states = await meta.read(async (reader) => {
-    const blobs = await reader.getMany(image.blobs.map(blobKey));
-    const content = await reader.get(contentKey(image.digest));
+    const blobs = await reader.getMany(image.blobs.map(blobRecords.key));
+    const content = await reader.get(manifestContents.key(image.digest));
     return [
-      ...blobs.map((bytes) => decodeBlob(bytes ?? Buffer.alloc(0)).state.type),
-      decodeContent(content ?? Buffer.alloc(0)).state.type,
+      ...blobs.map((bytes) => blobRecords.decode(bytes ?? Buffer.alloc(0)).state.type),
+      manifestContents.decode(content ?? Buffer.alloc(0)).state.type,
     ];
   });
   assert.deepEqual(states, ["live", "live", "live"]);

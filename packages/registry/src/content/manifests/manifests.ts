@@ -3,12 +3,11 @@
 import { IoError } from "@sampan/env";
 import type { Key, Reader } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName, Tag } from "@sampan/oci/model";
-import { contentKey, manifestKey, manifestsRange, readKey, tagKey } from "../../meta/keys.ts";
 import type { WriteStamp } from "../tags/tag-ages.core.ts";
-import { decodeContent, type ManifestContent } from "./content-records.ts";
-import { type CopyOrigin, originIn, originKey } from "./lazy-copies.ts";
+import { type ManifestContent, manifestContents } from "./content-records.ts";
+import { type CopyOrigin, copyOrigins, originIn } from "./lazy-copies.ts";
 import type { ManifestRecord } from "./manifest-records.ts";
-import { decodeManifest, decodeTag, describeManifest } from "./manifest-records.ts";
+import { describeManifest, manifestLinks, tagRecords } from "./manifest-records.ts";
 
 /** Larger manifests are kept in the blob store, which bounds the size of a transaction. */
 export const manifestInlineBytesMax = 256 * 1024;
@@ -48,9 +47,9 @@ export async function statManifest(
 
 /** The keys that `statManifest` reads, for a caller that adds its own to the same read. */
 export function statKeys(repository: RepositoryName, reference: Reference): Key[] {
-  if (reference.type === "tag") return [tagKey(repository, reference.tag)];
+  if (reference.type === "tag") return [tagRecords.key({ repository, tag: reference.tag })];
   const { digest } = reference;
-  return [manifestKey(repository, digest), originKey({ repository, digest })];
+  return [manifestLinks.key({ repository, digest }), copyOrigins.key({ repository, digest })];
 }
 
 /** `values` are those of `statKeys`. */
@@ -60,7 +59,7 @@ export function decodeStat(
 ): ManifestStat | null {
   const record = values[0] ?? null;
   if (record === null) return null;
-  if (reference.type === "tag") return decodeTag(record);
+  if (reference.type === "tag") return tagRecords.decode(record);
   return withOrigin(statOf(reference.digest, record), values[1] ?? null);
 }
 
@@ -74,10 +73,10 @@ export async function findManifest(
   reference: Reference,
 ): Promise<FoundManifest | null> {
   if (reference.type === "digest") return findByDigest(reader, repository, reference.digest);
-  const value = await reader.get(tagKey(repository, reference.tag));
+  const value = await reader.get(tagRecords.key({ repository, tag: reference.tag }));
   if (value === null) return null;
-  const tag = decodeTag(value);
-  const content = contentOf(tag.digest, await reader.get(contentKey(tag.digest)));
+  const tag = tagRecords.decode(value);
+  const content = contentOf(tag.digest, await reader.get(manifestContents.key(tag.digest)));
   // Extending the new record is much faster than a spread.
   return Object.assign(tag, { content });
 }
@@ -88,13 +87,13 @@ async function findByDigest(
   digest: Digest,
 ): Promise<FoundManifest | null> {
   const keys = [
-    manifestKey(repository, digest),
-    contentKey(digest),
-    originKey({ repository, digest }),
+    manifestLinks.key({ repository, digest }),
+    manifestContents.key(digest),
+    copyOrigins.key({ repository, digest }),
   ];
   const [link = null, content = null, origin = null] = await reader.getMany(keys);
   if (link === null) return null;
-  const { mediaType, bytes, pushedMs } = decodeManifest(link);
+  const { mediaType, bytes, pushedMs } = manifestLinks.decode(link);
   return withOrigin(
     { digest, mediaType, bytes, pushedMs, content: contentOf(digest, content) },
     origin,
@@ -107,14 +106,14 @@ function withOrigin<Stat extends ManifestStat>(stat: Stat, value: Uint8Array | n
 }
 
 function statOf(digest: Digest, link: Uint8Array): ManifestStat {
-  const { mediaType, bytes, pushedMs } = decodeManifest(link);
+  const { mediaType, bytes, pushedMs } = manifestLinks.decode(link);
   return { digest, mediaType, bytes, pushedMs };
 }
 
 // Condemned content is served too: garbage collection never deletes content that is linked.
 function contentOf(digest: Digest, value: Uint8Array | null): ManifestContent {
   if (value === null) throw new IoError("corrupt", `the content of manifest ${digest} is missing`);
-  return decodeContent(value).content;
+  return manifestContents.decode(value).content;
 }
 
 export interface ListedManifest extends ManifestRecord {
@@ -130,8 +129,8 @@ export async function findListedManifest(
   const stat = await statManifest(reader, repository, reference);
   if (stat === null) return null;
   const { digest } = stat;
-  const link = await reader.get(manifestKey(repository, digest));
-  return link === null ? null : { digest, ...decodeManifest(link) };
+  const link = await manifestLinks.get(reader, { repository, digest });
+  return link && { digest, ...link };
 }
 
 export interface ManifestPage {
@@ -145,12 +144,13 @@ export async function listManifests(
   repository: RepositoryName,
   page: { readonly after: Digest | null; readonly limit: number },
 ): Promise<ManifestPage> {
-  const range = manifestsRange(repository, page.after);
+  const range = manifestLinks.range(
+    { repository },
+    page.after && { repository, digest: page.after },
+  );
   const entries = await reader.scan(range, { limit: page.limit + 1 });
   const manifests = entries.slice(0, page.limit).map(({ key, value }) => {
-    const segments = readKey(key);
-    segments.text();
-    return { digest: segments.digest(), ...describeManifest(value) };
+    return { digest: manifestLinks.idOf(key).digest, ...describeManifest(value) };
   });
   return { manifests, more: entries.length > page.limit };
 }

@@ -6,34 +6,27 @@ import type { Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { noteForJournal } from "../../features/journal/notes.store.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { pullTimes } from "../../features/pulls/tables.store.ts";
 import { getGroups } from "../../meta/groups.ts";
-import {
-  manifestKey,
-  manifestTagsRange,
-  projectPushTimeKey,
-  projectPushTimesRange,
-  pushTimeKey,
-  pushTimesRange,
-  readKey,
-} from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 import {
-  chartKey,
+  chartRows,
   deleteOrderRow,
   type Listed,
   orders,
+  projectPushTimeRows,
+  pushTimeOf,
+  pushTimeRows,
   putListRows,
-  putUntaggedRow,
   searchAndDelete,
-  untaggedKey,
+  untaggedRows,
 } from "./list-rows.ts";
 import {
-  decodeManifest,
   describeManifest,
-  encodeManifest,
   type ManifestOf,
   type ManifestRecord,
+  manifestLinks,
 } from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
 import { presenceOf } from "./presence.ts";
@@ -45,7 +38,12 @@ export interface PushTime {
   readonly pushedMs: number;
 }
 
-const noBytes = Buffer.alloc(0);
+/** Returns the ID of the manifest's row in the order of its project. */
+function inProjectOrder({ repository, digest, pushedMs }: PushTime) {
+  // Only a repository of a project has manifests.
+  const project = repository.slice(0, repository.indexOf("/")) as ProjectName;
+  return { project, pushedMs, repository, digest };
+}
 
 /** In the order of `manifests`; null for one whose link is missing or unreadable. */
 export async function readListed(
@@ -53,11 +51,11 @@ export async function readListed(
   manifests: readonly ManifestOf[],
 ): Promise<(Listed | null)[]> {
   const { links, pulls } = await getGroups(reader, {
-    links: manifests.map(({ repository, digest }) => manifestKey(repository, digest)),
-    pulls: manifests.map(({ repository, digest }) => manifestPullKey(repository, digest)),
+    links: manifests.map(({ repository, digest }) => manifestLinks.key({ repository, digest })),
+    pulls: manifests.map(({ repository, digest }) => pullTimes.key({ repository, digest })),
   });
   return manifests.map(({ repository, digest }, index) => {
-    const link = readable(links[index], decodeManifest);
+    const link = readable(links[index], manifestLinks.decode);
     return link && { repository, digest, link, pull: pulls[index] ?? null };
   });
 }
@@ -68,35 +66,35 @@ export async function putPushTime(
   of: Listed,
   { isNew = false, isTagged = false } = {},
 ): Promise<void> {
-  const { repository, digest, link } = of;
-  if (!isNew) await transaction.lock([manifestPullKey(repository, digest)]);
-  transaction.put(projectPushTimeKey(repository, link.pushedMs, digest), noBytes);
+  const { repository, digest } = of;
+  if (!isNew) await transaction.lock([pullTimes.key({ repository, digest })]);
+  const row = pushTimeOf(of);
+  projectPushTimeRows.put(transaction, inProjectOrder(row), true);
   putListRows(transaction, of);
-  const tags = manifestTagsRange(repository, digest);
+  const tags = manifestTags.range({ repository, digest });
   const hasTag =
     isTagged || (!isNew && (await transaction.scan(tags, { limit: 1, keysOnly: true })).length > 0);
   // Either write conflicts with the removal of the last tag.
-  if (!hasTag) putUntaggedRow(transaction, of);
-  else if (!isNew) transaction.delete(untaggedKey(of, link.pushedMs));
+  if (!hasTag) untaggedRows.put(transaction, row, true);
+  else if (!isNew) untaggedRows.delete(transaction, row);
 }
 
 export async function deletePushTime(transaction: Transaction, of: Listed): Promise<void> {
-  for (const key of keysOf({ ...of, pushedMs: of.link.pushedMs })) transaction.delete(key);
+  deleteRows(transaction, pushTimeOf(of));
   for (const order of orders) await deleteOrderRow(transaction, order, of);
 }
 
 /** Like `deletePushTime`, for a manifest whose link is unreadable or gone. It scans the repository. */
 export async function salvagePushTime(transaction: Transaction, of: PushTime): Promise<void> {
-  for (const key of [...keysOf(of), chartKey(of)]) transaction.delete(key);
+  deleteRows(transaction, of);
+  chartRows.delete(transaction, of);
   for (const order of orders) await searchAndDelete(transaction, order, of);
 }
 
 /** Moves the push time of a manifest back to `of.pushedMs`, unless it is already as early. */
 export async function lowerPushTime(transaction: Transaction, of: PushTime): Promise<void> {
-  const { repository, digest, pushedMs } = of;
-  const link = await transaction.get(manifestKey(repository, digest));
-  const record = readable(link, decodeManifest);
-  if (record !== null && record.pushedMs > pushedMs) await movePushTime(transaction, of, record);
+  const record = await manifestLinks.readable.get(transaction, of);
+  if (record !== null && record.pushedMs > of.pushedMs) await movePushTime(transaction, of, record);
 }
 
 /** Sets the push time of the manifest whose link is `record`. */
@@ -107,23 +105,21 @@ export async function movePushTime(
 ): Promise<void> {
   const { repository, digest, pushedMs } = of;
   const moved = { ...record, pushedMs, presence: presenceOf(record) };
-  transaction.put(manifestKey(repository, digest), encodeManifest(moved));
+  manifestLinks.put(transaction, { repository, digest }, moved);
   noteForJournal(transaction, { type: "manifest", repository, digest });
   const [row = null, pull = null] = await transaction.getMany([
-    pushTimeKey(repository, record.pushedMs, digest),
-    manifestPullKey(repository, digest),
+    pushTimeRows.key({ repository, pushedMs: record.pushedMs, digest }),
+    pullTimes.key({ repository, digest }),
   ]);
   if (row === null) return;
   await deletePushTime(transaction, { repository, digest, link: record, pull });
   await putPushTime(transaction, { repository, digest, link: moved, pull });
 }
 
-function keysOf({ repository, digest, pushedMs }: PushTime) {
-  return [
-    pushTimeKey(repository, pushedMs, digest),
-    projectPushTimeKey(repository, pushedMs, digest),
-    untaggedKey({ repository, digest }, pushedMs),
-  ];
+function deleteRows(transaction: Transaction, of: PushTime): void {
+  pushTimeRows.delete(transaction, of);
+  projectPushTimeRows.delete(transaction, inProjectOrder(of));
+  untaggedRows.delete(transaction, of);
 }
 
 export interface Artifact extends ListedManifest {
@@ -143,14 +139,13 @@ export async function listByPushTime(
   page: { readonly skip: number; readonly limit: number },
 ): Promise<ArtifactPage> {
   const isOne = "repository" in of;
-  const range = isOne ? pushTimesRange(of.repository) : projectPushTimesRange(of.project);
+  const range = isOne
+    ? pushTimeRows.range({ repository: of.repository })
+    : projectPushTimeRows.range({ project: of.project });
   const { total, keys } = await reader.count(range, page);
   const entries = keys.map((key) => {
-    const segments = readKey(key);
-    const first = segments.text() as RepositoryName;
-    segments.falling();
-    const repository = isOne ? first : (segments.text() as RepositoryName);
-    return { repository, digest: segments.digest() };
+    const { repository, digest } = (isOne ? pushTimeRows : projectPushTimeRows).idOf(key);
+    return { repository, digest };
   });
   return { artifacts: await readArtifacts(reader, entries), total };
 }
@@ -161,7 +156,7 @@ export async function readArtifacts(
   entries: readonly Pick<Artifact, "repository" | "digest">[],
 ): Promise<Artifact[]> {
   if (entries.length === 0) return [];
-  const keys = entries.map(({ repository, digest }) => manifestKey(repository, digest));
+  const keys = entries.map(({ repository, digest }) => manifestLinks.key({ repository, digest }));
   const links = await reader.getMany(keys);
   return entries.flatMap((entry, index) => {
     const link = links[index] ?? null;
@@ -173,7 +168,7 @@ export async function countArtifacts(
   reader: Snapshot,
   repository: RepositoryName,
 ): Promise<number> {
-  return (await reader.count(pushTimesRange(repository), { skip: 0, limit: 0 })).total;
+  return (await reader.count(pushTimeRows.range({ repository }), { skip: 0, limit: 0 })).total;
 }
 
 export interface Pushes {
@@ -185,10 +180,10 @@ export interface Pushes {
 
 export async function countPushes(reader: Snapshot, repository: RepositoryName): Promise<Pushes> {
   const page = { skip: 0, limit: 1 };
-  const { total, keys } = await reader.count(pushTimesRange(repository), page);
+  const { total, keys } = await reader.count(pushTimeRows.range({ repository }), page);
   const [newest] = keys;
-  if (newest === undefined) return { count: total, newestMs: null };
-  const segments = readKey(newest);
-  segments.text();
-  return { count: total, newestMs: segments.falling() };
+  return {
+    count: total,
+    newestMs: newest === undefined ? null : pushTimeRows.idOf(newest).pushedMs,
+  };
 }

@@ -8,9 +8,10 @@ import type { Values } from "../../meta/groups.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import { linkCounts, putLink, rescueBlob } from "../blobs/blob-links.ts";
-import { decodeBlob, decodeBlobLink } from "../blobs/blob-records.ts";
+import { blobRecords } from "../blobs/blob-records.ts";
+import { blobLinks } from "../references.ts";
 import type { Outline } from "./content-records.ts";
-import { decodeManifest } from "./manifest-records.ts";
+import { manifestLinks } from "./manifest-records.ts";
 import type { WithOrigin } from "./push-origin.ts";
 
 export interface NamedContent extends WithOrigin {
@@ -38,7 +39,7 @@ export async function missingDigests(reader: Reader, named: NamedContent): Promi
   for (const [index, digest] of outline.blobs.entries()) {
     const link = links[index] ?? null;
     const of = { repository, digest };
-    const blob = readable(blobs[index], decodeBlob);
+    const blob = readable(blobs[index], blobRecords.decode);
     // A rebuild must keep the image, so that its blob can be repaired.
     const isUsable = blob !== null && (!blob.isDamaged || named.origin?.type === "rebuild");
     const there = link !== null && isUsable;
@@ -63,11 +64,11 @@ export function sizeMismatch(named: NamedContent): SizeMismatch | null {
   const sizes = new Map<Digest, number>();
   for (const [index, digest] of outline.blobs.entries()) {
     const value = blobs[index] ?? null;
-    if (value !== null) sizes.set(digest, decodeBlob(value).bytes);
+    if (value !== null) sizes.set(digest, blobRecords.decode(value).bytes);
   }
   for (const [index, digest] of outline.children.entries()) {
     const value = children[index] ?? null;
-    if (value !== null) sizes.set(digest, decodeManifest(value).bytes);
+    if (value !== null) sizes.set(digest, manifestLinks.decode(value).bytes);
   }
   for (const { digest, size } of [...requiredBlobs(manifest), ...requiredManifests(manifest)]) {
     const stored = sizes.get(digest) ?? size;
@@ -82,7 +83,9 @@ export function namedBytes(manifest: Manifest, outline: Outline, children: Value
   const blobs = [...requiredBlobs(manifest), ...optionalBlobs(manifest)]
     .filter(({ digest }) => held.has(digest))
     .reduce((sum, blob) => sum + blob.size, 0);
-  const totals = children.map((value) => (value === null ? 0 : decodeManifest(value).totalBytes));
+  const totals = children.map((value) =>
+    value === null ? 0 : manifestLinks.decode(value).totalBytes,
+  );
   // The sizes come from the client, so the sum is capped to fit the record's varint.
   return Math.min(
     totals.reduce((sum, total) => sum + total, blobs),
@@ -97,15 +100,15 @@ export function rescueNamed(transaction: Transaction, named: NamedContent): void
   const { repository, outline, links, blobs } = named;
   for (const [index, digest] of outline.blobs.entries()) {
     const blob = blobs[index] ?? null;
-    if (blob !== null) rescueBlob(transaction, digest, decodeBlob(blob));
+    if (blob !== null) rescueBlob(transaction, digest, blobRecords.decode(blob));
     // Garbage collection marked the link because no manifest referenced the blob. Now one does.
     const link = links[index] ?? null;
     if (link === null || !isUnused(link)) continue;
     // `linkedMs` stays: unlike a new link, this one gets no entry in the garbage collection queue.
-    putLink(transaction, { repository, digest }, { ...decodeBlobLink(link), state: live });
+    putLink(transaction, { repository, digest }, { ...blobLinks.decode(link), state: live });
   }
 }
 
 function isUnused(link: Uint8Array): boolean {
-  return readable(link, decodeBlobLink)?.state.type === "unused";
+  return readable(link, blobLinks.decode)?.state.type === "unused";
 }

@@ -2,19 +2,12 @@
 // Referrers").
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Annotations, Digest, Manifest, RepositoryName } from "@sampan/oci/model";
+import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { parseManifest, referrerArtifactType } from "@sampan/oci/model";
 import { signaturesOf } from "../../features/artifacts/accessories/accessories.store.ts";
-import { readKey, referrersRange } from "../../meta/keys.ts";
-import {
-  decodeJson,
-  encodeJson,
-  ignoreUnreadable,
-  unlessUnreadable,
-} from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { type ReferrerRecord, referrerRecords } from "./manifest-records.ts";
 import { findListedManifest, findManifest } from "./manifests.ts";
-
-const referrerVersion = 1;
 
 /**
  * The maximum JSON size of a referrer record, which includes the annotations that the list returns.
@@ -22,13 +15,8 @@ const referrerVersion = 1;
 export const referrerBytesMax = 1024 * 1024;
 
 /** One descriptor of the referrers list. */
-export interface Referrer {
+export interface Referrer extends ReferrerRecord {
   readonly digest: Digest;
-  readonly mediaType: string;
-  /** Bytes. */
-  readonly size: number;
-  readonly artifactType: string | null;
-  readonly annotations: Annotations;
 }
 
 export interface ReferrerPage {
@@ -36,17 +24,13 @@ export interface ReferrerPage {
   readonly more: boolean;
 }
 
-/** The digest is in the key. */
-type ReferrerRecord = Omit<Referrer, "digest">;
-
 export function encodeReferrer(manifest: Manifest, size: number): Uint8Array {
-  const record: ReferrerRecord = {
+  return referrerRecords.encode({
     mediaType: manifest.mediaType,
     size,
     artifactType: referrerArtifactType(manifest),
     annotations: manifest.annotations,
-  };
-  return encodeJson(referrerVersion, record);
+  });
 }
 
 /** A page ends after the entry that takes it past this many bytes of records. */
@@ -69,15 +53,16 @@ export async function listReferrers(
   const referrers: Referrer[] = [];
   let bytes = 0;
   let after = page.after;
+  const { repository, subject } = of;
   let signature = await signatureReferrer(reader, of, after).catch(ignoreUnreadable);
   for (;;) {
-    const range = referrersRange(of.repository, of.subject, after);
+    const range = referrerRecords.range({ repository, subject }, after && { ...of, digest: after });
     const entries = await reader.scan(range, { limit: scanEntries });
     const found: { referrer: Referrer; size: number }[] = [];
     for (const { key, value } of entries) {
-      const digest = referrerIn(key);
-      const referrer = unlessUnreadable(() => decodeReferrer(digest, value));
-      if (referrer !== null) found.push({ referrer, size: value.length });
+      const { digest } = referrerRecords.idOf(key);
+      const record = readable(value, referrerRecords.decode);
+      if (record !== null) found.push({ referrer: { digest, ...record }, size: value.length });
       after = digest;
     }
     if (signature !== null && (entries.length < scanEntries || signature.digest < (after ?? ""))) {
@@ -118,17 +103,4 @@ async function signatureReferrer(
     artifactType: listed?.artifactType ?? null,
     annotations,
   };
-}
-
-function referrerIn(key: Uint8Array): Digest {
-  const segments = readKey(key);
-  segments.text();
-  segments.digest();
-  return segments.digest();
-}
-
-export function decodeReferrer(digest: Digest, value: Uint8Array): Referrer {
-  const record = decodeJson<ReferrerRecord>(value, referrerVersion);
-  const { mediaType, size, artifactType, annotations } = record;
-  return { digest, mediaType, size, artifactType, annotations };
 }

@@ -2,20 +2,16 @@
 // with which a client skips that push. The client is probably about to push an index over it, so garbage
 // collection treats it like a new manifest. The push time that the API shows does not change.
 // A replicated manifest has the push time of its source, and this record holds the time of its arrival.
-//
-//   repush   version ‖ atMs:varint
 
 import { ok, skewMsMax } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { forgetSightings } from "../../meta/ages/ages.ts";
-import { manifestKey, manifestTagsRange } from "../../meta/keys.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
-import { ignoreUnreadable, RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
-import { repushKey } from "../gc/gc-keys.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { repushes } from "../gc/tables.ts";
+import { manifestTags } from "../tags/tag-times.ts";
 import type { ManifestOf } from "./manifest-records.ts";
-import { decodeManifest } from "./manifest-records.ts";
-
-const repushVersion = 1;
+import { manifestLinks } from "./manifest-records.ts";
 
 /** Pushes closer together than this are recorded once, so that parallel clients rarely conflict. */
 const resolutionMs = 1_000;
@@ -25,15 +21,11 @@ export async function lastPushMs(
   reader: Reader,
   { repository, digest }: ManifestOf,
 ): Promise<number | null> {
-  const keys = [manifestKey(repository, digest), repushKey(repository, digest)];
+  const keys = [manifestLinks.key({ repository, digest }), repushes.key({ repository, digest })];
   const [link = null, repush = null] = await reader.getMany(keys);
   if (link === null) return null;
-  if (repush === null) return decodeManifest(link).pushedMs;
-  return decodeRepush(repush);
-}
-
-export function decodeRepush(value: Uint8Array): number {
-  return new RecordReader(value, repushVersion).varint();
+  if (repush === null) return manifestLinks.decode(link).pushedMs;
+  return repushes.decode(repush);
 }
 
 export async function recordRepush(
@@ -51,17 +43,15 @@ export async function recordRepush(
 }
 
 export function putRepush(transaction: Transaction, of: ManifestOf, nowMs: number): void {
-  const writer = new RecordWriter(repushVersion);
-  writer.varint(Math.floor(nowMs));
   // A deletion deletes this key, so one that has read the older time conflicts with the write.
-  transaction.put(repushKey(of.repository, of.digest), writer.finish());
+  repushes.put(transaction, of, Math.floor(nowMs));
 }
 
 /** Counts an untagged manifest as pushed again. Does nothing if the store cannot take the write. */
 export async function renewUntagged(store: Store, of: ManifestOf, nowMs: number): Promise<void> {
   try {
     await runTransaction<null, never>(store, async (transaction) => {
-      const range = manifestTagsRange(of.repository, of.digest);
+      const range = manifestTags.range({ repository: of.repository, digest: of.digest });
       const tags = await transaction.scan(range, { limit: 1, keysOnly: true });
       if (tags.length === 0) await recordRepush(transaction, of, nowMs);
       return ok(null);

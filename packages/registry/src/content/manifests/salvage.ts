@@ -9,32 +9,20 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { KeyReader } from "../../meta/key-segments.ts";
-import {
-  blobLinksRange,
-  contentKey,
-  manifestKey,
-  manifestsRange,
-  manifestTagKey,
-  outlineKey,
-  pushTimesRange,
-  referenceKey,
-  repositoryReferrersRange,
-  repositoryTagsRange,
-  tagKey,
-} from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
-import { decodeTagTimes } from "../tags/tag-times.ts";
-import { decodeContent, decodeOutline, type Outline, outlineOf } from "./content-records.ts";
+import { blobLinks, referenceRows } from "../references.ts";
+import { manifestTags } from "../tags/tag-times.ts";
+import { manifestContents, manifestOutlines, type Outline, outlineOf } from "./content-records.ts";
+import { pushTimeRows } from "./list-rows.ts";
 import {
-  decodeManifest,
-  decodeTag,
   describeManifest,
-  encodeTag,
   type ManifestOf,
+  manifestLinks,
+  referrerRecords,
   type TagRecord,
+  tagRecords,
 } from "./manifest-records.ts";
 import type { ListedManifest } from "./manifests.ts";
 
@@ -48,20 +36,17 @@ export interface Salvaged {
 export async function salvageManifest(reader: Reader, of: ManifestOf): Promise<Salvaged | null> {
   const { repository, digest } = of;
   const [link, stored] = await reader.getMany([
-    manifestKey(repository, digest),
-    outlineKey(digest),
+    manifestLinks.key({ repository, digest }),
+    manifestOutlines.key(digest),
   ]);
-  const record = readable(link, decodeManifest);
-  const outline = readable(stored, decodeOutline);
+  const record = readable(link, manifestLinks.decode);
+  const outline = readable(stored, manifestOutlines.decode);
   if (link === null || (record !== null && outline !== null)) return null;
   return {
     outline: outline ?? (await salvageOutline(reader, of, record?.mediaType ?? null)),
     pushedMs:
       record?.pushedMs ??
-      (await findRow(reader, pushTimesRange(repository), (row) => {
-        const pushedMs = row.falling();
-        return row.digest() === digest ? pushedMs : null;
-      })) ??
+      (await findId(reader, pushTimeRows, repository, (id) => id.digest === digest))?.pushedMs ??
       0,
   };
 }
@@ -72,30 +57,28 @@ async function salvageOutline(
   mediaType: string | null,
 ): Promise<Outline> {
   const { repository, digest } = of;
-  const content = readable(await reader.get(contentKey(digest)), decodeContent)?.content;
+  const content = (await manifestContents.readable.get(reader, digest))?.content;
   const parsed = content?.type === "inline" ? parseManifest(content.bytes, mediaType) : null;
   if (parsed?.ok) return outlineOf(parsed.value);
-  const referenced = async (range: Range, kind: "blob" | "child") => {
+  const referenced = async (links: ByRepository<ManifestOf>, kind: "blob" | "child") => {
     const found: Digest[] = [];
-    for await (const rows of pagesOf(reader, range)) {
-      const digests = rows.map((row) => row.digest());
+    for await (const rows of pagesOf(reader, links, repository)) {
+      const digests = rows.map((row) => row.digest);
       const keys = digests.map((each) =>
-        referenceKey(each, kind, { repository, manifest: digest }),
+        referenceRows.key({ digest: each, kind, repository, manifest: digest }),
       );
       const values = await reader.getMany(keys);
       found.push(...digests.filter((_, index) => values[index] !== null));
     }
     return found;
   };
-  const subject = await findRow(reader, repositoryReferrersRange(repository), (row) => {
-    const own = row.digest();
-    return row.digest() === digest ? own : null;
-  });
+  const referrer = await findId(reader, referrerRecords, repository, (id) => id.digest === digest);
+  const subject = referrer?.subject ?? null;
   return {
     subject,
     isAccessory: subject !== null,
-    blobs: await referenced(blobLinksRange({ repository }), "blob"),
-    children: await referenced(manifestsRange(repository, null), "child"),
+    blobs: await referenced(blobLinks, "blob"),
+    children: await referenced(manifestLinks, "child"),
   };
 }
 
@@ -106,18 +89,16 @@ interface TagName {
 
 /** Returns null if no manifest has the tag. */
 async function salvageTag(reader: Reader, { repository, tag }: TagName): Promise<TagRecord | null> {
-  const digest = await findRow(reader, repositoryTagsRange(repository), (row) => {
-    const own = row.digest();
-    return row.text() === tag ? own : null;
-  });
-  if (digest === null) return null;
+  const found = await findId(reader, manifestTags, repository, (id) => id.tag === tag);
+  if (found === null) return null;
+  const { digest } = found;
   const [link, row] = await reader.getMany([
-    manifestKey(repository, digest),
-    manifestTagKey(repository, digest, tag),
+    manifestLinks.key({ repository, digest }),
+    manifestTags.key({ repository, digest, tag }),
   ]);
-  const manifest = readable(link, decodeManifest);
+  const manifest = readable(link, manifestLinks.decode);
   if (manifest === null) return null;
-  const pushedMs = readable(row, decodeTagTimes)?.pushedMs ?? manifest.pushedMs;
+  const pushedMs = readable(row, manifestTags.decode)?.pushedMs ?? manifest.pushedMs;
   return { ...manifest, digest, pushedMs, tagVersion: pushedMs };
 }
 
@@ -127,11 +108,11 @@ export async function repairTag(
   name: TagName,
   value: Uint8Array | null,
 ): Promise<Uint8Array | null> {
-  if (value === null || readable(value, decodeTag) !== null) return value;
+  if (value === null || readable(value, tagRecords.decode) !== null) return value;
   const record = await salvageTag(transaction, name);
-  const repaired = record && encodeTag(record);
-  if (repaired === null) transaction.delete(tagKey(name.repository, name.tag));
-  else transaction.put(tagKey(name.repository, name.tag), repaired);
+  const repaired = record && tagRecords.encode(record);
+  if (repaired === null) tagRecords.delete(transaction, name);
+  else transaction.put(tagRecords.key(name), repaired);
   return repaired;
 }
 
@@ -145,14 +126,14 @@ export async function findAnyManifest(
     reference.type === "digest"
       ? reference.digest
       : ((await findAnyTag(reader, { repository, tag: reference.tag }))?.digest ?? null);
-  const link = digest && (await reader.get(manifestKey(repository, digest)));
+  const link = digest && (await reader.get(manifestLinks.key({ repository, digest })));
   return digest === null || link === null ? null : { digest, ...describeManifest(link) };
 }
 
 /** Also finds a tag whose record is unreadable. */
 export async function findAnyTag(reader: Reader, name: TagName): Promise<TagRecord | null> {
-  const value = await reader.get(tagKey(name.repository, name.tag));
-  return value && (readable(value, decodeTag) ?? salvageTag(reader, name));
+  const value = await reader.get(tagRecords.key(name));
+  return value && (readable(value, tagRecords.decode) ?? salvageTag(reader, name));
 }
 
 /** Like `findAnyTag`, with one read for all the readable records. */
@@ -160,37 +141,45 @@ export async function findAnyTags(
   reader: Reader,
   names: readonly TagName[],
 ): Promise<(TagRecord | null)[]> {
-  const values = await reader.getMany(names.map(({ repository, tag }) => tagKey(repository, tag)));
+  const values = await reader.getMany(
+    names.map(({ repository, tag }) => tagRecords.key({ repository, tag })),
+  );
   return Promise.all(
     names.map((name, index) => {
       const value = values[index] ?? null;
-      return value && (readable(value, decodeTag) ?? salvageTag(reader, name));
+      return value && (readable(value, tagRecords.decode) ?? salvageTag(reader, name));
     }),
   );
 }
 
 const rowsPage = 1_000;
 
-/** Yields the keys with a prefix, each ready to read the segment after that prefix. */
-async function* pagesOf(reader: Reader, all: Range): AsyncGenerator<KeyReader[]> {
-  for await (const rows of scanPages(oneSnapshot(reader), all, {
-    limit: rowsPage,
-    keysOnly: true,
-  })) {
-    yield rows.map(({ key }) => new KeyReader(key, all.start.length));
+/** A table whose keys start with a repository. */
+interface ByRepository<Id> {
+  range(leading: { readonly repository: RepositoryName }): Range;
+  idOf(key: Uint8Array): Id;
+}
+
+async function* pagesOf<Id>(
+  reader: Reader,
+  table: ByRepository<Id>,
+  repository: RepositoryName,
+): AsyncGenerator<Id[]> {
+  const options = { limit: rowsPage, keysOnly: true };
+  for await (const rows of scanPages(oneSnapshot(reader), table.range({ repository }), options)) {
+    yield rows.map(({ key }) => table.idOf(key));
   }
 }
 
-async function findRow<Value>(
+async function findId<Id>(
   reader: Reader,
-  range: Range,
-  pick: (row: KeyReader) => Value | null,
-): Promise<Value | null> {
-  for await (const rows of pagesOf(reader, range)) {
-    for (const row of rows) {
-      const value = pick(row);
-      if (value !== null) return value;
-    }
+  table: ByRepository<Id>,
+  repository: RepositoryName,
+  matches: (id: Id) => boolean,
+): Promise<Id | null> {
+  for await (const ids of pagesOf(reader, table, repository)) {
+    const found = ids.find(matches);
+    if (found !== undefined) return found;
   }
   return null;
 }

@@ -5,14 +5,16 @@
 // A deleted repository is condemned first, because a push in flight may have seen it live and still
 // commit. The record is removed only when no such push can remain.
 
-import type { Reader, Snapshot } from "@sampan/kv/txn";
+import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { RepositoryFilter } from "../../core/repository-limit.ts";
-import { prefixBytes, readKey, repositoriesRange, repositoryKey } from "../../meta/keys.ts";
+import { repository } from "../../meta/key-formats.ts";
+import { inProject, underAfter } from "../../meta/keys.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { live, readState, writeState } from "../../meta/record-state.ts";
+import { json, table } from "../../meta/table.ts";
 
 const repositoryVersion = 1;
 
@@ -32,21 +34,50 @@ export interface RepositoryRecord {
   readonly createdMs: number;
 }
 
-export function encodeRepository(record: RepositoryRecord): Uint8Array {
-  const writer = new RecordWriter(repositoryVersion);
-  writeState(writer, record.state);
-  writer.varint(record.createdMs);
-  return writer.finish();
+export const repositoryRecords = table({
+  prefix: "Sr",
+  key: repository,
+  value: {
+    encode(record: RepositoryRecord) {
+      const writer = new RecordWriter(repositoryVersion);
+      writeState(writer, record.state);
+      writer.varint(record.createdMs);
+      return writer.finish();
+    },
+    decode(bytes): RepositoryRecord {
+      const reader = new RecordReader(bytes, repositoryVersion);
+      return { state: readState(reader), createdMs: reader.varint() };
+    },
+  },
+  name: "the repository",
+  repair: ({ nowMs }) => ({ state: live, createdMs: Math.floor(nowMs) }),
+});
+
+const prefixBytes = repositoryRecords.prefix.length;
+
+/**
+ * A description has its own record, because it may be long and lists scan the repository's. It is
+ * deleted in the transaction that deletes the repository.
+ */
+export const repositoryDescriptions = table({
+  prefix: "SB",
+  key: repository,
+  value: json<{ readonly text: string }>(),
+  name: "the description of",
+  repair: "delete",
+});
+
+/** The repositories of one project, or of all if `project` is null. `after` may be any text. */
+export function repositoriesRange(project: ProjectName | null, after: string | null): Range {
+  const rest = underAfter(repositoryRecords.prefix, after);
+  if (project === null) return rest;
+  const own = inProject(repositoryRecords, project);
+  return Buffer.compare(own.start, rest.start) > 0 ? own : { start: rest.start, end: own.end };
 }
 
 /** A repository whose record is unreadable counts as live, so that it is served and can be deleted. */
 export function decodeRepository(bytes: Uint8Array): RepositoryRecord {
-  return readable(bytes, parseRepository) ?? { state: live, createdMs: 0 };
-}
-
-export function parseRepository(bytes: Uint8Array): RepositoryRecord {
-  const reader = new RecordReader(bytes, repositoryVersion);
-  return { state: readState(reader), createdMs: reader.varint() };
+  return readable(bytes, repositoryRecords.decode) ?? { state: live, createdMs: 0 };
 }
 
 /** Returns null if nothing has been pushed to the repository or it was deleted. */
@@ -54,7 +85,7 @@ export async function findRepository(
   reader: Reader,
   name: RepositoryName,
 ): Promise<Repository | null> {
-  const value = await reader.get(repositoryKey(name));
+  const value = await reader.get(repositoryRecords.key(name));
   if (value === null) return null;
   const { state, createdMs } = decodeRepository(value);
   return state.type === "live" ? { name, createdMs } : null;
@@ -127,7 +158,7 @@ export async function pageRepositories(
   count: RepositoryCount,
 ): Promise<{ readonly repositories: readonly Repository[]; readonly total: number }> {
   const { names, total } = await pageRepositoryNames(reader, count);
-  const values = names.length === 0 ? [] : await reader.getMany(names.map(repositoryKey));
+  const values = names.length === 0 ? [] : await reader.getMany(names.map(repositoryRecords.key));
   const repositories = names.map((name, index) => {
     return { name, createdMs: decodeRepository(values[index] ?? noBytes).createdMs };
   });
@@ -158,7 +189,7 @@ export async function pageRepositoryNames(
     if (project !== null && !project.repositories.all) {
       for await (const name of filteredNames(reader, project)) {
         if (!name.includes(part ?? "")) continue;
-        if (total >= skip && keys.length < limit) keys.push(repositoryKey(name));
+        if (total >= skip && keys.length < limit) keys.push(repositoryRecords.key(name));
         total += 1;
       }
       continue;
@@ -168,7 +199,7 @@ export async function pageRepositoryNames(
     keys.push(...counted.keys);
     total += counted.total;
   }
-  return { names: keys.map((key) => readKey(key).text() as RepositoryName), total };
+  return { names: keys.map(repositoryRecords.idOf), total };
 }
 
 interface LivePage {

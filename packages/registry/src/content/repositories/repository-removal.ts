@@ -11,28 +11,28 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
-import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { StoreError } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
-import { areCopies } from "../../features/imported-content/import-keys.store.ts";
-import { projectKey } from "../../features/projects/project-keys.store.ts";
-import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
-import { noteCount } from "../../features/quotas/usage-count.store.ts";
+import { areCopies } from "../../features/imported-content/tables.store.ts";
+import { projectRecords } from "../../features/projects/tables.store.ts";
+import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
 import { hasTrash } from "../../features/trash/entries/capture.store.ts";
-import {
-  blobLinksRange,
-  manifestsRange,
-  readFeatureKey,
-  readKey,
-  repositoryKey,
-} from "../../meta/keys.ts";
+import { inProject } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, isUnreadable, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { isUnreadable, readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { condemnLinksPage } from "../blobs/blob-links.ts";
-import { repositoryDeletionKey, repositoryDeletionsRange } from "../gc/gc-keys.ts";
+import {
+  type DeletionRecord,
+  firstPosition,
+  type Pass,
+  type Position,
+  repositoryDeletions,
+  restartedDeletion,
+} from "../gc/tables.ts";
 import { addWork, type WorkItem } from "../gc/work-queue.ts";
 import { isChild } from "../manifests/artifact-visibility.ts";
 import {
@@ -40,12 +40,13 @@ import {
   dropManifest,
   firstLeftovers,
   hasStoredParent,
-  type LeftoversPosition,
 } from "../manifests/damaged-manifests.ts";
 import { findOrigin } from "../manifests/lazy-copies.ts";
-import { type DeletionOrigin, deleteManifestIn } from "../manifests/manifest-removal.ts";
+import { manifestLinks } from "../manifests/manifest-records.ts";
+import { deleteManifestIn } from "../manifests/manifest-removal.ts";
+import { blobLinks } from "../references.ts";
 import { hasSubject } from "../tags/accessory-tags.ts";
-import { decodeRepository, encodeRepository } from "./repositories.ts";
+import { decodeRepository, repositoryRecords } from "./repositories.ts";
 
 /**
  * A registry may assume for this long that no repository is being deleted, without reading the store.
@@ -53,43 +54,13 @@ import { decodeRepository, encodeRepository } from "./repositories.ts";
  */
 export const deletionNoticeMs = 400;
 
-const recordVersion = 1;
 const manifestsPerStep = 32;
 /** A step ends early at this many items for garbage collection, which handles them together. */
 const freedPerStep = 256;
 
-export interface RepositoryDeletion extends DeletionOrigin {
+export interface RepositoryDeletion extends Omit<DeletionRecord, "position" | "leftovers"> {
   readonly repository: RepositoryName;
-  /** The deletion ends at a manifest that no import has copied, and the repository is live again. */
-  readonly onlyCopies?: boolean | undefined;
 }
-
-/** One pass over the manifests. */
-interface Pass {
-  readonly phase: "manifests";
-  readonly after: Digest | null;
-  /** A child had to wait for its index, or an accessory for its subject, so another pass is needed. */
-  readonly hasSkipped: boolean;
-  readonly hasDeleted?: boolean;
-  /** The last pass deleted nothing, because accessories form a cycle. In this one they do not wait. */
-  readonly isForced?: boolean;
-}
-
-type Position =
-  | Pass
-  /** `from` is a key in hexadecimal, or null for the first link. */
-  | { readonly phase: "links"; readonly from: string | null };
-
-interface DeletionRecord extends Omit<RepositoryDeletion, "repository"> {
-  readonly position: Position;
-  /**
-   * Present after an unreadable record, and null once its leftovers are deleted. That happens between
-   * the two phases. It is not a phase itself, because release 0.2.0 would take it for `links`.
-   */
-  readonly leftovers?: LeftoversPosition | null;
-}
-
-const firstPosition: Pass = { phase: "manifests", after: null, hasSkipped: false };
 
 /** Call it in a transaction that writes or locks the condemned repository's record. */
 export function queueDeletion(
@@ -104,23 +75,22 @@ export function queueDeletion(
     onlyCopies,
     position: firstPosition,
   };
-  transaction.put(repositoryDeletionKey(repository), encodeJson(recordVersion, record));
+  repositoryDeletions.put(transaction, repository, record);
 }
 
 export async function isBeingDeleted(reader: Reader, repository: RepositoryName): Promise<boolean> {
-  return (await reader.get(repositoryDeletionKey(repository))) !== null;
+  return (await reader.get(repositoryDeletions.key(repository))) !== null;
 }
 
 /** Lists up to `limit` unfinished deletions of one project, or of all if `project` is null. */
-export async function listDeletions(
+export function listDeletions(
   store: Store,
   project: ProjectName | null,
   limit: number,
 ): Promise<RepositoryName[]> {
-  const entries = await withSnapshot(store, (reader) =>
-    reader.scan(repositoryDeletionsRange(project), { limit, keysOnly: true }),
-  );
-  return entries.map(({ key }) => readFeatureKey(key).text() as RepositoryName);
+  const range =
+    project === null ? repositoryDeletions.range() : inProject(repositoryDeletions, project);
+  return withSnapshot(store, (reader) => repositoryDeletions.scanIds(reader, range, { limit }));
 }
 
 /** Resolves when the repository has no unfinished deletion. */
@@ -208,25 +178,23 @@ async function runStep(
   repository: RepositoryName,
   work: Work,
 ): Promise<"done" | "more"> {
-  const key = repositoryDeletionKey(repository);
+  const key = repositoryDeletions.key(repository);
   const project = projectOf(repository);
   if (project === null) return "done";
   // Without the quota's lock, a step would lose every conflict with the shorter pushes.
-  await transaction.lock([key, quotaKey(project)], { hot: true });
-  const [value = null, stored = null] = await transaction.getMany([key, repositoryKey(repository)]);
+  await transaction.lock([key, quotaRecords.key(project)], { hot: true });
+  const [value = null, stored = null] = await transaction.getMany([
+    key,
+    repositoryRecords.key(repository),
+  ]);
   if (value === null) return "done";
-  // Without a readable record, the deletion starts over.
-  const record: DeletionRecord = unlessUnreadable(() =>
-    decodeJson<DeletionRecord>(value, recordVersion),
-  ) ?? {
-    actor: "system",
-    nowMs: Number(transaction.startTs >> 18n),
-    position: firstPosition,
-  };
+  const record =
+    readable(value, repositoryDeletions.decode) ??
+    restartedDeletion(Number(transaction.startTs >> 18n));
   let changes: Partial<DeletionRecord> | null = null;
   // An older release that shares the store revives a repository without looking for this record.
   if (stored !== null && decodeRepository(stored).state.type === "condemned") {
-    await transaction.lock([repositoryKey(repository)]);
+    await transaction.lock([repositoryRecords.key(repository)]);
     const { cause = { type: "repository-deletion" } } = record;
     changes = await work(transaction, { ...record, cause, repository });
   }
@@ -234,7 +202,7 @@ async function runStep(
     transaction.delete(key);
     return "done";
   }
-  transaction.put(key, encodeJson(recordVersion, { ...record, ...changes }));
+  repositoryDeletions.put(transaction, repository, { ...record, ...changes });
   return "more";
 }
 
@@ -266,22 +234,19 @@ async function reviveIfPushed(
   repository: RepositoryName,
   { after, limit }: Pass & { readonly limit: number },
 ): Promise<boolean> {
-  const page = await transaction.scan(manifestsRange(repository, after), { limit, keysOnly: true });
-  const digests = page.map(({ key }) => digestIn(key));
+  const digests = await listDigests(transaction, repository, after, limit);
   if (await areCopies(transaction, repository, digests)) return false;
-  const key = repositoryKey(repository);
+  const key = repositoryRecords.key(repository);
   const record = decodeRepository((await transaction.get(key)) as Uint8Array);
-  await transaction.lock([projectKey(projectOf(repository) as ProjectName)]);
-  transaction.put(key, encodeRepository({ ...record, state: live }));
+  await transaction.lock([projectRecords.key(projectOf(repository) as ProjectName)]);
+  transaction.put(key, repositoryRecords.encode({ ...record, state: live }));
   return true;
 }
 
 async function dropNextManifest(transaction: Transaction, what: Deletion): Promise<void> {
   if (what.position.phase !== "manifests") return;
-  const range = manifestsRange(what.repository, what.position.after);
-  const [entry] = await transaction.scan(range, { limit: 1, keysOnly: true });
-  if (entry !== undefined)
-    await dropManifest(transaction, { ...what, digest: digestIn(entry.key) });
+  const [digest] = await listDigests(transaction, what.repository, what.position.after, 1);
+  if (digest !== undefined) await dropManifest(transaction, { ...what, digest });
 }
 
 /**
@@ -295,9 +260,7 @@ async function deleteManifests(
 ): Promise<Position> {
   let { after, hasSkipped, hasDeleted = false, isForced = false } = page;
   const waits = !isForced && !what.isPermanent && (await hasTrash(transaction, what.repository));
-  const range = manifestsRange(what.repository, after);
-  const entries = await transaction.scan(range, { limit: page.limit, keysOnly: true });
-  const digests = entries.map(({ key }) => digestIn(key));
+  const digests = await listDigests(transaction, what.repository, after, page.limit);
   const freed: WorkItem[] = [];
   for (const digest of digests) {
     const deletion = { ...what, digest, evenImmutable: true, isDependant: true };
@@ -326,10 +289,14 @@ async function deleteManifests(
   return hasSkipped ? { ...firstPosition, isForced: !hasDeleted } : { phase: "links", from: null };
 }
 
-function digestIn(manifestKey: Key): Digest {
-  const segments = readKey(manifestKey);
-  segments.text();
-  return segments.digest();
+async function listDigests(
+  reader: Reader,
+  repository: RepositoryName,
+  after: Digest | null,
+  limit: number,
+): Promise<Digest[]> {
+  const range = manifestLinks.range({ repository }, after && { repository, digest: after });
+  return (await manifestLinks.scanIds(reader, range, { limit })).map(({ digest }) => digest);
 }
 
 /** Returns null after the last page. */
@@ -338,7 +305,7 @@ async function condemnLinks(
   { repository, nowMs, isPermanent }: RepositoryDeletion,
   from: string | null,
 ): Promise<Position | null> {
-  const all = blobLinksRange({ repository });
+  const all = blobLinks.range({ repository });
   const range: Range = from === null ? all : { ...all, start: Buffer.from(from, "hex") };
   const next = await condemnLinksPage(transaction, range, nowMs, isPermanent);
   return next === null ? null : { phase: "links", from: Buffer.from(next).toString("hex") };

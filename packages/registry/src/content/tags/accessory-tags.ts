@@ -8,12 +8,11 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { digestAlgorithm, digestHex, mediaTypes } from "@sampan/oci/model";
-import { manifestKey, outlineKey, readFeatureKey, tagKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { formerAccessoryKey, formerSubjectKey, formerSubjectsRange } from "../gc/gc-keys.ts";
-import { decodeOutline } from "../manifests/content-records.ts";
+import { formerAccessories, formerSubjects } from "../gc/tables.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
-import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
+import { manifestLinks, type TagRecord, tagRecords } from "../manifests/manifest-records.ts";
 import { listTagsOf } from "./tags.ts";
 
 export interface AccessoryTag extends TagRecord {
@@ -29,15 +28,15 @@ export async function accessoryTagsOf(
   const start = `${digestAlgorithm(subject)}-${digestHex(subject).slice(0, 64)}`;
   // Most manifests have none, which one scan shows. The slash sorts right after the dot.
   const all = {
-    start: tagKey(repository, start as Tag),
-    end: tagKey(repository, `${start}/` as Tag),
+    start: tagRecords.key({ repository, tag: start as Tag }),
+    end: tagRecords.key({ repository, tag: `${start}/` as Tag }),
   };
   if ((await reader.scan(all, { limit: 1, keysOnly: true })).length === 0) return [];
   const tags = ["", ".sig", ".att", ".sbom"].map((suffix) => `${start}${suffix}` as Tag);
-  const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
+  const values = await reader.getMany(tags.map((tag) => tagRecords.key({ repository, tag })));
   const found: AccessoryTag[] = [];
   for (const [index, tag] of tags.entries()) {
-    const stored = readable(values[index], decodeTag);
+    const stored = readable(values[index], tagRecords.decode);
     if (stored === null) continue;
     const record = { ...stored, tag };
     if (record.digest !== subject && (await isAttachment(reader, record))) found.push(record);
@@ -52,8 +51,7 @@ export async function isAttachment(
 ): Promise<boolean> {
   if (!tag.includes(".")) return mediaType === mediaTypes.ociIndex;
   if (!tag.endsWith(".sig")) return true;
-  const outline = await reader.get(outlineKey(digest));
-  return readable(outline, decodeOutline)?.isAccessory === true;
+  return (await manifestOutlines.readable.get(reader, digest))?.isAccessory === true;
 }
 
 /** Returns the subject that the tag names. A truncated sha512 hash names none. */
@@ -80,19 +78,17 @@ export function recordFormerAccessory(
   { repository, digest }: ManifestOf,
   subject: Digest,
 ): void {
-  transaction.put(formerAccessoryKey(repository, subject, digest), noBytes);
-  transaction.put(formerSubjectKey(repository, digest, subject), noBytes);
+  formerAccessories.put(transaction, { repository, subject, digest }, true);
+  formerSubjects.put(transaction, { repository, digest, subject }, true);
 }
-
-const noBytes = Buffer.alloc(0);
 
 export function forgetFormerAccessory(
   transaction: Transaction,
   { repository, digest }: ManifestOf,
   subject: Digest,
 ): void {
-  transaction.delete(formerAccessoryKey(repository, subject, digest));
-  transaction.delete(formerSubjectKey(repository, digest, subject));
+  formerAccessories.delete(transaction, { repository, subject, digest });
+  formerSubjects.delete(transaction, { repository, digest, subject });
 }
 
 /** Further records are removed when their subject is deleted. */
@@ -109,13 +105,9 @@ export async function forgetFormerSubjects(
 }
 
 async function formerSubjectsOf(reader: Reader, of: ManifestOf): Promise<Digest[]> {
-  const range = formerSubjectsRange(of.repository, of.digest);
-  return (await reader.scan(range, { limit: formerSubjectsMax, keysOnly: true })).map(({ key }) => {
-    const segments = readFeatureKey(key);
-    segments.text();
-    segments.digest();
-    return segments.digest();
-  });
+  const range = formerSubjects.range({ repository: of.repository, digest: of.digest });
+  const rows = await formerSubjects.scanIds(reader, range, { limit: formerSubjectsMax });
+  return rows.map(({ subject }) => subject);
 }
 
 /** Returns true if the repository has a manifest that this one refers to, or is or was attached to. */
@@ -127,15 +119,17 @@ export async function hasSubject(reader: Reader, of: ManifestOf): Promise<boolea
 export async function findSubject(reader: Reader, of: ManifestOf): Promise<Digest | null> {
   const { repository, digest } = of;
   const [outline, tags, former] = await Promise.all([
-    reader.get(outlineKey(digest)),
+    reader.get(manifestOutlines.key(digest)),
     listTagsOf(reader, repository, { digest, limit: formerSubjectsMax }),
     formerSubjectsOf(reader, of),
   ]);
   const subjects = [
-    readable(outline, decodeOutline)?.subject ?? null,
+    readable(outline, manifestOutlines.decode)?.subject ?? null,
     ...tags.map(subjectOfTag),
     ...former,
   ].filter((each): each is Digest => each !== null && each !== digest);
-  const links = await reader.getMany(subjects.map((each) => manifestKey(repository, each)));
+  const links = await reader.getMany(
+    subjects.map((each) => manifestLinks.key({ repository, digest: each })),
+  );
   return subjects.find((_, index) => links[index] !== null) ?? null;
 }

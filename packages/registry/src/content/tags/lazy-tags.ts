@@ -9,11 +9,10 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { readKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
 import { findCopies, findCopy, hasCopies } from "../manifests/lazy-copies.ts";
-import { decodeTag, type ManifestOf } from "../manifests/manifest-records.ts";
+import { type ManifestOf, tagRecords, tagsRange } from "../manifests/manifest-records.ts";
 import type { ManifestStat } from "../manifests/manifests.ts";
 import { listTags, listTagsOf, type TagPage } from "./tags.ts";
 
@@ -48,7 +47,9 @@ export async function lazyNamesOf(
     return name === null ? [] : [{ base, name }];
   });
   if (names.length === 0) return [];
-  const stored = await reader.getMany(names.map(({ name }) => tagKey(repository, name)));
+  const stored = await reader.getMany(
+    names.map(({ name }) => tagRecords.key({ repository, tag: name })),
+  );
   return names.map((each, index) => ({ ...each, isStored: stored[index] !== null }));
 }
 
@@ -67,8 +68,11 @@ export async function resolveLazyTag(
 ): Promise<LazyTag | null> {
   const base = baseTagOf(name);
   if (base === null) return null;
-  const [own, value] = await reader.getMany([tagKey(repository, name), tagKey(repository, base)]);
-  const original = readable(value, decodeTag)?.digest;
+  const [own, value] = await reader.getMany([
+    tagRecords.key({ repository, tag: name }),
+    tagRecords.key({ repository, tag: base }),
+  ]);
+  const original = readable(value, tagRecords.decode)?.digest;
   if (own !== null || original === undefined) return null;
   const copy = await findCopy(reader, { repository, digest: original });
   return copy === null ? null : { base, original, copy };
@@ -105,14 +109,10 @@ export async function listTagsAndCopies(
     reader.scan(tagsRange(repository, after), { limit: limit + 1 }),
     tagsThatBegin(reader, repository, after ?? ""),
   ]);
-  const later = entries.map(({ key, value }) => {
-    const segments = readKey(key);
-    segments.text();
-    return { tag: segments.text() as Tag, value };
-  });
+  const later = entries.map(({ key, value }) => ({ tag: tagRecords.idOf(key).tag, value }));
   const named = [...earlier, ...later].flatMap(({ tag, value }) => {
     const name = lazyTagOf(tag);
-    const digest = readable(value, decodeTag)?.digest;
+    const digest = readable(value, tagRecords.decode)?.digest;
     return name !== null && digest !== undefined && name > (after ?? "") ? [{ name, digest }] : [];
   });
   const copies = await findCopies(
@@ -135,6 +135,6 @@ async function tagsThatBegin(reader: Reader, repository: RepositoryName, after: 
     tags.push(tag);
   }
   if (tags.length === 0) return [];
-  const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
+  const values = await reader.getMany(tags.map((tag) => tagRecords.key({ repository, tag })));
   return tags.map((tag, index) => ({ tag, value: values[index] ?? null }));
 }

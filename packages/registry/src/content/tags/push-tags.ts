@@ -8,21 +8,20 @@ import {
   readImmutableTags,
   type TagImmutable,
 } from "../../features/immutability/immutable-tags.store.ts";
-import { decodeProject } from "../../features/projects/projects.store.ts";
+import { projectRecords } from "../../features/projects/tables.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
 import type { Values } from "../../meta/groups.ts";
-import { manifestTagKey, outlineKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { noteTagRemoval } from "../manifests/artifact-visibility.ts";
-import { decodeOutline } from "../manifests/content-records.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
 import type { CopyOrigin } from "../manifests/lazy-copies.ts";
-import { decodeTag, type TagRecord } from "../manifests/manifest-records.ts";
+import { type TagRecord, tagRecords } from "../manifests/manifest-records.ts";
 import { type CarriedTag, carriedTagOf, type WithOrigin } from "../manifests/push-origin.ts";
 import { recordTagLoss } from "./accessory-tags.ts";
 import { baseTagOf, resolveLazyTag } from "./lazy-tags.ts";
 import { mergeStamps, type WriteStamp } from "./tag-ages.core.ts";
 import { deleteTagRow } from "./tag-rows.ts";
-import { decodeTagTimes, putTagPulls } from "./tag-times.ts";
+import { manifestTags, putTagPulls } from "./tag-times.ts";
 import {
   mayBeBehindReplica,
   nextTagVersion,
@@ -81,10 +80,10 @@ export async function raiseLaterTags(
   if (origin?.type !== "replication") return [];
   const raised: Tag[] = [];
   for (const [index, tag] of tags.entries()) {
-    const own = readable(stored.tags[index] ?? null, decodeTag);
+    const own = readable(stored.tags[index] ?? null, tagRecords.decode);
     if (own === null || own.digest === digest || origin.losesTo?.(own) !== true) continue;
     const tagVersion = Math.max(own.tagVersion, origin.tagVersion ?? 0) + 1;
-    const outline = readable(await transaction.get(outlineKey(own.digest)), decodeOutline);
+    const outline = await manifestOutlines.readable.get(transaction, own.digest);
     const name = { repository, tag };
     await deleteTagRow(transaction, name, own);
     await rewriteTag(transaction, name, { ...own, tagVersion }, outline?.isAccessory === true);
@@ -109,7 +108,7 @@ export async function immutableAmong(
   }
   const moved = push.tags.filter((_, index) => {
     const value = values[index] ?? null;
-    return value !== null && decodeTag(value).digest !== push.digest;
+    return value !== null && tagRecords.decode(value).digest !== push.digest;
   });
   if (moved.length === 0) return null;
   const tag = moved.find((await readImmutableTags(transaction, push.repository, rules)).has);
@@ -163,7 +162,7 @@ export async function moveTags(
   const raised: Tag[] = [];
   for (const [index, tag] of push.tags.entries()) {
     const value = stored.tags[index] ?? null;
-    const before = value === null ? null : decodeTag(value);
+    const before = value === null ? null : tagRecords.decode(value);
     const carried = carriedTagOf(push, index, before);
     const tagVersion = carried.tagVersion ?? nextTagVersion(stateAt(stored, index), push.nowMs);
     const { pushedMs = push.nowMs, isReplicated = false } = carried;
@@ -193,12 +192,12 @@ export async function moveTags(
     }
     if (before !== null) await deleteTagRow(transaction, { repository, tag }, before);
     putTag(transaction, { repository, tag }, { ...record, tagVersion }, isAccessory);
-    const projectId = decodeProject(stored.project).id;
+    const projectId = projectRecords.decode(stored.project).id;
     const change = { projectId, repository, tag, digest, previous: before, actor, cause, atMs };
     recordTagChange(transaction, change);
     if (stored.tombstones[index] !== null) transaction.delete(tombstoneKey({ repository, tag }));
     if (before !== null) {
-      transaction.delete(manifestTagKey(repository, before.digest, tag));
+      manifestTags.delete(transaction, { repository, digest: before.digest, tag });
       await recordTagLoss(transaction, repository, { ...before, tag });
       await noteTagRemoval(transaction, { repository, digest: before.digest }, tag);
     }
@@ -223,8 +222,8 @@ async function rewriteTag(
 ) {
   const { repository, tag } = name;
   const { digest } = record;
-  const row = await transaction.get(manifestTagKey(repository, digest, tag));
-  const pulledMs = readable(row, decodeTagTimes)?.pulledMs ?? null;
+  const row = await manifestTags.readable.get(transaction, { repository, digest, tag });
+  const pulledMs = row?.pulledMs ?? null;
   putTag(transaction, name, record, isAccessory);
   if (pulledMs === null) return;
   await putTagPulls(transaction, [{ repository, tags: new Map([[tag, { digest, pulledMs }]]) }]);

@@ -7,16 +7,15 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { byUser } from "../../core/cause.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { decodeProject } from "../../features/projects/projects.store.ts";
-import { manifestPullKey } from "../../features/pulls/pull-keys.store.ts";
+import { projectRecords } from "../../features/projects/tables.store.ts";
+import { pullTimes } from "../../features/pulls/tables.store.ts";
 import { recordTagChange } from "../../features/tag-history/changes.store.ts";
-import { manifestKey, outlineKey, tagKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { decodeOutline } from "../manifests/content-records.ts";
-import { originIn, originKey, putOrigin } from "../manifests/lazy-copies.ts";
-import { decodeManifest, decodeTag } from "../manifests/manifest-records.ts";
+import { manifestOutlines } from "../manifests/content-records.ts";
+import { copyOrigins, originIn, putOrigin } from "../manifests/lazy-copies.ts";
+import { manifestLinks, tagRecords } from "../manifests/manifest-records.ts";
 import { putPushTime } from "../manifests/push-times.ts";
 import { admissionKeys, refusalIn } from "../project-admission.ts";
 import { isImmutableLazyTag } from "./push-tags.ts";
@@ -45,16 +44,17 @@ export async function createTag(
   const projectName = projectOf(repository);
   if (projectName === null) return err({ code: "manifest-unknown" });
   const keys = [
-    manifestKey(repository, digest),
-    tagKey(repository, tag),
-    outlineKey(digest),
+    manifestLinks.key({ repository, digest }),
+    tagRecords.key({ repository, tag }),
+    manifestOutlines.key(digest),
     tombstoneKey(what),
-    manifestPullKey(repository, digest),
-    originKey(what),
+    pullTimes.key({ repository, digest }),
+    copyOrigins.key(what),
     ...admissionKeys(projectName),
   ];
   return runTransaction<null, TagCreationFailure>(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([manifestKey(repository, digest)], { hot: true });
+    if (attempt.isRetry)
+      await transaction.lock([manifestLinks.key({ repository, digest })], { hot: true });
     const [
       link = null,
       value = null,
@@ -64,25 +64,26 @@ export async function createTag(
       tie = null,
       ...admission
     ] = await transaction.getMany(keys);
-    const isOurs = value !== null && attempt.mayBeDone && decodeTag(value).digest === digest;
+    const isOurs =
+      value !== null && attempt.mayBeDone && tagRecords.decode(value).digest === digest;
     if (isOurs) return ok(null);
     if (value !== null || (await isImmutableLazyTag(transaction, repository, tag))) {
       return err({ code: "tag-exists" });
     }
     if (link === null || refusalIn(admission) !== null) return err({ code: "manifest-unknown" });
     // Conflicts with a concurrent deletion of the manifest.
-    await transaction.lock([manifestKey(repository, digest)]);
-    const record = decodeManifest(link);
+    await transaction.lock([manifestLinks.key({ repository, digest })]);
+    const record = manifestLinks.decode(link);
     const { mediaType, bytes } = record;
     const tagVersion = nextTagVersion(tagStateOf(null, tombstone), nowMs);
-    const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
+    const isAccessory = readable(outline, manifestOutlines.decode)?.isAccessory === true;
     putTag(
       transaction,
       what,
       { digest, mediaType, bytes, pushedMs: nowMs, tagVersion },
       isAccessory,
     );
-    const projectId = decodeProject(admission[0] as Uint8Array).id;
+    const projectId = projectRecords.decode(admission[0] as Uint8Array).id;
     recordTagChange(transaction, {
       ...what,
       projectId,

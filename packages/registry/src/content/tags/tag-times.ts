@@ -2,15 +2,17 @@
 // pull time disappears when the tag is deleted or moved, and listing tags needs no further read.
 //
 //   empty                                     an old row; the tag's own record has the push time
-//   1 ‖ pushedMs:varint                       written by a push (manifest-records.ts)
+//   1 ‖ pushedMs:varint                       written by a push
 //   2 ‖ pushedMs:varint ‖ pulledMs:varint     written after a pull
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { manifestTagKey, tagKey } from "../../meta/keys.ts";
+import { digest, fields, repository, tag } from "../../meta/key-formats.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
-import { decodeTag } from "../manifests/manifest-records.ts";
+import { table } from "../../meta/table.ts";
+import { tagRecords } from "../manifests/manifest-records.ts";
 
+const pushedVersion = 1;
 const pulledVersion = 2;
 
 export interface TagTimes {
@@ -19,12 +21,27 @@ export interface TagTimes {
 }
 
 /** Hot path. */
-export function decodeTagTimes(bytes: Uint8Array): TagTimes {
-  if (bytes.length === 0) return { pushedMs: null, pulledMs: null };
-  const reader = new RecordReader(bytes, pulledVersion);
-  const pushedMs = reader.varint();
-  return { pushedMs, pulledMs: reader.version < pulledVersion ? null : reader.varint() };
-}
+export const manifestTags = table({
+  prefix: "ST",
+  key: fields({ repository, digest, tag }),
+  value: {
+    encode({ pushedMs, pulledMs }: TagTimes) {
+      if (pushedMs === null) return new Uint8Array();
+      const writer = new RecordWriter(pulledMs === null ? pushedVersion : pulledVersion);
+      writer.varint(pushedMs);
+      if (pulledMs !== null) writer.varint(pulledMs);
+      return writer.finish();
+    },
+    decode(bytes): TagTimes {
+      if (bytes.length === 0) return { pushedMs: null, pulledMs: null };
+      const reader = new RecordReader(bytes, pulledVersion);
+      const pushedMs = reader.varint();
+      return { pushedMs, pulledMs: reader.version < pulledVersion ? null : reader.varint() };
+    },
+  },
+  name: (id) => `the times of the tag ${id.repository}:${id.tag}`,
+  repair: { advice: "pull the tag, or delete it" },
+});
 
 export interface TagPull {
   /** The manifest that the tag pointed at. */
@@ -45,24 +62,19 @@ export async function putTagPulls(
   isWrong: (storedMs: number) => boolean = () => false,
 ): Promise<void> {
   const pulls = repositories.flatMap(({ repository, tags }) =>
-    [...(tags ?? [])].map(([tag, { digest, pulledMs }]) => ({
-      recordKey: tagKey(repository, tag),
-      rowKey: manifestTagKey(repository, digest, tag),
-      pulledMs,
-    })),
+    [...(tags ?? [])].map(([tag, pull]) => ({ repository, tag, ...pull })),
   );
   if (pulls.length === 0) return;
-  const values = await transaction.getMany(pulls.flatMap((pull) => [pull.recordKey, pull.rowKey]));
-  for (const [index, { rowKey, pulledMs }] of pulls.entries()) {
-    const record = readable(values[2 * index], decodeTag);
+  const values = await transaction.getMany(
+    pulls.flatMap((pull) => [tagRecords.key(pull), manifestTags.key(pull)]),
+  );
+  for (const [index, { pulledMs, ...id }] of pulls.entries()) {
+    const record = readable(values[2 * index], tagRecords.decode);
     const row = values[2 * index + 1] ?? null;
     if (record === null || row === null) continue;
     // Another registry may have written a later pull already.
-    const storedMs = readable(row, decodeTagTimes)?.pulledMs ?? 0;
+    const storedMs = readable(row, manifestTags.decode)?.pulledMs ?? 0;
     if (storedMs >= pulledMs && !isWrong(storedMs)) continue;
-    const writer = new RecordWriter(pulledVersion);
-    writer.varint(record.pushedMs);
-    writer.varint(pulledMs);
-    transaction.put(rowKey, writer.finish());
+    manifestTags.put(transaction, id, { pushedMs: record.pushedMs, pulledMs });
   }
 }

@@ -1,25 +1,23 @@
 // Stores tag versions (the protocol is in @sampan/oci, remote/tag-versions.ts). The version of an
 // existing tag is in its record. A deleted tag leaves a tombstone until it is created again.
 //
-//   kind 1   project:text bucket:u32 repository:text tag:text   →   version ‖ tagVersion:varint ‖
-//            deletedMs:varint (0.2.0 did not write it; its tagVersion is the time of the deletion) ‖
-//            isRelayed:varint ‖ pushMs:varint… (optional, and ignored by 0.4.0)
+//   tombstone   version ‖ tagVersion:varint ‖ deletedMs:varint (0.2.0 did not write it; its tagVersion is
+//               the time of the deletion) ‖ isRelayed:varint ‖ pushMs:varint… (optional, and ignored by 0.4.0)
 //
 // A project holds at most 65,536 tombstones: 64 in each of 1,024 hash buckets. A full bucket drops its
 // oldest, so the limit needs neither a counter on which deletions would conflict nor a background job.
 // Once a tombstone is dropped, a site that never received the deletion can bring the tag back.
 
 import { assert } from "@sampan/env";
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, SeenPushes, Tag, TagState } from "@sampan/oci/model";
 import { computeDigest, digestHex } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { textSegment, u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, keyAfter, readFeatureKey, tagKey, under } from "../../meta/keys.ts";
+import { fields, project, repository, tag, u32 } from "../../meta/key-formats.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
-import { decodeTag } from "../manifests/manifest-records.ts";
+import { setting, table } from "../../meta/table.ts";
+import { tagRecords } from "../manifests/manifest-records.ts";
 
 const tombstoneVersion = 1;
 const buckets = 1_024;
@@ -44,19 +42,31 @@ export interface TagSuperseded {
   readonly code: "tag-superseded";
 }
 
-function projectPrefix(project: ProjectName): string {
-  return featurePrefix("tagVersions", 1) + textSegment(project);
-}
+export const tombstones = table({
+  prefix: ["tagVersions", 1],
+  key: fields({ project, bucket: u32, repository, tag }),
+  value: { encode: encodeTombstone, decode: decodeTombstone },
+  name: (id) => `the deleted tag ${id.repository}:${id.tag}`,
+  repair: "delete",
+});
 
-function bucketPrefix({ repository, tag }: TagName): string {
+function tombstoneId({ repository, tag }: TagName) {
   const project = projectOf(repository);
   assert(project !== null, "a repository with tags belongs to a project");
   const hash = digestHex(computeDigest(Buffer.from(`${repository}:${tag}`)));
-  return projectPrefix(project) + u32Segment(Number.parseInt(hash.slice(0, 4), 16) % buckets);
+  return { project, bucket: Number.parseInt(hash.slice(0, 4), 16) % buckets, repository, tag };
 }
 
 export function tombstoneKey(name: TagName): Key {
-  return bytes(bucketPrefix(name) + textSegment(name.repository) + textSegment(name.tag));
+  return tombstones.key(tombstoneId(name));
+}
+
+function encodeTombstone({ version, deletedMs, seen }: Omit<Tombstone, keyof TagName>): Uint8Array {
+  const writer = new RecordWriter(tombstoneVersion);
+  writer.varint(version);
+  writer.varint(Math.floor(deletedMs));
+  for (const each of seen ? [Number(seen.isRelayed), ...seen.pushesMs] : []) writer.varint(each);
+  return writer.finish();
 }
 
 function decodeTombstone(value: Uint8Array): Omit<Tombstone, keyof TagName> {
@@ -74,7 +84,7 @@ export async function readSeenPushes(
   reader: Reader,
   name: TagName,
 ): Promise<SeenPushes | undefined> {
-  return readable(await reader.get(tombstoneKey(name)), decodeTombstone)?.seen;
+  return (await tombstones.readable.get(reader, tombstoneId(name)))?.seen;
 }
 
 /** Returns what a user who deletes the tag has seen, unless its record is unreadable. */
@@ -91,14 +101,14 @@ export function tagStateOf(
     const deleted = readable(tombstone, decodeTombstone);
     return deleted && { version: deleted.version, digest: null };
   }
-  const tag = readable(record, decodeTag);
+  const tag = readable(record, tagRecords.decode);
   return tag && { version: tag.tagVersion, digest: tag.digest };
 }
 
 /** Returns the tag's version and digest, its tombstone, or null if there is neither. */
 export async function readTagState(reader: Reader, name: TagName): Promise<TagState | null> {
   if (projectOf(name.repository) === null) return null;
-  const keys = [tagKey(name.repository, name.tag), tombstoneKey(name)];
+  const keys = [tagRecords.key(name), tombstoneKey(name)];
   const [record = null, tombstone = null] = await reader.getMany(keys);
   return tagStateOf(record, tombstone);
 }
@@ -108,16 +118,19 @@ export function nextTagVersion(stored: TagState | null, nowMs: number): number {
   return Math.max(Math.floor(nowMs), (stored?.version ?? 0) + 1);
 }
 
-const lossSetting = "tag-versions-lost";
+export const lostVersions = setting<{ readonly untilMs: number }>("tag-versions-lost", {
+  name: "the time of the last loss of tag versions",
+  repair: ({ nowMs }) => ({ untilMs: Math.floor(nowMs) }),
+});
 
 /** Records that writes of tags up to now may be lost here, although they reached other registries. */
 export function noteLostVersions(transaction: Transaction, nowMs: number): void {
-  putSetting(transaction, lossSetting, { untilMs: Math.floor(nowMs) });
+  lostVersions.put(transaction, null, { untilMs: Math.floor(nowMs) });
 }
 
 /** Returns true if a replica may have a later write of a tag with this version, which was lost here. */
 export async function mayBeBehindReplica(reader: Reader, version: number): Promise<boolean> {
-  const loss = await findSetting<{ readonly untilMs: number }>(reader, lossSetting);
+  const loss = await lostVersions.get(reader, null);
   return loss !== null && version < loss.untilMs;
 }
 
@@ -129,23 +142,20 @@ export function deletionVersion(deleted: TagState | null): number {
 /** Stores the tombstones, and drops the oldest ones of each bucket that overflows. */
 export async function putTombstones(
   transaction: Transaction,
-  tombstones: readonly Tombstone[],
+  deleted: readonly Tombstone[],
 ): Promise<void> {
-  const prefixes = new Set(tombstones.map(bucketPrefix));
+  const ranges = new Map<string, Range>();
   const added = new Set<string>();
-  for (const tombstone of tombstones) {
-    const writer = new RecordWriter(tombstoneVersion);
-    writer.varint(tombstone.version);
-    writer.varint(Math.floor(tombstone.deletedMs));
-    const { seen } = tombstone;
-    for (const each of seen ? [Number(seen.isRelayed), ...seen.pushesMs] : []) writer.varint(each);
-    const key = tombstoneKey(tombstone);
-    transaction.put(key, writer.finish());
-    added.add(Buffer.from(key).toString("latin1"));
+  for (const tombstone of deleted) {
+    const id = tombstoneId(tombstone);
+    const { project, bucket } = id;
+    tombstones.put(transaction, id, tombstone);
+    ranges.set(`${project} ${bucket}`, tombstones.range({ project, bucket }));
+    added.add(Buffer.from(tombstones.key(id)).toString("latin1"));
   }
   // Concurrent deletions can overfill a bucket, and the next one trims it.
   const limit = 2 * bucketTombstonesMax;
-  const scans = [...prefixes].map((prefix) => transaction.scan(under(prefix), { limit }));
+  const scans = [...ranges.values()].map((range) => transaction.scan(range, { limit }));
   for (const entries of await Promise.all(scans)) {
     if (entries.length <= bucketTombstonesMax) continue;
     const oldest = entries
@@ -162,15 +172,9 @@ export async function listTombstones(
   project: ProjectName,
   { after, limit }: { readonly after: TagName | null; readonly limit: number },
 ): Promise<Tombstone[]> {
-  const all = under(projectPrefix(project));
-  const range = after === null ? all : { start: keyAfter(tombstoneKey(after)), end: all.end };
-  return (await reader.scan(range, { limit })).map(({ key, value }) => {
-    const segments = readFeatureKey(key);
-    segments.text();
-    segments.u32();
-    const repository = segments.text() as RepositoryName;
-    return { repository, tag: segments.text() as Tag, ...decodeTombstone(value) };
-  });
+  const range = tombstones.range({ project }, after && tombstoneId(after));
+  const rows = await tombstones.scan(reader, range, { limit });
+  return rows.map(({ id: { repository, tag }, value }) => ({ repository, tag, ...value }));
 }
 
 const removedPage = 1_000;
@@ -180,7 +184,7 @@ export async function removeProjectTombstones(
   transaction: Transaction,
   project: ProjectName,
 ): Promise<boolean> {
-  const range = under(projectPrefix(project));
+  const range = tombstones.range({ project });
   const entries = await transaction.scan(range, { limit: removedPage, keysOnly: true });
   for (const { key } of entries) transaction.delete(key);
   return entries.length === removedPage;

@@ -2,29 +2,15 @@
 
 import type { Entry, JoinedKeys, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import {
-  manifestTagKey,
-  manifestTagsRange,
-  readKey,
-  repositoryTagsRange,
-  tagKey,
-  tagsPrefixBytes,
-  tagsRange,
-} from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
-import {
-  decodeTag,
-  encodeTag,
-  encodeTagTime,
-  type TagRecord,
-} from "../manifests/manifest-records.ts";
+import { type TagRecord, tagRecords, tagsRange } from "../manifests/manifest-records.ts";
 import { countArtifacts } from "../manifests/push-times.ts";
 import { findRepository } from "../repositories/repositories.ts";
 import { undatedStamp } from "./tag-ages.core.ts";
-import { tagRowKey, tagRowValue } from "./tag-rows.ts";
-import { decodeTagTimes } from "./tag-times.ts";
+import { isTagShown, tagRows } from "./tag-rows.ts";
+import { manifestTags } from "./tag-times.ts";
 
 /** The separator of two tags in a JSON array. Tags contain no character that JSON escapes. */
 const between = '","';
@@ -50,7 +36,8 @@ export async function listTags(
   const range = tagsRange(repository, page.after);
   const limit = page.limit + 1;
   // All keys have the same prefix before the tag, which is ASCII and ends with a zero byte.
-  const joining = { limit, skip: tagsPrefixBytes(repository), drop: 1, separator: between };
+  const skip = tagRecords.prefix.length + repository.length + 1;
+  const joining = { limit, skip, drop: 1, separator: between };
   const { text, count } = page.limit === 0 ? nothing : await reader.scanJoined(range, joining);
   // A repository with tags exists, so only an empty page needs the check.
   if (count === 0) {
@@ -70,14 +57,8 @@ export async function listTagsOf(
   repository: RepositoryName,
   of: { readonly digest: Digest; readonly limit: number },
 ): Promise<Tag[]> {
-  const range = manifestTagsRange(repository, of.digest);
-  const entries = await reader.scan(range, { limit: of.limit, keysOnly: true });
-  return entries.map(({ key }) => {
-    const segments = readKey(key);
-    segments.text();
-    segments.digest();
-    return segments.text() as Tag;
-  });
+  const range = manifestTags.range({ repository, digest: of.digest });
+  return (await manifestTags.scanIds(reader, range, { limit: of.limit })).map(({ tag }) => tag);
 }
 
 /** Returns the digests of the tags that contain `part`, and the number of such tags. */
@@ -86,12 +67,11 @@ export async function findTagged(
   repository: RepositoryName,
   { part, limit }: { readonly part: string; readonly limit: number },
 ): Promise<{ readonly digests: readonly Digest[]; readonly total: number }> {
-  const from = tagsPrefixBytes(repository);
-  const keyPart = { from, bytes: Buffer.from(part, "utf8") };
-  const range = tagsRange(repository, null);
+  const range = tagRecords.range({ repository });
+  const keyPart = { from: range.start.length, bytes: Buffer.from(part, "utf8") };
   const { total, keys } = await reader.count(range, { skip: 0, limit, keyPart });
-  const values = keys.length === 0 ? [] : await reader.getMany(keys);
-  const digests = values.flatMap((value) => readable(value, decodeTag)?.digest ?? []);
+  const records = await tagRecords.readable.getMany(reader, keys.map(tagRecords.idOf));
+  const digests = records.flatMap((record) => record?.digest ?? []);
   return { digests: [...new Set(digests)], total };
 }
 
@@ -121,7 +101,7 @@ export async function listTimedTags(
 ): Promise<TimedTag[][]> {
   const { digests, limit } = of;
   if ((await countArtifacts(reader, repository)) <= digests.length * 2) {
-    const range = repositoryTagsRange(repository);
+    const range = manifestTags.range({ repository });
     const entries = await reader.scan(range, { limit: tagsTogetherMax });
     if (entries.length < tagsTogetherMax) {
       const found = new Map(digests.map((digest) => [digest, [] as TimedTag[]]));
@@ -132,7 +112,7 @@ export async function listTimedTags(
     }
   }
   const found = digests.map(async (digest) => {
-    const entries = await reader.scan(manifestTagsRange(repository, digest), { limit });
+    const entries = await reader.scan(manifestTags.range({ repository, digest }), { limit });
     return timedTags(reader, repository, entries);
   });
   return Promise.all(found);
@@ -151,7 +131,7 @@ export async function pageTagsOf(
     readonly limit: number;
   },
 ): Promise<{ readonly tags: readonly TimedTag[]; readonly total: number }> {
-  const range = manifestTagsRange(repository, of.digest);
+  const range = manifestTags.range({ repository, digest: of.digest });
   const keyPart = { from: range.start.length, bytes: Buffer.from(of.part ?? "", "utf8") };
   const { total, keys } = await reader.count(range, { skip: of.skip, limit: of.limit, keyPart });
   const values = keys.length === 0 ? [] : await reader.getMany(keys);
@@ -165,7 +145,7 @@ export async function* scanTimedTags(
   repository: RepositoryName,
   limit: number,
 ): AsyncGenerator<readonly TimedTag[]> {
-  const range = repositoryTagsRange(repository);
+  const range = manifestTags.range({ repository });
   for await (const entries of scanPages(oneSnapshot(reader), range, { limit })) {
     yield await timedTags(reader, repository, entries);
   }
@@ -180,15 +160,13 @@ export async function timedTags(
   entries: readonly Entry[],
 ): Promise<TimedTag[]> {
   const tags = entries.map(({ key, value }) => {
-    const segments = readKey(key);
-    segments.text();
-    const digest = segments.digest();
-    const times = readable(value, decodeTagTimes) ?? {
+    const { digest, tag } = manifestTags.idOf(key);
+    const times = readable(value, manifestTags.decode) ?? {
       pushedMs: null,
       pulledMs: null,
       isDamaged: true,
     };
-    return { digest, tag: segments.text() as Tag, ...times };
+    return { digest, tag, ...times };
   });
   if (tags.every((each): each is TimedTag => each.pushedMs !== null)) return tags;
   const old = tags.flatMap(({ tag, pushedMs }) => (pushedMs === null ? [tag] : []));
@@ -202,12 +180,11 @@ async function tagTimes(
   repository: RepositoryName,
   tags: readonly Tag[],
 ): Promise<ReadonlyMap<Tag, number>> {
-  const values = await reader.getMany(tags.map((tag) => tagKey(repository, tag)));
-  return new Map(
-    values.map((value, index) => {
-      return [tags[index] ?? ("" as Tag), readable(value, decodeTag)?.pushedMs ?? 0] as const;
-    }),
+  const records = await tagRecords.readable.getMany(
+    reader,
+    tags.map((tag) => ({ repository, tag })),
   );
+  return new Map(tags.map((tag, index) => [tag, records[index]?.pushedMs ?? 0]));
 }
 
 /** Writes the record and the rows of a tag. If the tag exists, the caller first deletes its old rows. */
@@ -220,7 +197,11 @@ export function putTag(
   const { pushedMs } = record;
   const looksReplicated = record.isReplicated !== true && record.tagVersion !== pushedMs;
   const stamp = record.stamp ?? (looksReplicated ? undatedStamp : undefined);
-  transaction.put(tagRowKey({ repository, tag, pushedMs }), tagRowValue(tag, isAccessory));
-  transaction.put(tagKey(repository, tag), encodeTag({ ...record, stamp }));
-  transaction.put(manifestTagKey(repository, record.digest, tag), encodeTagTime(record));
+  tagRows.put(transaction, { repository, tag, pushedMs }, isTagShown(tag, isAccessory));
+  tagRecords.put(transaction, { repository, tag }, { ...record, stamp });
+  manifestTags.put(
+    transaction,
+    { repository, digest: record.digest, tag },
+    { pushedMs, pulledMs: null },
+  );
 }

@@ -10,15 +10,15 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { quotaKey } from "../../features/quotas/quota-keys.store.ts";
-import { locationKey, readKey, uploadKey, uploadsRange } from "../../meta/keys.ts";
+import { quotaRecords } from "../../features/quotas/tables.store.ts";
+import { text } from "../../meta/key-formats.ts";
+import { underAfter } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction, unlessDone } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, unlessUnreadable } from "../../meta/record-bytes.ts";
-import { encodeLocation } from "../blobs/locations.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
+import { locationOwners } from "../blobs/locations.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
-
-const uploadVersion = 1;
 
 export interface Upload {
   /** A UUID. */
@@ -39,28 +39,34 @@ export interface StagedBytes {
   readonly modifiedMs: number;
 }
 
-interface UploadFields extends Omit<Upload, "id" | "isLimited" | "staged"> {
+type UploadRecord = Omit<Upload, "id" | "isLimited">;
+
+interface UploadFields extends Omit<UploadRecord, "staged"> {
   readonly staged?: { readonly base64: string; readonly modifiedMs: number };
 }
 
-function encodeUpload(upload: Upload): Uint8Array {
-  const { id: _, isLimited: __, staged, ...fields } = upload;
-  if (staged === undefined) return encodeJson(uploadVersion, fields);
-  const base64 = Buffer.from(staged.bytes).toString("base64");
-  return encodeJson(uploadVersion, {
-    ...fields,
-    staged: { base64, modifiedMs: staged.modifiedMs },
-  });
-}
+const uploadFields = json<UploadFields>();
 
-export function decodeUpload(id: string, bytes: Uint8Array): Upload {
-  const fields = decodeJson<UploadFields>(bytes, uploadVersion);
-  const { repository, location, startedMs, actor, staged } = fields;
-  const upload = { id, repository, location, startedMs, actor };
-  if (staged === undefined) return upload;
-  const { base64, modifiedMs } = staged;
-  return { ...upload, staged: { bytes: Buffer.from(base64, "base64"), modifiedMs } };
-}
+export const uploadRecords = table({
+  prefix: "Su",
+  key: text,
+  value: {
+    encode({ repository, location, startedMs, actor, staged }: UploadRecord) {
+      const fields = { repository, location, startedMs, actor };
+      if (staged === undefined) return uploadFields.encode(fields);
+      const base64 = Buffer.from(staged.bytes).toString("base64");
+      return uploadFields.encode({ ...fields, staged: { base64, modifiedMs: staged.modifiedMs } });
+    },
+    decode(bytes): UploadRecord {
+      const { staged, ...fields } = uploadFields.decode(bytes);
+      if (staged === undefined) return fields;
+      const { base64, modifiedMs } = staged;
+      return { ...fields, staged: { bytes: Buffer.from(base64, "base64"), modifiedMs } };
+    },
+  },
+  name: "the upload",
+  repair: "delete",
+});
 
 /**
  * Records a new upload. `id` must be fresh (`env.random.uuid()`). Unless the upload is staged, the
@@ -73,7 +79,7 @@ export function createUpload(
 ): Promise<Result<Upload, ProjectUnknown | CommitFailure>> {
   return runTransaction(store, async (transaction, attempt) => {
     const project = projectOf(upload.repository);
-    const keys = project === null ? [] : [quotaKey(project), ...admissionKeys(project)];
+    const keys = project === null ? [] : [quotaRecords.key(project), ...admissionKeys(project)];
     const [quota = null, ...admission] = await transaction.getMany(keys);
     const refusal = refusalIn(admission);
     if (refusal !== null) return unlessDone(err(refusal), attempt);
@@ -84,9 +90,9 @@ export function createUpload(
 
 function putUpload(transaction: Transaction, upload: Upload): void {
   const { id, location, staged } = upload;
-  transaction.put(uploadKey(id), encodeUpload(upload));
+  uploadRecords.put(transaction, id, upload);
   if (staged !== undefined) return;
-  transaction.put(locationKey(location), encodeLocation({ type: "upload", id }));
+  locationOwners.put(transaction, location, { type: "upload", id });
 }
 
 /** The upload's new bytes, or the location that has them from now on. */
@@ -100,14 +106,14 @@ export function changeStagedUpload(
 ): Promise<Result<null, { readonly code: "upload-changed" } | CommitFailure>> {
   const changed = err({ code: "upload-changed" as const });
   return runTransaction(store, async (transaction, attempt) => {
-    const value = await transaction.get(uploadKey(from.id));
-    if (value === null) return changed;
-    const { staged, ...upload } = decodeUpload(from.id, value);
+    const record = await uploadRecords.get(transaction, from.id);
+    if (record === null) return changed;
+    const { staged, ...upload } = record;
     const isDone =
       "staged" in change ? holds(staged, change.staged.bytes) : upload.location === change.location;
     if (isDone && attempt.mayBeDone) return ok(null);
     if (!holds(staged, from.bytes)) return changed;
-    putUpload(transaction, { ...upload, ...change });
+    putUpload(transaction, { id: from.id, ...upload, ...change });
     return ok(null);
   });
 }
@@ -131,9 +137,12 @@ export async function findUpload(
 ): Promise<Upload | null> {
   const project = projectOf(repository);
   if (!idGrammar.test(id) || project === null) return null;
-  const [value = null, quota = null] = await reader.getMany([uploadKey(id), quotaKey(project)]);
+  const [value = null, quota = null] = await reader.getMany([
+    uploadRecords.key(id),
+    quotaRecords.key(project),
+  ]);
   if (value === null) return null;
-  const upload = decodeUpload(id, value);
+  const upload = { id, ...uploadRecords.decode(value) };
   return upload.repository === repository ? withLimit(upload, quota) : null;
 }
 
@@ -162,8 +171,8 @@ export function deleteUpload(
     if (what.ifStaged !== undefined && !holds(upload.staged, what.ifStaged)) {
       return err({ code: "upload-unknown" as const });
     }
-    transaction.delete(uploadKey(upload.id));
-    transaction.delete(locationKey(upload.location));
+    uploadRecords.delete(transaction, upload.id);
+    locationOwners.delete(transaction, upload.location);
     // Remembered for a retry that finds that an earlier attempt has committed.
     deleted = upload;
     return ok(upload);
@@ -175,7 +184,7 @@ export function deleteUpload(
  * the same transaction. Once the record is gone, a location without an owner never gets one.
  */
 async function isNamed(reader: Reader, { location }: Upload): Promise<boolean> {
-  return (await reader.get(locationKey(location))) !== null;
+  return (await reader.get(locationOwners.key(location))) !== null;
 }
 
 export interface UploadPage {
@@ -189,11 +198,13 @@ export async function listUploadsOlder(
   reader: Reader,
   page: { readonly beforeMs: number; readonly after: string | null; readonly limit: number },
 ): Promise<UploadPage> {
-  const entries = await reader.scan(uploadsRange(page.after), { limit: page.limit });
-  const all = entries.flatMap(
-    ({ key, value }) => unlessUnreadable(() => decodeUpload(readKey(key).text(), value)) ?? [],
-  );
+  const range = underAfter(uploadRecords.prefix, page.after);
+  const entries = await reader.scan(range, { limit: page.limit });
+  const all = entries.flatMap(({ key, value }) => {
+    const record = readable(value, uploadRecords.decode);
+    return record === null ? [] : { id: uploadRecords.idOf(key), ...record };
+  });
   const uploads = all.filter((upload) => upload.startedMs < page.beforeMs);
   const last = entries[page.limit - 1];
-  return { uploads, next: last === undefined ? null : readKey(last.key).text() };
+  return { uploads, next: last === undefined ? null : uploadRecords.idOf(last.key) };
 }

@@ -5,9 +5,8 @@ import { ok } from "@sampan/env";
 import { copyOfHeader, parseDigest } from "@sampan/oci/model";
 import { actorOf } from "../../auth/auth.ts";
 import { requestConversion } from "../../features/lazy-pull/requests.ts";
-import { numbersSetting } from "../../jobs/executions.ts";
+import { lineUpForJobNumbers } from "../../jobs/executions.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { lineUpForNumber } from "../../meta/settings.ts";
 import type { DistributionContext } from "../context.ts";
 import { emptyReply, failureReply, type Reply, tryAgainReply } from "../reply.ts";
 import type { Call } from "../request.ts";
@@ -21,7 +20,7 @@ export async function postConversion(
   const image = { repository: call.repository, digest: digest.value };
   const by = { actor: actorOf(call.identity), nowMs: env.clock.now() };
   const requested = await runTransaction<unknown, never>(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     return ok(await requestConversion(transaction, { ...image, ...by, trigger: "EVENT" }));
   });
   if (!requested.ok) return tryAgainReply("the job queue is busy; try again");

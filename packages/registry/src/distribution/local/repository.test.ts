@@ -30,12 +30,11 @@ import {
 import { createAuth } from "../../auth/auth.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { decodeEvent } from "../../events/outbox.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { changeConfiguration } from "../../features/configuration/configuration.store.ts";
 import { createImmutableRule } from "../../features/immutability/immutable-tags.store.ts";
 import { createProject } from "../../features/projects/projects.store.ts";
 import { install } from "../../features/system/installation.store.ts";
-import { outboxRange } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { createDistributionServices } from "../create.ts";
 
@@ -180,9 +179,9 @@ check("a copy keeps the digest, names its actor and is skipped the next time", a
   assert.equal(await digestOf(scene.to.open()), one.manifest.digest);
   const readActors = async () => {
     const rows = await withSnapshot(scene.to.store, (reader) =>
-      reader.scan(outboxRange(0n), { limit: 100 }),
+      reader.scan(outboxRows.range(), { limit: 100 }),
     );
-    return rows.map(({ value }) => decodeEvent(value).actor);
+    return rows.map(({ value }) => outboxRows.decode(value).actor);
   };
   const actors = await readActors();
   assert.equal(actors.at(-1), "replicator");

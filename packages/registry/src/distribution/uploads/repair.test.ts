@@ -7,13 +7,12 @@ import { IoError } from "@sampan/env";
 import { computeDigest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";
-import { encodeContent } from "../../content/manifests/content-records.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
 import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createProject } from "../../features/projects/projects.store.ts";
 import { createStoreCheck } from "../../features/storage/check.ts";
 import { readBlobRecord, readStoredManifest } from "../../features/storage/damage.store.ts";
-import { contentKey } from "../../meta/keys.ts";
 import { live } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
@@ -114,7 +113,7 @@ worldTest("a damaged manifest in the metadata store is repaired by a push", {}, 
   const image = await world.pushImage("library/app", "v1", "one");
   const content = { type: "inline", bytes: Buffer.from(image.manifest).fill(0, 5, 6) } as const;
   await world.store.transact(async (transaction) => {
-    transaction.put(contentKey(image.digest), encodeContent({ state: live, content }));
+    manifestContents.put(transaction, image.digest, { state: live, content });
   });
   await expectManifestRepair(world, image.manifest);
 });

@@ -5,11 +5,19 @@
 import { type Clock, ok, skewMsMax, trustedTime } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { isStoreFailure, runTransaction } from "../outcome.ts";
-import { ignoreUnreadable } from "../record-bytes.ts";
-import { findSetting, putSetting } from "../settings.ts";
+import { setting } from "../table.ts";
 import { compact, covers, type Sighting, sightingsMax } from "./sightings.core.ts";
 
-const settingName = "distrusted-times";
+/** Without the record, each distrusted time counts as young again. */
+export const distrustedTimes = setting<{ readonly sightings: readonly Sighting[] }>(
+  "distrusted-times",
+  {
+    name: "the distrusted times",
+    ifDamaged: "absent",
+    repair: "delete",
+  },
+);
+
 /** An imported or restored time may predate the installation, but not the first container registry. */
 const firstRegistryMs = Date.UTC(2013, 0);
 /** A clock that was set back is assumed to have been ahead for this long before. */
@@ -76,7 +84,7 @@ export class Ages {
           !stored.some((each) => covers(each, startMs) && covers(each, endMs));
         const added = unsaved.filter(isUsable).filter(isNew);
         const sightings = compact([...stored, ...added]);
-        if (added.length > 0) putSetting(transaction, settingName, { sightings });
+        if (added.length > 0) distrustedTimes.put(transaction, null, { sightings });
         return ok(sightings);
       });
       if (saved.ok) this.#stored = saved.value;
@@ -160,10 +168,9 @@ export async function forgetSightings(
 ): Promise<void> {
   const stored = await readSightings(transaction);
   const sightings = stored.filter((each) => !times.some((ms) => covers(each, ms)));
-  if (sightings.length < stored.length) putSetting(transaction, settingName, { sightings });
+  if (sightings.length < stored.length) distrustedTimes.put(transaction, null, { sightings });
 }
 
 async function readSightings(reader: Reader): Promise<readonly Sighting[]> {
-  const found = findSetting<{ readonly sightings: readonly Sighting[] }>(reader, settingName);
-  return (await found.catch(ignoreUnreadable))?.sightings ?? [];
+  return (await distrustedTimes.get(reader, null))?.sightings ?? [];
 }

@@ -1,11 +1,13 @@
 // Counts what a registry stores, by kind, for the simulation of growth.
 
-import type { Entry, Store } from "@sampan/kv/txn";
+import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import * as tableFiles from "../../content/table-files.ts";
+import { tableOf } from "../../content/tables.ts";
 import { readEntry } from "../../events/log.ts";
+import { eventTermRows, loggedEvents } from "../../events/tables.ts";
 import type { Row } from "../../features/journal/entries.core.ts";
 import { readFile } from "../../features/journal/reader.ts";
-import { featureBytes, keyPrefixes, readKey } from "../keys.ts";
 import { withSnapshot } from "../snapshot.ts";
 import { entriesOf } from "./invariants.ts";
 
@@ -15,9 +17,12 @@ export { fillLimits, tagInFullBucket } from "./limits.ts";
 
 export type Census = ReadonlyMap<string, { readonly records: number; readonly bytes: number }>;
 
-const namesOf = (table: object) =>
-  new Map<unknown, string>(Object.entries(table).map(([name, value]) => [value, name]));
-const [prefixNames, featureNames] = [namesOf(keyPrefixes), namesOf(featureBytes)];
+/** A kind is named after the export of its table. */
+const tableNames = new Map<unknown, string>(
+  Object.values<object>(tableFiles).flatMap((file) =>
+    Object.entries(file).map(([name, value]) => [value, name] as const),
+  ),
+);
 
 export async function takeCensus({
   store,
@@ -34,14 +39,15 @@ export async function takeCensus({
   // An event's keys in the index sort after it, and count as part of it.
   const eventKinds = new Map<number, string>();
   for (const { key, value } of await withSnapshot(store, (reader) => entriesOf(reader, "S"))) {
-    const [kind, bytes] = [kindOf(key), key.length + value.length];
-    if (kind.startsWith(keyPrefixes.event)) {
+    const [table, bytes] = [tableOf(key), key.length + value.length];
+    const kind = tableNames.get(table) ?? "unknown keys";
+    if (table === loggedEvents) {
       const { seq, type } = readEntry(key, value);
       const eventKind = type === "artifact.pulled" ? "audit pulls" : "audit entries";
       eventKinds.set(seq, eventKind);
       add(eventKind, bytes);
-    } else if (kind.startsWith(keyPrefixes.eventTerm)) {
-      add(eventKinds.get(indexedSeq(key)) ?? kind, bytes, 0);
+    } else if (table === eventTermRows) {
+      add(eventKinds.get(eventTermRows.idOf(key).seq) ?? kind, bytes, 0);
     } else add(kind, bytes);
   }
   for (const location of await blobs.list(null, 100_000))
@@ -58,21 +64,4 @@ export async function takeCensus({
     }
   }
   return census;
-}
-
-function kindOf(key: Entry["key"]): string {
-  const prefix = String.fromCharCode(...key.subarray(0, 2));
-  if (prefix === keyPrefixes.feature) {
-    const kind = `SV ${featureNames.get(key[2])} ${key[3]}`;
-    return kind === "SV replication 3" ? `${kind} ${key[8]}` : kind;
-  }
-  const hasParts = prefix === keyPrefixes.job || prefix === keyPrefixes.jobQueue;
-  return `${prefix} ${prefixNames.get(prefix)}${hasParts ? ` ${key[2]}` : ""}`;
-}
-
-function indexedSeq(key: Entry["key"]): number {
-  const segments = readKey(key);
-  segments.u8();
-  segments.text();
-  return segments.falling();
 }

@@ -9,25 +9,23 @@ import {
   putTombstones,
   type TagName,
   tombstoneKey,
+  tombstones,
 } from "../../content/tags/tag-versions.ts";
 import { marksMax, putMark, writeWitness } from "../../features/lost-commits/marks.ts";
-import { readFeatureKey } from "../keys.ts";
 import { runTransaction } from "../outcome.ts";
 
 /** Returns a tag that starts with `stem`, and whose tombstone goes to the bucket that `fillLimits` fills. */
 export function tagInFullBucket(repository: string, stem: string): Tag {
   for (let suffix = 10_000; ; suffix += 1) {
     const name = { repository, tag: `${stem}-${suffix}` } as TagName;
-    const segments = readFeatureKey(tombstoneKey(name));
-    segments.text();
-    if (segments.u32() === 0) return name.tag;
+    if (tombstones.idOf(tombstoneKey(name)).bucket === 0) return name.tag;
   }
 }
 
 /** Stores one bucket of tombstones in the project `library`, and the marks of earlier processes. */
 export async function fillLimits(store: Store, files: SideFiles): Promise<void> {
   const repository = "library/earlier" as RepositoryName;
-  const tombstones = Array.from({ length: bucketTombstonesMax }, (_, at) => ({
+  const deleted = Array.from({ length: bucketTombstonesMax }, (_, at) => ({
     repository,
     tag: tagInFullBucket(repository, `long-deleted-tag-${at}`),
     version: 1,
@@ -38,7 +36,7 @@ export async function fillLimits(store: Store, files: SideFiles): Promise<void> 
     count: 1,
   }));
   const stored = await runTransaction<null, never>(store, async (transaction) => {
-    await putTombstones(transaction, tombstones);
+    await putTombstones(transaction, deleted);
     for (const mark of marks) putMark(transaction, mark);
     return ok(null);
   });

@@ -1,34 +1,28 @@
 // Checks of the quota reservations, computed from the stored rows alone. For tests and simulations.
 
 import type { Reader } from "@sampan/kv/txn";
-import {
-  bytesIn,
-  pendingLinkPrefix,
-  reservationPrefix,
-  reservedBytesPrefix,
-} from "../../features/quotas/quota-reservations.store.ts";
-import { readFeatureKey } from "../keys.ts";
+import { bytesIn } from "../../features/quotas/quota-reservations.store.ts";
+import { pendingLinks, reservations, reservedTotals } from "../../features/quotas/tables.store.ts";
 import { entriesOf } from "./invariants.ts";
 
 /** Returns the reserved bytes of each project that has any. */
 export async function listReservedBytes(reader: Reader): Promise<Map<string, number>> {
-  const sums = await entriesOf(reader, reservedBytesPrefix);
-  return new Map(sums.map(({ key, value }) => [readFeatureKey(key).text(), bytesIn(value)]));
+  const sums = await entriesOf(reader, reservedTotals.prefix);
+  return new Map(sums.map(({ key, value }) => [reservedTotals.idOf(key), bytesIn(value)]));
 }
 
 /** Returns a sentence for each broken invariant. */
 export async function brokenReservations(reader: Reader): Promise<string[]> {
   const broken: string[] = [];
   const pending = new Set<string>();
-  for (const { key } of await entriesOf(reader, pendingLinkPrefix)) {
-    const segments = readFeatureKey(key);
-    pending.add(`${segments.text()}@${segments.digest()}`);
+  for (const { key } of await entriesOf(reader, pendingLinks.prefix)) {
+    const { project, digest } = pendingLinks.idOf(key);
+    pending.add(`${project}@${digest}`);
   }
   const differences = await listReservedBytes(reader);
-  for (const { key, value } of await entriesOf(reader, reservationPrefix)) {
-    const segments = readFeatureKey(key);
-    const project = segments.text();
-    const name = `${project}@${segments.digest()}`;
+  for (const { key, value } of await entriesOf(reader, reservations.prefix)) {
+    const { project, digest } = reservations.idOf(key);
+    const name = `${project}@${digest}`;
     if (!pending.has(name)) broken.push(`${name} is reserved without a pending link`);
     differences.set(project, (differences.get(project) ?? 0) - bytesIn(value));
   }
