@@ -3,22 +3,15 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { describeManifest } from "../../content/manifests/manifest-records.ts";
+import { pushTimeRows } from "../../content/manifests/list-rows.ts";
+import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { KeyReader, textSegment, u32Segment } from "../../meta/key-segments.ts";
-import {
-  keyPrefixes,
-  manifestsRange,
-  manifestTagsRange,
-  projectManifestsRange,
-  pushTimeKey,
-  readKey,
-  under,
-} from "../../meta/keys.ts";
+import { inProject } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
-import { manifestLabelsRange } from "../labels/label-keys.store.ts";
+import { labelManifests, manifestLabels } from "../labels/tables.store.ts";
 
 export type ArtifactScope =
   | { readonly repository: RepositoryName }
@@ -38,18 +31,14 @@ export async function* scanManifests(
 ): AsyncGenerator<readonly Artifact[]> {
   const range =
     "repository" in scope
-      ? manifestsRange(scope.repository, null)
-      : projectManifestsRange(scope.project, null);
+      ? manifestLinks.range({ repository: scope.repository })
+      : inProject(manifestLinks, scope.project);
   for await (const entries of scanPages(oneSnapshot(reader), range, { limit: batchEntries })) {
     yield entries.map(({ key, value }) => ({
-      ...manifestIn(readKey(key)),
+      ...manifestLinks.idOf(key),
       ...describeManifest(value),
     }));
   }
-}
-
-export function manifestIn(segments: KeyReader): ManifestOf {
-  return { repository: segments.text() as RepositoryName, digest: segments.digest() };
 }
 
 /** Returns the manifests that are listed as artifacts (content/manifests/artifact-visibility.ts). */
@@ -58,7 +47,9 @@ export async function onlyListed(
   manifests: readonly Artifact[],
 ): Promise<readonly Artifact[]> {
   const rows = await reader.getMany(
-    manifests.map(({ repository, pushedMs, digest }) => pushTimeKey(repository, pushedMs, digest)),
+    manifests.map(({ repository, pushedMs, digest }) =>
+      pushTimeRows.key({ repository, pushedMs, digest }),
+    ),
   );
   return manifests.filter((_, index) => rows[index] !== null);
 }
@@ -71,8 +62,7 @@ export function visitTags(
   batch: readonly ManifestOf[],
   visit: Visitor<Tag>,
 ): Promise<void> {
-  const rangeOf = ({ repository, digest }: ManifestOf) => manifestTagsRange(repository, digest);
-  return visitRows(reader, batch, rangeOf, (of, rest) => visit(of, rest.text() as Tag));
+  return visitRows(reader, batch, manifestTags, (id) => visit(id, id.tag));
 }
 
 /** Returns the manifests of the repository that have the label, or null if there are more than `limit`. */
@@ -81,13 +71,9 @@ export async function findLabelled(
   repository: RepositoryName,
   { id, limit }: { readonly id: number; readonly limit: number },
 ): Promise<ManifestOf[] | null> {
-  const range = under(keyPrefixes.labelManifest + u32Segment(id) + textSegment(repository));
-  const rows = await reader.scan(range, { limit: limit + 1, keysOnly: true });
-  if (rows.length > limit) return null;
-  return rows.map(({ key }) => ({
-    repository,
-    digest: new KeyReader(key, range.start.length).digest(),
-  }));
+  const range = labelManifests.range({ labelId: id, repository });
+  const rows = await labelManifests.scanIds(reader, range, { limit: limit + 1 });
+  return rows.length > limit ? null : rows.map(({ digest }) => ({ repository, digest }));
 }
 
 /** Like `visitTags`, for the IDs of labels. */
@@ -96,24 +82,22 @@ export function visitLabels(
   batch: readonly ManifestOf[],
   visit: Visitor<number>,
 ): Promise<void> {
-  return visitRows(reader, batch, manifestLabelsRange, (of, rest) => visit(of, rest.u32()));
+  return visitRows(reader, batch, manifestLabels, (id) => visit(id, id.labelId));
 }
 
-async function visitRows(
+async function visitRows<Id>(
   reader: Reader,
   batch: readonly ManifestOf[],
-  rangeOf: (of: ManifestOf) => Range,
-  visit: Visitor<KeyReader>,
+  table: { range(of: ManifestOf): Range; idOf(key: Uint8Array): Id },
+  visit: (id: Id) => void,
 ): Promise<void> {
   const first = batch[0];
   const last = batch.at(-1);
   if (first === undefined || last === undefined) return;
+  const rangeOf = ({ repository, digest }: ManifestOf) => table.range({ repository, digest });
   const range = { start: rangeOf(first).start, end: rangeOf(last).end };
   const options = { limit: batchEntries, keysOnly: true };
   for await (const entries of scanPages(oneSnapshot(reader), range, options)) {
-    for (const { key } of entries) {
-      const segments = readKey(key);
-      visit(manifestIn(segments), segments);
-    }
+    for (const { key } of entries) visit(table.idOf(key));
   }
 }

@@ -2,24 +2,19 @@
 
 import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
-import { chartsPrefix, isChart } from "../../content/manifests/list-rows.ts";
-import { decodeTag, describeManifest } from "../../content/manifests/manifest-records.ts";
+import { chartRows, isChart } from "../../content/manifests/list-rows.ts";
+import {
+  describeManifest,
+  manifestLinks,
+  tagRecords,
+  tagsRange,
+} from "../../content/manifests/manifest-records.ts";
 import type { ListedManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositoryNames } from "../../content/repositories/repositories.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { textSegment } from "../../meta/key-segments.ts";
-import {
-  manifestKey,
-  readFeatureKey,
-  readKey,
-  tagKey,
-  tagsRange,
-  under,
-  underAfter,
-} from "../../meta/keys.ts";
+import { inProject, underAfter } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { manifestIn } from "../artifacts/artifact-scan.store.ts";
 import { versionOf } from "./chart.core.ts";
 
 export interface Page<Item> {
@@ -74,12 +69,12 @@ async function listChartRepositories(
   reader: Reader,
   { project, after }: { readonly project: ProjectName; readonly after: string },
 ): Promise<string[]> {
-  const { end } = under(`${chartsPrefix}${project}/`);
+  const { end } = inProject(chartRows, project);
   const names: string[] = [];
   while (names.length < limit) {
-    const { start } = underAfter(chartsPrefix, names.at(-1) ?? after);
-    const rows = await reader.scan({ start, end }, { limit, keysOnly: true });
-    names.push(...new Set(rows.map(({ key }) => readFeatureKey(key).text())));
+    const { start } = underAfter(chartRows.prefix, names.at(-1) ?? after);
+    const rows = await chartRows.scanIds(reader, { start, end }, { limit });
+    names.push(...new Set(rows.map(({ repository }) => repository)));
     if (rows.length < limit) break;
   }
   return names;
@@ -97,11 +92,8 @@ export async function pageVersions(
 ): Promise<Page<ChartVersion>> {
   const pages = sources.map(async (repository) => {
     if ((await findRepository(reader, repository)) === null) return [];
-    return (await reader.scan(tagsRange(repository, after), { limit })).map(({ key, value }) => {
-      const segments = readKey(key);
-      segments.text();
-      return { repository, tag: segments.text(), value };
-    });
+    const entries = await reader.scan(tagsRange(repository, after), { limit });
+    return entries.map(({ key, value }) => ({ ...tagRecords.idOf(key), value }));
   });
   const page = merge(await Promise.all(pages), ({ tag }) => tag);
   return { ...page, items: await versionsAmong(reader, page.items) };
@@ -119,19 +111,21 @@ export async function listFewVersions(
 ): Promise<ChartVersion[] | null> {
   const keysIn = (range: Range, most: number) =>
     reader.scan(range, { limit: most + 1, keysOnly: true });
-  const charts = await keysIn(under(chartsPrefix + textSegment(repository)), fewChartsMax);
+  const charts = await keysIn(chartRows.range({ repository }), fewChartsMax);
   if (charts.length > fewChartsMax) return null;
   const tagsMin = charts.length * tagsPerChartMin;
-  if ((await keysIn(tagsRange(repository, null), tagsMin)).length <= tagsMin) return null;
+  if ((await keysIn(tagRecords.range({ repository }), tagsMin)).length <= tagsMin) return null;
   if ((await findRepository(reader, repository)) === null) return [];
   const tags: Tag[] = [];
   for (const { key } of charts) {
-    const { digest } = manifestIn(readFeatureKey(key));
+    const { digest } = chartRows.idOf(key);
     const own = await listTagsOf(reader, repository, { digest, limit: tagsOfChartMax + 1 });
     if (own.length > tagsOfChartMax) return null;
     tags.push(...own);
   }
-  const values = await reader.getMany(tags.sort().map((tag) => tagKey(repository, tag)));
+  const values = await reader.getMany(
+    tags.sort().map((tag) => tagRecords.key({ repository, tag })),
+  );
   const found = tags.map((tag, index) => ({ repository, tag, value: values[index] ?? null }));
   return versionsAmong(reader, found);
 }
@@ -142,11 +136,11 @@ async function versionsAmong(
 ): Promise<ChartVersion[]> {
   const tags = found.flatMap(({ repository, tag, value }) => {
     const version = versionOf(tag);
-    const record = readable(value, decodeTag);
+    const record = readable(value, tagRecords.decode);
     return version === null || record === null ? [] : { repository, version, ...record };
   });
   const values = await reader.getMany(
-    tags.map(({ repository, digest }) => manifestKey(repository, digest)),
+    tags.map(({ repository, digest }) => manifestLinks.key({ repository, digest })),
   );
   return tags.flatMap((tag, index) => {
     const record = values[index] && describeManifest(values[index]);

@@ -5,18 +5,13 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobOf } from "../../content/blobs/blob-links.ts";
-import {
-  type BlobLinkRecord,
-  type BlobRecord,
-  decodeBlob,
-  decodeBlobLink,
-} from "../../content/blobs/blob-records.ts";
+import { type BlobRecord, blobRecords } from "../../content/blobs/blob-records.ts";
 import { type BlobUses, readBlobUses } from "../../content/blobs/blob-uses.ts";
 import { adoptBlobs } from "../../content/blobs/optional-blobs.ts";
-import { encodeWork, type WorkItem, type WorkRow } from "../../content/gc/work-queue.ts";
-import { type ContentRecord, decodeContent } from "../../content/manifests/content-records.ts";
+import { type WorkItem, type WorkRow, workQueue } from "../../content/gc/work-queue.ts";
+import { type ContentRecord, manifestContents } from "../../content/manifests/content-records.ts";
+import { type BlobLinkRecord, blobLinks, referenceRows } from "../../content/references.ts";
 import { getGroups } from "../../meta/groups.ts";
-import { blobKey, blobLinkKey, contentKey, referencesRange } from "../../meta/keys.ts";
 import { unlessUnreadable } from "../../meta/record-bytes.ts";
 
 /**
@@ -60,7 +55,7 @@ export function takeItems(transaction: Transaction, { rows, rest }: Taken): void
   for (const { key } of rows) transaction.delete(key);
   const last = rows.at(-1);
   if (last === undefined || rest.length === 0) return;
-  transaction.put(last.key, encodeWork({ ...last, items: rest }));
+  transaction.put(last.key, workQueue.encode({ ...last, items: rest }));
 }
 
 /** Call it before `findItems`, so that a link that a manifest awaits counts as referenced. */
@@ -100,18 +95,18 @@ export async function findItems(reader: Reader, items: readonly TakenItem[]): Pr
   }
   const [values, uses, neededContents] = await Promise.all([
     getGroups(reader, {
-      links: [...linksOf.values()].map((of) => blobLinkKey(of.repository, of.digest)),
-      blobs: [...blobs].map(blobKey),
-      contents: [...contents].map(contentKey),
+      links: [...linksOf.values()].map((of) => blobLinks.key(of)),
+      blobs: [...blobs].map(blobRecords.key),
+      contents: [...contents].map(manifestContents.key),
     }),
     readBlobUses(reader, blobs),
     readNeededContents(reader, [...contents]),
   ]);
   return {
-    links: stored(linksOf.keys(), values.links, decodeBlobLink),
-    blobs: stored(blobs, values.blobs, decodeBlob),
+    links: stored(linksOf.keys(), values.links, blobLinks.decode),
+    blobs: stored(blobs, values.blobs, blobRecords.decode),
     uses,
-    contents: stored(contents, values.contents, decodeContent),
+    contents: stored(contents, values.contents, manifestContents.decode),
     neededContents,
   };
 }
@@ -136,7 +131,7 @@ async function readNeededContents(
 ): Promise<Set<Digest>> {
   const first = { limit: 1, keysOnly: true };
   const references = await Promise.all(
-    digests.map((digest) => reader.scan(referencesRange(digest, "content", null), first)),
+    digests.map((digest) => reader.scan(referenceRows.range({ digest, kind: "content" }), first)),
   );
   return new Set(digests.filter((_, index) => references[index]?.length === 1));
 }

@@ -1,11 +1,9 @@
 // Counts the items in the garbage collector's queues.
 
 import type { Reader } from "@sampan/kv/txn";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { readBlobUses } from "../../content/blobs/blob-uses.ts";
-import { listWork, type WorkRow } from "../../content/gc/work-queue.ts";
-import { blobKey, type CollectionStage } from "../../meta/keys.ts";
-import { readable } from "../../meta/record-bytes.ts";
+import { type CollectionStage, listWork, type WorkRow } from "../../content/gc/work-queue.ts";
 
 export interface StageStatus {
   readonly links: number;
@@ -49,8 +47,8 @@ async function count(
       .filter(([, use]) => use.isWhole && use.naming.size === 0 && !use.isLeased)
       .map(([digest]) => digest);
   }
-  for (const value of await reader.getMany(digests.map(blobKey))) {
-    status.bytes += readable(value, decodeBlob)?.bytes ?? 0;
+  for (const blob of await blobRecords.readable.getMany(reader, digests)) {
+    status.bytes += blob?.bytes ?? 0;
   }
   status.blobs += digests.length;
   status.links += items.filter(({ kind }) => kind === "link").length;

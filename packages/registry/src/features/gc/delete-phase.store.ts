@@ -11,24 +11,17 @@ import type { Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { type BlobOf, putLink } from "../../content/blobs/blob-links.ts";
-import { encodeBlob } from "../../content/blobs/blob-records.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
-import { findLocations } from "../../content/blobs/locations.ts";
+import { findLocations, locationOwners } from "../../content/blobs/locations.ts";
 import { removePieceHashes } from "../../content/blobs/piece-hashes.ts";
 import type { WorkItem, WorkRow } from "../../content/gc/work-queue.ts";
-import { encodeContent } from "../../content/manifests/content-records.ts";
-import {
-  blobKey,
-  blobLinkKey,
-  contentKey,
-  locationKey,
-  outlineKey,
-  referenceKey,
-} from "../../meta/keys.ts";
+import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
+import { blobLinks, referenceRows } from "../../content/references.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { live, type RecordState } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { layerRecordKey } from "../lazy-pull/layer-records.store.ts";
+import { layerRecords } from "../lazy-pull/layer-records.store.ts";
 import { decideDeletion } from "./collection.core.ts";
 import {
   adoptItems,
@@ -161,11 +154,11 @@ function revive({ transaction, found }: Sweep, item: WorkItem): void {
     if (link !== undefined) putLink(transaction, item, { ...link, state: live });
   } else if (item.kind === "blob") {
     const blob = found.blobs.get(digest);
-    if (blob !== undefined) transaction.put(blobKey(digest), encodeBlob({ ...blob, state: live }));
+    if (blob !== undefined) blobRecords.put(transaction, digest, { ...blob, state: live });
   } else {
     const content = found.contents.get(digest);
     if (content === undefined) return;
-    transaction.put(contentKey(digest), encodeContent({ ...content, state: live }));
+    manifestContents.put(transaction, digest, { ...content, state: live });
   }
 }
 
@@ -176,17 +169,17 @@ function remove(sweep: Sweep, item: WorkItem): void {
 }
 
 function removeLink({ transaction, counts }: Sweep, { repository, digest }: BlobOf): void {
-  transaction.delete(blobLinkKey(repository, digest));
-  transaction.delete(referenceKey(digest, "link", { repository, manifest: null }));
+  blobLinks.delete(transaction, { repository, digest });
+  referenceRows.delete(transaction, { digest, kind: "link", repository });
   counts.links += 1;
 }
 
 function removeBlob({ transaction, found, counts, unnamed }: Sweep, digest: Digest): void {
   const blob = found.blobs.get(digest);
   if (blob === undefined) return;
-  transaction.delete(blobKey(digest));
-  transaction.delete(layerRecordKey(digest));
-  transaction.delete(locationKey(blob.location));
+  blobRecords.delete(transaction, digest);
+  layerRecords.delete(transaction, digest);
+  locationOwners.delete(transaction, blob.location);
   removePieceHashes(transaction, { digest, bytes: blob.bytes });
   unnamed.add(blob.location);
   counts.blobs += 1;
@@ -194,11 +187,11 @@ function removeBlob({ transaction, found, counts, unnamed }: Sweep, digest: Dige
 }
 
 function removeContent({ transaction, found, counts, unnamed }: Sweep, digest: Digest): void {
-  transaction.delete(contentKey(digest));
-  transaction.delete(outlineKey(digest));
+  manifestContents.delete(transaction, digest);
+  manifestOutlines.delete(transaction, digest);
   counts.contents += 1;
   const content = found.contents.get(digest)?.content;
   if (content?.type !== "location") return;
-  transaction.delete(locationKey(content.location));
+  locationOwners.delete(transaction, content.location);
   unnamed.add(content.location);
 }

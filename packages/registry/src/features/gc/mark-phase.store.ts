@@ -6,12 +6,7 @@ import { assert, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type BlobOf, isNamed, putLink } from "../../content/blobs/blob-links.ts";
-import {
-  type BlobLinkRecord,
-  type BlobRecord,
-  decodeBlobLink,
-  encodeBlob,
-} from "../../content/blobs/blob-records.ts";
+import { type BlobRecord, blobRecords } from "../../content/blobs/blob-records.ts";
 import { isBlobNeeded, isNamedBy } from "../../content/blobs/blob-uses.ts";
 import {
   addWork,
@@ -20,8 +15,8 @@ import {
   type WorkItem,
   type WorkRow,
 } from "../../content/gc/work-queue.ts";
-import { type ContentRecord, encodeContent } from "../../content/manifests/content-records.ts";
-import { blobKey, blobLinkKey, contentKey } from "../../meta/keys.ts";
+import { type ContentRecord, manifestContents } from "../../content/manifests/content-records.ts";
+import { type BlobLinkRecord, blobLinks } from "../../content/references.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { unlessUnreadable } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
@@ -100,12 +95,10 @@ export async function markHeldLinks(
   const marked: LinkItem[] = [];
   const named = await Promise.all(items.map((of) => isNamed(transaction, of)));
   const unused = items.filter((_, index) => !named[index]);
-  const values = await transaction.getMany(
-    unused.map((of) => blobLinkKey(of.repository, of.digest)),
-  );
+  const values = await transaction.getMany(unused.map((of) => blobLinks.key(of)));
   for (const [index, of] of unused.entries()) {
     const value = values[index];
-    const link = value && unlessUnreadable(() => decodeBlobLink(value));
+    const link = value && unlessUnreadable(() => blobLinks.decode(value));
     if (link?.state.type !== "live" || link.linkedMs > nowMs) continue;
     putLink(transaction, of, { ...link, state: { type: "unused", atTs: transaction.startTs } });
     marked.push(of);
@@ -163,7 +156,7 @@ async function blobsToCondemn(
     unlinked.set(of.digest, repositories.add(of.repository));
   }
   // Two concurrent marks could otherwise each keep a blob for the link that the other condemns.
-  await transaction.lock([...unlinked.keys()].map(blobKey));
+  await transaction.lock([...unlinked.keys()].map(blobRecords.key));
   const chosen = new Map<Digest, BlobRecord>();
   for (const [digest, without] of unlinked) {
     const blob = options.found.blobs.get(digest);
@@ -207,11 +200,11 @@ function condemn(transaction: Transaction, { links, blobs, contents }: Chosen): 
   }
   const state: RecordState = { type: "condemned", atTs };
   for (const [digest, blob] of blobs) {
-    transaction.put(blobKey(digest), encodeBlob({ ...blob, state }));
+    blobRecords.put(transaction, digest, { ...blob, state });
     items.push({ kind: "blob", digest });
   }
   for (const [digest, content] of contents) {
-    transaction.put(contentKey(digest), encodeContent({ ...content, state }));
+    manifestContents.put(transaction, digest, { ...content, state });
     items.push({ kind: "content", digest });
   }
   return items;

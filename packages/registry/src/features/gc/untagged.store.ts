@@ -4,21 +4,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { originIn, originKey } from "../../content/manifests/lazy-copies.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import { copyOrigins, originIn } from "../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
-import {
-  blobKey,
-  manifestKey,
-  manifestTagsRange,
-  outlineKey,
-  readKey,
-  referencesRange,
-} from "../../meta/keys.ts";
-import { readable } from "../../meta/record-bytes.ts";
+import { referenceRows } from "../../content/references.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
 
 /** A set of manifests, keyed by `manifestName`. */
 export type ManifestSet = Pick<ReadonlySet<string>, "has">;
@@ -37,19 +31,19 @@ export async function isManifestNeeded(
   criteria: { readonly sinceMs: number; readonly gone: ManifestSet },
 ): Promise<boolean> {
   const { repository, digest } = of;
-  const tags = manifestTagsRange(repository, digest);
+  const tags = manifestTags.range({ repository, digest });
   if ((await reader.scan(tags, { limit: 1, keysOnly: true })).length > 0) return true;
   const [pushedMs, outline, tie] = await Promise.all([
     lastPushMs(reader, of),
-    reader.get(outlineKey(digest)),
-    reader.get(originKey(of)),
+    reader.get(manifestOutlines.key(digest)),
+    reader.get(copyOrigins.key(of)),
   ]);
   if (pushedMs === null || outline === null) return false;
   if (pushedMs >= criteria.sinceMs || (await hasParent(reader, of, criteria.gone))) return true;
-  const subject = decodeOutline(outline).subject ?? originIn(tie)?.original ?? null;
+  const subject = manifestOutlines.decode(outline).subject ?? originIn(tie)?.original ?? null;
   if (subject === null || criteria.gone.has(manifestName({ repository, digest: subject })))
     return false;
-  return (await reader.get(manifestKey(repository, subject))) !== null;
+  return (await reader.get(manifestLinks.key({ repository, digest: subject }))) !== null;
 }
 
 /** Tags per scan of `mayBeUntagged`. */
@@ -66,14 +60,10 @@ export async function mayBeUntagged<Manifest extends { readonly digest: Digest }
 ): Promise<Manifest[]> {
   const [first, last] = [manifests[0], manifests.at(-1)];
   if (first === undefined || last === undefined) return [];
-  const { start } = manifestTagsRange(repository, first.digest);
-  const { end } = manifestTagsRange(repository, last.digest);
-  const tagged = new Set<Digest>();
-  for (const { key } of await reader.scan({ start, end }, { limit: tagsMax, keysOnly: true })) {
-    const segments = readKey(key);
-    segments.text();
-    tagged.add(segments.digest());
-  }
+  const { start } = manifestTags.range({ repository, digest: first.digest });
+  const { end } = manifestTags.range({ repository, digest: last.digest });
+  const tags = await manifestTags.scanIds(reader, { start, end }, { limit: tagsMax });
+  const tagged = new Set(tags.map(({ digest }) => digest));
   return manifests.filter(({ digest }) => !tagged.has(digest));
 }
 
@@ -92,16 +82,18 @@ async function hasOther(
   },
   gone: ManifestSet,
 ): Promise<boolean> {
-  const range = referencesRange(of.digest, of.kind, of.repository);
-  const entries = await reader.scan(range, { limit: parentsMax, keysOnly: true });
-  if (entries.length === parentsMax) return true;
-  return entries.some(({ key }) => {
-    const segments = readKey(key);
-    segments.digest();
-    segments.u8();
-    const repository = segments.text() as RepositoryName;
-    return !gone.has(manifestName({ repository, digest: segments.digest() }));
+  const { digest, kind } = of;
+  const range = referenceRows.range({
+    digest,
+    kind,
+    ...(of.repository && { repository: of.repository }),
   });
+  const rows = await referenceRows.scanIds(reader, range, { limit: parentsMax });
+  if (rows.length === parentsMax) return true;
+  return rows.some(
+    ({ repository, manifest }) =>
+      !manifest || !gone.has(manifestName({ repository, digest: manifest })),
+  );
 }
 
 /**
@@ -114,14 +106,14 @@ export async function ownBlobs(
   { gone, seen }: { readonly gone: ManifestSet; readonly seen: Set<Digest> },
 ): Promise<ReadonlyMap<Digest, number>> {
   const own = new Map<Digest, number>();
-  const outline = readable(await reader.get(outlineKey(manifest.digest)), decodeOutline);
+  const outline = await manifestOutlines.readable.get(reader, manifest.digest);
   if (outline === null) return own;
   const held = await heldBlobs(reader, manifest, outline);
   const blobs = held.filter((blob) => !seen.has(blob));
   for (const blob of blobs) seen.add(blob);
-  const values = await reader.getMany(blobs.map(blobKey));
+  const values = await blobRecords.readable.getMany(reader, blobs);
   for (const [index, blob] of blobs.entries()) {
-    const value = readable(values[index], decodeBlob);
+    const value = values[index] ?? null;
     if (value === null) continue;
     const of = { digest: blob, kind: "blob", repository: null } as const;
     if (!(await hasOther(reader, of, gone))) own.set(blob, value.bytes);

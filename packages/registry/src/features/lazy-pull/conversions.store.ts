@@ -1,16 +1,8 @@
 // The request to convert a manifest. It exists from the request until the copy is attached, or as long as
 // the original if it has something to report. Its state is that of its task, which it outlives.
-//
-//   featurePrefix("lazyPull", 3) repository:text original:digest
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { digestSegment, textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-
-const recordVersion = 1;
+import { byManifest } from "../../meta/key-formats.ts";
+import { json, table } from "../../meta/table.ts";
 
 export interface ConversionRecord {
   readonly task: number;
@@ -22,42 +14,12 @@ export interface ConversionRecord {
   readonly warning?: string;
 }
 
-function conversionKey({ repository, digest }: ManifestOf): Key {
-  return bytes(featurePrefix("lazyPull", 3) + textSegment(repository) + digestSegment(digest));
-}
-
-/** Returns the records in the order of `digests`. */
-export async function findConversionRecords(
-  reader: Reader,
-  repository: RepositoryName,
-  digests: readonly Digest[],
-): Promise<(ConversionRecord | null)[]> {
-  if (digests.length === 0) return [];
-  const keys = digests.map((digest) => conversionKey({ repository, digest }));
-  return (await reader.getMany(keys)).map((value) =>
-    readable(value, (record) => decodeJson<ConversionRecord>(record, recordVersion)),
-  );
-}
-
-export async function findConversionRecord(
-  reader: Reader,
-  { repository, digest }: ManifestOf,
-): Promise<ConversionRecord | null> {
-  return (await findConversionRecords(reader, repository, [digest]))[0] ?? null;
-}
-
-export function putConversionRecord(
-  transaction: Transaction,
-  original: ManifestOf,
-  record: ConversionRecord,
-): void {
-  transaction.put(conversionKey(original), encodeJson(recordVersion, record));
-}
-
-export async function removeConversionOf(
-  transaction: Transaction,
-  original: ManifestOf,
-): Promise<void> {
-  const key = conversionKey(original);
-  if ((await transaction.get(key)) !== null) transaction.delete(key);
-}
+export const conversionRecords = table({
+  prefix: ["lazyPull", 3],
+  key: byManifest,
+  value: json<ConversionRecord>(),
+  name: "the eStargz conversion of",
+  ifDamaged: "absent",
+  repair: "delete",
+  deletedWith: "manifest",
+});

@@ -3,11 +3,9 @@
 import type { Reader, Store } from "@sampan/kv/txn";
 import { parseTag, type RepositoryName, type Tag } from "@sampan/oci/model";
 import { projectHasCopies } from "../../content/manifests/lazy-copies.ts";
-import { decodeTag } from "../../content/manifests/manifest-records.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { baseTagOf, resolveLazyTag } from "../../content/tags/lazy-tags.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { tagKey } from "../../meta/keys.ts";
-import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
 import { findProject } from "../projects/projects.store.ts";
@@ -27,7 +25,7 @@ export async function whyNoCopy(
   const base = tag.ok ? baseTagOf(tag.value) : null;
   const name = projectOf(repository);
   if (base === null || name === null) return null;
-  const digest = readable(await reader.get(tagKey(repository, base)), decodeTag)?.digest;
+  const digest = (await tagRecords.readable.get(reader, { repository, tag: base }))?.digest;
   if (digest === undefined) return null;
   const [project, [state]] = await Promise.all([
     findProject(reader, name),

@@ -17,7 +17,8 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { testImage, testIndex, value, withMeta } from "../../meta/testing/meta-world.ts";
 import { deleteUntagged, estimateUntagged } from "../gc/untagged.ts";
 import { putPullTime } from "../pulls/pulls.store.ts";
-import { findQuota, setQuota } from "../quotas/quotas.store.ts";
+import { setQuota } from "../quotas/quotas.store.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
 import {
   library,
   pushAt,
@@ -148,7 +149,7 @@ checkApi("a restore leaves out the copies that the quota has no room for", async
   for (const [at, image] of images.entries())
     await pushAt(store, image, { repository: app, tags: [`v${at + 1}`], nowMs: longAgoMs + 1_000 });
   const { usedBytes } =
-    (await withSnapshot(store, (at) => findQuota(at, library))) ?? assert.fail();
+    (await withSnapshot(store, (at) => quotaRecords.get(at, library))) ?? assert.fail();
   const restores = [
     (at: string) => undo({ project: "library", at }),
     async () => {

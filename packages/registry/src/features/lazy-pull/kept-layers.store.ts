@@ -4,21 +4,15 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobOf, FoundBlob } from "../../content/blobs/blob-links.ts";
-import { type LayerLease, leaseKey } from "../../content/blobs/layer-leases.ts";
+import { type LayerLease, layerLeases } from "../../content/blobs/layer-leases.ts";
 import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
+import { referenceRows, referencesFrom } from "../../content/references.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { readKey, referencesRange, under } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { findProject } from "../projects/projects.store.ts";
-import {
-  byPath,
-  type EntryOf,
-  holderOf,
-  holdersPrefix,
-  indexKey,
-  pathOf,
-} from "../trash/entries/keys.store.ts";
+import { type EntryOf, holderOf, holdersPrefix, pathOf } from "../trash/entries/keys.store.ts";
+import { entriesByPath } from "../trash/entries/records.store.ts";
 
 const holdsPage = 256;
 /** A search of the recycle bin covers this many of the project's latest deletions that have the layer. */
@@ -30,7 +24,8 @@ export async function findKeptLayer(reader: Reader, of: BlobOf): Promise<FoundBl
     locateBlobs(reader, [of.digest]),
   ]);
   if (lease === null || blob === null) return null;
-  const keeper = (await reader.get(leaseKey(lease))) ?? (await findDeletedImage(reader, lease));
+  const keeper =
+    (await reader.get(layerLeases.key(lease))) ?? (await findDeletedImage(reader, lease));
   return keeper === null ? null : blob;
 }
 
@@ -45,36 +40,22 @@ export async function leaseFor(
   return { digest, projectId: project.id, path: pathOf(repository) };
 }
 
-/** Lists manifests of the repository that have the layer. */
-export async function listImagesWith(reader: Reader, of: BlobOf, limit: number): Promise<Digest[]> {
-  const rows = await reader.scan(referencesRange(of.digest, "blob", of.repository), {
-    limit,
-    keysOnly: true,
-  });
-  return rows.map(({ key }) => referenceIn(key).manifest);
-}
-
 /** Returns a manifest in the repository's recycle bin that has the layer. */
 export async function findDeletedImage(reader: Reader, of: LayerLease): Promise<Digest | null> {
-  const references = Buffer.from(referencesRange(of.digest, "blob", null).start).toString("latin1");
-  const range = under(references + holdersPrefix(of.projectId));
+  const range = referencesFrom(of.digest, "blob", holdersPrefix(of.projectId));
   const newestFirst = { limit: holdsPage, keysOnly: true, reverse: true };
   let searched = 0;
   for await (const page of scanPages(oneSnapshot(reader), range, newestFirst)) {
-    const holds = page.map(({ key }) => referenceIn(key));
+    const holds = page.map(({ key }) => referenceRows.idOf(key));
     const ids = holds.map(({ repository }) => (holderOf(repository) as EntryOf).id);
-    const listed = await reader.getMany(ids.map((id) => indexKey(byPath(of), id)));
+    const listed = await entriesByPath.getMany(
+      reader,
+      ids.map((id) => ({ ...of, id })),
+    );
     const own = holds.find((_, index) => listed[index] !== null);
-    if (own !== undefined) return own.manifest;
+    if (own !== undefined) return own.manifest ?? null;
     searched += page.length;
     if (searched >= holdsMax) break;
   }
   return null;
-}
-
-function referenceIn(key: Uint8Array): { readonly repository: string; readonly manifest: Digest } {
-  const segments = readKey(key);
-  segments.digest();
-  segments.u8();
-  return { repository: segments.text(), manifest: segments.digest() };
 }

@@ -22,7 +22,7 @@ import {
 import { app } from "../../management/testing/content.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { collect } from "../../meta/testing/deletion-world.ts";
-import { manifestPullKey } from "../pulls/pull-keys.store.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
 import { checkedBlobsMax, purgeEntries } from "../trash/entries/purge.store.ts";
 import { saveTrashSettings } from "../trash/period/period.store.ts";
 import { turnOn } from "../trash/testing/restore-world.ts";
@@ -156,7 +156,7 @@ worldTest(
     ];
     for (const layer of [base, own, plain]) await read(world, layer);
     await world.pulls.flush();
-    const keys = images.map(({ digest }) => manifestPullKey(app, digest));
+    const keys = images.map(({ digest }) => pullTimes.key({ repository: app, digest }));
     const times = await withSnapshot(world.store, (reader) => reader.getMany(keys));
     assert.deepEqual(
       times.map((time) => time !== null),

@@ -1,16 +1,12 @@
 // What is known about the conversion of a layer, in any repository. Garbage collection deletes the record
 // with the layer. The converted blob may be gone earlier, so readers look it up.
-//
-//   featurePrefix("lazyPull", 4) layer:digest
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { LayerConversion } from "@sampan/oci/layers";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { digestSegment } from "../../meta/key-segments.ts";
-import { blobKey, bytes, featurePrefix } from "../../meta/keys.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-
-const recordVersion = 1;
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { digest } from "../../meta/key-formats.ts";
+import { json, table } from "../../meta/table.ts";
 
 /** The run that is converting the layer. It counts only while that run has its task's lease. */
 export interface LayerClaim {
@@ -27,13 +23,17 @@ export interface LayerRecord {
   readonly claim?: LayerClaim | undefined;
 }
 
-export function layerRecordKey(layer: Digest): Key {
-  return bytes(featurePrefix("lazyPull", 4) + digestSegment(layer));
-}
+export const layerRecords = table({
+  prefix: ["lazyPull", 4],
+  key: digest,
+  value: json<LayerRecord>(),
+  name: "the eStargz conversion of the layer",
+  ifDamaged: "absent",
+  repair: "delete",
+});
 
 export async function findLayerRecord(reader: Reader, layer: Digest): Promise<LayerRecord> {
-  const value = await reader.get(layerRecordKey(layer));
-  return readable(value, (record) => decodeJson<LayerRecord>(record, recordVersion)) ?? {};
+  return (await layerRecords.get(reader, layer)) ?? {};
 }
 
 export async function putLayerRecord(
@@ -42,7 +42,7 @@ export async function putLayerRecord(
   record: LayerRecord,
 ): Promise<void> {
   const isEmpty = record.done === undefined && record.claim === undefined;
-  if (isEmpty || (await transaction.get(blobKey(layer))) === null) {
-    transaction.delete(layerRecordKey(layer));
-  } else transaction.put(layerRecordKey(layer), encodeJson(recordVersion, record));
+  if (isEmpty || (await transaction.get(blobRecords.key(layer))) === null) {
+    layerRecords.delete(transaction, layer);
+  } else layerRecords.put(transaction, layer, record);
 }

@@ -9,7 +9,7 @@ import { convertLayer, type ImageLayer, type LayerConversion } from "@sampan/oci
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { findBlob, listBlobRepositories, mountBlob } from "../../content/blobs/blob-links.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
-import { findLease } from "../../jobs/records.ts";
+import { jobLeases } from "../../jobs/records.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { reportSuspect } from "../storage/verification.ts";
 import { findLayerRecord, type LayerRecord, putLayerRecord } from "./layer-records.store.ts";
@@ -104,7 +104,8 @@ async function claim(run: Run, layer: ImageLayer): Promise<string> {
   const { isHeld, previous } = await change(run, async (transaction) => {
     const { done, claim: previous } = await findLayerRecord(transaction, layer.digest);
     const isOther = previous !== undefined && previous.task !== task;
-    const isHeld = isOther && (await findLease(transaction, previous.task))?.run === previous.run;
+    const isHeld =
+      isOther && (await jobLeases.get(transaction, previous.task))?.run === previous.run;
     if (!isHeld) await putLayerRecord(transaction, layer.digest, { done, claim: own });
     return { isHeld, previous };
   });

@@ -8,12 +8,12 @@ import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import { stopAll } from "../../jobs/executions.ts";
-import { findTask } from "../../jobs/records.ts";
+import { jobTasks } from "../../jobs/records.store.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { hasAccessories } from "../artifacts/deletion/dependants.store.ts";
-import { findConversionRecord, removeConversionOf } from "./conversions.store.ts";
+import { conversionRecords } from "./conversions.store.ts";
 
 export type Removal =
   | { readonly outcome: "none" | "removed" }
@@ -80,11 +80,11 @@ function endConversion(
   what: ManifestOf & Actor,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const record = await findConversionRecord(transaction, what);
+    const record = await conversionRecords.get(transaction, what);
     if (record === null) return ok(null);
-    const task = await findTask(transaction, record.task);
+    const task = await jobTasks.get(transaction, record.task);
     if (task !== null) await stopAll(transaction, { tasks: [task], name: task.kind }, what);
-    await removeConversionOf(transaction, what);
+    conversionRecords.delete(transaction, what);
     return ok(null);
   });
 }

@@ -2,21 +2,24 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { Tag } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
-import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import { addExecution, stopAll } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
-import { findTask, type Trigger } from "../../jobs/records.ts";
-import { manifestKey, outlineKey } from "../../meta/keys.ts";
+import { jobTasks, type Trigger } from "../../jobs/records.store.ts";
 import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { lazyTagSuffix } from "../../schema/lazy-pull.ts";
 import { findProject } from "../projects/projects.store.ts";
-import { findConversionRecord, putConversionRecord } from "./conversions.store.ts";
+import { conversionRecords } from "./conversions.store.ts";
 import {
   bulkJobName,
   conversionJobName,
@@ -50,20 +53,20 @@ export async function requestConversion(
 ): Promise<RequestOutcome> {
   const { repository, digest, trigger, actor, nowMs } = request;
   const name = projectOf(repository);
-  const link = manifestKey(repository, digest);
+  const link = manifestLinks.key({ repository, digest });
   const [[linked = null, outline], project, copy, origin, record] = await Promise.all([
-    transaction.getMany([link, outlineKey(digest)]),
+    transaction.getMany([link, manifestOutlines.key(digest)]),
     name === null ? null : findProject(transaction, name),
     findCopy(transaction, request),
     findOrigin(transaction, request),
-    findConversionRecord(transaction, request),
+    conversionRecords.get(transaction, request),
   ]);
   if (linked === null || project === null) return "manifest-unknown";
   if (copy !== null) {
     await requestTagCleanup(transaction, request, project.id);
     return "converted";
   }
-  const isAccessory = readable(outline, decodeOutline)?.isAccessory === true;
+  const isAccessory = readable(outline, manifestOutlines.decode)?.isAccessory === true;
   const manifest = { digest, ...describeManifest(linked) };
   const isImage = !isAccessory && mayBeImage(manifest);
   if (!isImage || origin !== null || whyNoCopiesIn(project) !== null) return "not-convertible";
@@ -72,7 +75,7 @@ export async function requestConversion(
   await requestTagCleanup(transaction, request, project.id);
   // A task ends a moment after it has recorded its outcome.
   const isOpen = record !== null && (record.failure ?? record.warning) === undefined;
-  const task = isOpen ? await findTask(transaction, record.task) : null;
+  const task = isOpen ? await jobTasks.get(transaction, record.task) : null;
   const kind = request.isBulk ? bulkJobName : conversionJobName;
   if (task !== null && !isFinal(task.status)) {
     const overtakes = task.status === "Pending" && task.kind === bulkJobName && !request.isBulk;
@@ -88,7 +91,7 @@ export async function requestConversion(
     tasks: [{ kind, parameters: { repository, digest } }],
     nowMs,
   });
-  putConversionRecord(transaction, request, { task: execution.firstTask, actor });
+  conversionRecords.put(transaction, request, { task: execution.firstTask, actor });
   return "queued";
 }
 

@@ -15,7 +15,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { describeExcess, type QuotaExcess } from "../quotas/quota.core.ts";
 import { noteRefusal } from "../quotas/quotas.store.ts";
-import { findConversionRecord } from "./conversions.store.ts";
+import { conversionRecords } from "./conversions.store.ts";
 
 export interface ConversionDeps {
   readonly store: Store;
@@ -54,7 +54,7 @@ export function postponed({ repository, digest }: Run, waitMs: number): JobPostp
 export async function checkRun(run: Run): Promise<void> {
   run.signal.throwIfAborted();
   const [record, { read_only }] = await withSnapshot(run.store, (reader) =>
-    Promise.all([findConversionRecord(reader, run), readConfiguration(reader)]),
+    Promise.all([conversionRecords.get(reader, run), readConfiguration(reader)]),
   );
   if (read_only) throw postponed(run, readOnlyWaitMs);
   if (record?.task !== run.task) throw new Unwanted();

@@ -2,13 +2,16 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { findCopies, originIn, originKey } from "../../content/manifests/lazy-copies.ts";
-import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { copyOrigins, findCopies, originIn } from "../../content/manifests/lazy-copies.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import { lazyNamesOf } from "../../content/tags/lazy-tags.ts";
-import { findTask } from "../../jobs/records.ts";
-import { manifestKey } from "../../meta/keys.ts";
+import { jobTasks } from "../../jobs/records.store.ts";
 import type { ApiLazyPull } from "../../schema/index.ts";
-import { type ConversionRecord, findConversionRecords } from "./conversions.store.ts";
+import { type ConversionRecord, conversionRecords } from "./conversions.store.ts";
 
 /** Returns the states in the order of `digests`. */
 export async function lazyPullStates(
@@ -18,8 +21,11 @@ export async function lazyPullStates(
 ): Promise<ApiLazyPull[]> {
   const [copies, records, origins] = await Promise.all([
     findCopies(reader, repository, digests),
-    findConversionRecords(reader, repository, digests),
-    reader.getMany(digests.map((digest) => originKey({ repository, digest }))),
+    conversionRecords.getMany(
+      reader,
+      digests.map((digest) => ({ repository, digest })),
+    ),
+    reader.getMany(digests.map((digest) => copyOrigins.key({ repository, digest }))),
   ]);
   const states = digests.map(async (digest, index): Promise<ApiLazyPull> => {
     const [copy, record, origin] = [copies[index], records[index], originIn(origins[index])];
@@ -38,7 +44,7 @@ async function describeCopy(
 ): Promise<ApiLazyPull> {
   const [names, link] = await Promise.all([
     lazyNamesOf(reader, { repository, digest }),
-    reader.get(manifestKey(repository, copy)),
+    reader.get(manifestLinks.key({ repository, digest: copy })),
   ]);
   const taken = names.flatMap(({ name, isStored }) => (isStored ? [name] : []));
   const warnings = layerWarning === undefined ? [] : [layerWarning];
@@ -54,7 +60,7 @@ async function describeCopy(
 }
 
 async function describeTask(reader: Reader, record: ConversionRecord): Promise<ApiLazyPull> {
-  const task = await findTask(reader, record.task);
+  const task = await jobTasks.get(reader, record.task);
   const error = record.failure ?? task?.message;
   // The job history drops old tasks, and a task that leaves its record has made no copy.
   const isOver = task === null || task.status === "Success" || record.failure !== undefined;

@@ -4,9 +4,8 @@
 import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { findCopy, listOriginals } from "../../content/manifests/lazy-copies.ts";
-import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { readAge } from "../../meta/ages/ages.ts";
-import { manifestKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deletionBytes } from "../artifacts/deletion/deletion-size.store.ts";
 import { garbageCollection } from "../gc/collect.job.ts";
@@ -26,8 +25,7 @@ export async function* listUnusedCopies(
 
   async function findUnusedCopy(reader: Reader, original: ManifestOf): Promise<ManifestOf | null> {
     const { repository } = original;
-    const link = await reader.get(manifestKey(repository, original.digest));
-    const record = link && decodeManifest(link);
+    const record = await manifestLinks.get(reader, { repository, digest: original.digest });
     if (record === null || (await readAge(env.clock, store, [record.pushedMs])) < newMs)
       return null;
     const [pulledMs] = await readLastPulls(reader, repository, [{ ...record, ...original }]);

@@ -6,8 +6,7 @@ import { assert, err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { exclusiveFormat, formatVersion } from "../../meta/format.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { exclusiveFormat, formatRecord, formatVersion } from "../../meta/format.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -15,7 +14,7 @@ import { installPullRetention } from "../audit/pull-retention.store.ts";
 import { installGroupAge } from "../oidc/group-age.store.ts";
 import { addProject } from "../projects/projects.store.ts";
 import { installRouting } from "../routing/names.store.ts";
-import { overridesMigratedKey } from "../routing/overrides.store.ts";
+import { overridesMigrated } from "../routing/overrides.store.ts";
 import { installTrashSettings, type TrashSettings } from "../trash/period/period.store.ts";
 import { addUser, findUser } from "../users/users.store.ts";
 
@@ -40,7 +39,7 @@ export type FormatFailure = {
  */
 export async function isInstalled(store: Store): Promise<Result<boolean, FormatFailure>> {
   return withSnapshot(store, async (snapshot) => {
-    const value = await snapshot.get(formatKey());
+    const value = await snapshot.get(formatRecord.key(null));
     return value === null ? ok(false) : checkFormat(value);
   });
 }
@@ -64,7 +63,7 @@ export function install(
   },
 ): Promise<Result<boolean, FormatFailure | CommitFailure>> {
   return runTransaction(store, async (transaction, attempt) => {
-    const value = await transaction.get(formatKey());
+    const value = await transaction.get(formatRecord.key(null));
     if (value !== null) {
       const checked = checkFormat(value);
       if (!checked.ok || !attempt.mayBeDone) return checked.ok ? ok(false) : checked;
@@ -74,8 +73,8 @@ export function install(
     }
     const by = { actor: adminName, nowMs: options.nowMs };
     const outbox = createOutbox(transaction, { actor: adminName, occurredMs: options.nowMs });
-    transaction.put(formatKey(), Uint8Array.of(formatVersion));
-    transaction.put(overridesMigratedKey(), Buffer.alloc(0));
+    transaction.put(formatRecord.key(null), Uint8Array.of(formatVersion));
+    overridesMigrated.put(transaction, null, true);
     installRouting(transaction);
     installPullRetention(transaction);
     installGroupAge(transaction);

@@ -1,8 +1,7 @@
 // Keeps registries of 0.4.0 and earlier away from records that they would ignore or could not read.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { exclusiveFormat, formatVersion } from "../../meta/format.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { exclusiveFormat, formatRecord, formatVersion } from "../../meta/format.ts";
 import { listCounters } from "../pulls/counters.store.ts";
 
 /** Returns their instance IDs. One that has crashed is listed until the next `rollCall`. */
@@ -13,7 +12,7 @@ export async function listOlderRegistries(reader: Reader): Promise<string[]> {
 
 /** From this commit on, an older release refuses to start on the store or to restore its backups. */
 export async function excludeOlderReleases(transaction: Transaction): Promise<void> {
-  const record = await transaction.get(formatKey());
+  const record = await transaction.get(formatRecord.key(null));
   if (record?.length === 1 && record[0] === formatVersion)
-    transaction.put(formatKey(), Uint8Array.of(exclusiveFormat));
+    transaction.put(formatRecord.key(null), Uint8Array.of(exclusiveFormat));
 }

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { formatVersion } from "../../meta/format.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { formatRecord, formatVersion } from "../../meta/format.ts";
 import { type MetaWorld, value, withMeta } from "../../meta/testing/meta-world.ts";
 import {
   type Migration,
@@ -13,11 +12,13 @@ import {
 } from "./upgrade.store.ts";
 
 async function setFormat({ calm }: MetaWorld, version: number): Promise<void> {
-  await calm.transact(async (transaction) => transaction.put(formatKey(), Uint8Array.of(version)));
+  await calm.transact(async (transaction) =>
+    transaction.put(formatRecord.key(null), Uint8Array.of(version)),
+  );
 }
 
-async function formatRecord({ read }: MetaWorld): Promise<number[]> {
-  return [...((await read((reader) => reader.get(formatKey()))) ?? [])];
+async function storedFormat({ read }: MetaWorld): Promise<number[]> {
+  return [...((await read((reader) => reader.get(formatRecord.key(null)))) ?? [])];
 }
 
 test("a migration writes nothing if its preparation fails", () =>
@@ -25,7 +26,7 @@ test("a migration writes nothing if its preparation fails", () =>
     await setFormat(meta, 1);
     const beforeMigration = () => Promise.reject(new Error("no checkpoint"));
     await assert.rejects(upgrade(meta.store, { beforeMigration }), /no checkpoint/);
-    assert.deepEqual(await formatRecord(meta), [1]);
+    assert.deepEqual(await storedFormat(meta), [1]);
   }));
 
 test("an interrupted migration locks older releases out and resumes at the next start", () =>
@@ -38,7 +39,7 @@ test("an interrupted migration locks older releases out and resumes at the next 
     const interrupted = upgrade(meta.store, { beforeMigration, onProgress, signal: stop.signal });
     await assert.rejects(interrupted, { name: "AbortError" });
     // Every release compares the first byte with the newest format that it knows.
-    assert.deepEqual(await formatRecord(meta), [formatVersion, 1]);
+    assert.deepEqual(await storedFormat(meta), [formatVersion, 1]);
 
     const progress: UpgradeProgress[] = [];
     value(await upgrade(meta.store, { beforeMigration, onProgress: (one) => progress.push(one) }));
@@ -50,7 +51,7 @@ test("an interrupted migration locks older releases out and resumes at the next 
       progress.filter(({ isStepDone }) => isStepDone).map(({ step }) => step),
       Array.from({ length: progress[0]?.steps ?? 1 }, (_, index) => index + 1),
     );
-    assert.deepEqual(await formatRecord(meta), [formatVersion]);
+    assert.deepEqual(await storedFormat(meta), [formatVersion]);
     assert.equal(await pendingMigration(meta.store), null);
   }));
 
@@ -58,5 +59,5 @@ test("a slow migration does not lower the format that a newer release has writte
   withMeta({}, async (meta) => {
     await setFormat(meta, 1);
     value(await upgrade(meta.store, { beforeMigration: () => setFormat(meta, formatVersion + 1) }));
-    assert.deepEqual(await formatRecord(meta), [formatVersion + 1]);
+    assert.deepEqual(await storedFormat(meta), [formatVersion + 1]);
   }));

@@ -7,7 +7,7 @@ import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
 import type { ManifestContent } from "../../content/manifests/content-records.ts";
 import { putManifest } from "../../content/manifests/manifest-push.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { formatRecord } from "../../meta/format.ts";
 import {
   app,
   blobBytes,
@@ -56,7 +56,7 @@ async function pushAsFormat2({ calm }: MetaWorld, to: RepositoryName, content: M
 }
 
 const setFormat2 = (store: MetaWorld["calm"]) =>
-  store.transact(async (transaction) => transaction.put(formatKey(), Uint8Array.of(2)));
+  store.transact(async (transaction) => transaction.put(formatRecord.key(null), Uint8Array.of(2)));
 
 const has = async ({ read }: MetaWorld, to: RepositoryName) =>
   (await read((reader) => findBlob(reader, to, layer.digest))) !== null;

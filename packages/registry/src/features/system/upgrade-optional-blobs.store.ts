@@ -6,28 +6,15 @@
 // many per transaction, and the second handles one per transaction.
 
 import { IoError } from "@sampan/env";
-import { type Range, type Transaction, transactionKeysMax } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
+import { type Transaction, transactionKeysMax } from "@sampan/kv/txn";
 import { computeDigest, digestAlgorithm, parseManifest } from "@sampan/oci/model";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { trackOptionalBlobs } from "../../content/blobs/optional-blobs.ts";
-import { migrationQueueKey, migrationQueueRange } from "../../content/gc/gc-keys.ts";
-import {
-  decodeOutline,
-  encodeOutline,
-  outlineOf,
-} from "../../content/manifests/content-records.ts";
-import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { migrationQueue } from "../../content/gc/tables.ts";
+import { manifestOutlines, outlineOf } from "../../content/manifests/content-records.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";
-import type { KeyReader } from "../../meta/key-segments.ts";
-import {
-  allManifestsRange,
-  keyAfter,
-  outlineKey,
-  readFeatureKey,
-  readKey,
-} from "../../meta/keys.ts";
 import type { UpgradeStep, UpgradeStepDeps } from "./upgrade-step.store.ts";
 
 /** Each may have 256 KiB to read and parse, within the time limit of one transaction. */
@@ -38,36 +25,27 @@ export const optionalBlobSteps: readonly UpgradeStep[] = [
     from: 2,
     name: "find images with foreign layers",
     rowKeysMax: transactionKeysMax / manifestsPage,
-    range: allManifestsRange,
+    table: manifestLinks,
     upgrade: queueIfAffected,
   },
   {
     from: 2,
     name: "protect foreign layers from garbage collection",
     rowKeysMax: transactionKeysMax,
-    range: queueAfter,
+    table: migrationQueue,
     upgrade: addReferences,
   },
 ];
 
-function queueAfter(after: Uint8Array | null): Range {
-  const all = migrationQueueRange();
-  return after === null ? all : { start: keyAfter(after), end: all.end };
-}
-
-function manifestIn(segments: KeyReader): ManifestOf {
-  return { repository: segments.text() as RepositoryName, digest: segments.digest() };
-}
-
 async function queueIfAffected(transaction: Transaction, key: Uint8Array): Promise<void> {
-  const { repository, digest } = manifestIn(readKey(key));
+  const { repository, digest } = manifestLinks.idOf(key);
   const found = await findManifest(transaction, repository, { type: "digest", digest });
   if (found === null) return;
   if (found.content.type === "inline") {
     const manifest = parseManifest(found.content.bytes, found.mediaType);
     if (!manifest.ok || outlineOf(manifest.value).optionalBlobs === undefined) return;
   }
-  transaction.put(migrationQueueKey(repository, digest), Buffer.alloc(0));
+  migrationQueue.put(transaction, { repository, digest }, true);
 }
 
 async function addReferences(
@@ -76,11 +54,11 @@ async function addReferences(
   _value: Uint8Array,
   { blobs }: UpgradeStepDeps,
 ): Promise<void> {
-  const of = manifestIn(readFeatureKey(key));
+  const of = migrationQueue.idOf(key);
   const { repository, digest } = of;
   transaction.delete(key);
   const found = await findManifest(transaction, repository, { type: "digest", digest });
-  const stored = await transaction.get(outlineKey(digest));
+  const stored = await transaction.get(manifestOutlines.key(digest));
   if (found === null || stored === null) return;
   const { content, mediaType } = found;
   const bytes =
@@ -92,7 +70,7 @@ async function addReferences(
   const { optionalBlobs } = outlineOf(manifest.value);
   if (optionalBlobs === undefined) return;
 
-  transaction.put(outlineKey(digest), encodeOutline({ ...decodeOutline(stored), optionalBlobs }));
+  manifestOutlines.put(transaction, digest, { ...manifestOutlines.decode(stored), optionalBlobs });
   await trackOptionalBlobs(transaction, of, optionalBlobs);
 }
 

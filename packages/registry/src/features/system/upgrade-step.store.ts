@@ -10,8 +10,8 @@ export interface UpgradeStep {
   readonly name: string;
   /** The most keys that `upgrade` writes or locks for one row; this determines the page size. */
   readonly rowKeysMax?: number;
-  /** Returns the range to scan, starting after the key `after`. */
-  range(after: Uint8Array | null): Range;
+  /** The step runs on each record of this table. */
+  readonly table: { range(): Range };
   /** Runs in the transaction that read the row. */
   upgrade(
     transaction: Transaction,

@@ -12,27 +12,26 @@ import type { Result } from "@sampan/env";
 import { ok } from "@sampan/env";
 import type { Range, Store, Transaction } from "@sampan/kv/txn";
 import { transactionKeysMax } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { isListed } from "../../content/manifests/artifact-visibility.ts";
-import { decodeOutline, encodeOutline } from "../../content/manifests/content-records.ts";
-import { describeManifest } from "../../content/manifests/manifest-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { putPushTime } from "../../content/manifests/push-times.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
 import { indexEvent } from "../../events/event-index.ts";
 import { readEntry } from "../../events/log.ts";
-import { formatVersion } from "../../meta/format.ts";
-import { allManifestsRange, eventsRange, formatKey, outlineKey, readKey } from "../../meta/keys.ts";
+import { loggedEvents } from "../../events/tables.ts";
+import { formatRecord, formatVersion } from "../../meta/format.ts";
+import { keyAfter } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isSignatureTag } from "../artifacts/accessories/accessories.store.ts";
-import { projectsRange } from "../projects/project-keys.store.ts";
-import { decodeProject, putIsPublic } from "../projects/projects.store.ts";
-import { manifestPullKey } from "../pulls/pull-keys.store.ts";
-import { usersRange } from "../users/user-keys.store.ts";
-import { decodeUser, putLookAlikeKeys, putUserNumber } from "../users/users.store.ts";
+import { putIsPublic } from "../projects/projects.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
+import { userRecords } from "../users/tables.store.ts";
+import { putLookAlikeKeys, putUserNumber } from "../users/users.store.ts";
 import { optionalBlobSteps } from "./upgrade-optional-blobs.store.ts";
 import type { UpgradeStep } from "./upgrade-step.store.ts";
 
@@ -40,19 +39,19 @@ const steps: readonly UpgradeStep[] = [
   {
     from: 1,
     name: "index artifacts by push time",
-    range: allManifestsRange,
+    table: manifestLinks,
     upgrade: addPushTime,
     rowKeysMax: 8,
   },
-  { from: 1, name: "index events by project", range: eventsAfter, upgrade: addProjectEvent },
-  { from: 1, name: "index users by ID", range: usersAfter, upgrade: addUserNumber },
-  { from: 1, name: "index public projects", range: projectsAfter, upgrade: addPublicProject },
+  { from: 1, name: "index events by project", table: loggedEvents, upgrade: addProjectEvent },
+  { from: 1, name: "index users by ID", table: userRecords, upgrade: addUserNumber },
+  { from: 1, name: "index public projects", table: projectRecords, upgrade: addPublicProject },
   ...optionalBlobSteps,
   {
     from: 2,
     name: "index look-alike user names",
-    range: usersAfter,
-    upgrade: (transaction, _key, value) => putLookAlikeKeys(transaction, decodeUser(value)),
+    table: userRecords,
+    upgrade: (transaction, _key, value) => putLookAlikeKeys(transaction, userRecords.decode(value)),
   },
 ];
 
@@ -113,7 +112,7 @@ export async function upgrade(
 /** Returns null if the store is empty or needs no migration. */
 export async function pendingMigration(store: Store): Promise<Migration | null> {
   return withSnapshot(store, async (snapshot) => {
-    return migrationOf(await snapshot.get(formatKey()));
+    return migrationOf(await snapshot.get(formatRecord.key(null)));
   });
 }
 
@@ -127,8 +126,8 @@ function migrationOf(formatRecord: Uint8Array | null): Migration | null {
 /** Writes nothing if another process has finished the migration, or begun a newer one. */
 function writeFormat(store: Store, record: Uint8Array): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const isPending = migrationOf(await transaction.get(formatKey())) !== null;
-    if (isPending) transaction.put(formatKey(), record);
+    const isPending = migrationOf(await transaction.get(formatRecord.key(null))) !== null;
+    if (isPending) transaction.put(formatRecord.key(null), record);
     return ok(null);
   });
 }
@@ -150,7 +149,8 @@ async function runStep(
   let rows = 0;
   for (let after: Uint8Array | null = null; ; ) {
     options.signal?.throwIfAborted();
-    const range = step.range(after);
+    const all = step.table.range();
+    const range: Range = after === null ? all : { ...all, start: keyAfter(after) };
     const page = await runTransaction<Page, never>(store, async (transaction) => {
       const entries = await transaction.scan(range, { limit: pageRows });
       for (const { key, value } of entries) await step.upgrade(transaction, key, value, deps);
@@ -170,36 +170,25 @@ async function addPushTime(
   key: Uint8Array,
   value: Uint8Array,
 ): Promise<void> {
-  const segments = readKey(key);
-  const repository = segments.text() as RepositoryName;
-  const digest = segments.digest();
-  const outlineValue = await transaction.get(outlineKey(digest));
-  const outline = readable(outlineValue, decodeOutline);
+  const { repository, digest } = manifestLinks.idOf(key);
+  const outline = await manifestOutlines.readable.get(transaction, digest);
   const [tag = null] = await listTagsOf(transaction, repository, { digest, limit: 1 });
   // The old outline does not distinguish these signatures from images, but their tag does.
   const isSignature = tag !== null && isSignatureTag(tag);
   if (isSignature && outline !== null && !outline.isAccessory) {
-    transaction.put(outlineKey(digest), encodeOutline({ ...outline, isAccessory: true }));
+    manifestOutlines.put(transaction, digest, { ...outline, isAccessory: true });
   }
   const isArtifact = outline !== null && !outline.isAccessory && !isSignature;
   if (isArtifact && (await isListed(transaction, { repository, digest }))) {
-    const pull = await transaction.get(manifestPullKey(repository, digest));
+    const pull = await transaction.get(pullTimes.key({ repository, digest }));
     await putPushTime(transaction, { repository, digest, link: describeManifest(value), pull });
   }
   // Conflicts with a concurrent deletion of the manifest, which would orphan the new rows.
   await transaction.lock([key]);
 }
 
-function eventsAfter(after: Uint8Array | null): Range {
-  return eventsRange(after === null ? 0 : Number(readKey(after).u64()));
-}
-
 function addProjectEvent(transaction: Transaction, key: Uint8Array, value: Uint8Array): void {
   indexEvent(transaction, readEntry(key, value));
-}
-
-function usersAfter(after: Uint8Array | null): Range {
-  return usersRange(after === null ? null : readKey(after).text());
 }
 
 /** Format 1 had only the first user, but an already upgraded process may have created more. */
@@ -208,11 +197,7 @@ async function addUserNumber(
   _key: Uint8Array,
   value: Uint8Array,
 ): Promise<void> {
-  await putUserNumber(transaction, decodeUser(value));
-}
-
-function projectsAfter(after: Uint8Array | null): Range {
-  return projectsRange(after === null ? null : readKey(after).text());
+  await putUserNumber(transaction, userRecords.decode(value));
 }
 
 async function addPublicProject(
@@ -220,7 +205,7 @@ async function addPublicProject(
   key: Uint8Array,
   value: Uint8Array,
 ): Promise<void> {
-  const project = decodeProject(value);
+  const project = projectRecords.decode(value);
   if (!project.public) return;
   putIsPublic(transaction, project);
   // Conflicts with a concurrent update that makes the project private.

@@ -1,22 +1,19 @@
 // Records the changes of tags. A change is one row, which the transaction that writes the tag adds
 // without a read.
 //
-//   kind 1   project:u32 path:text tag:text startTs:u64   →   version ‖ flags:u8 ‖ atMs:varint ‖
-//            actor:text ‖ cause:u8 ‖ [executionId:varint] ‖ [digest] ‖ [previous digest ‖ pushedMs:varint]
-//   kind 2   cause:u8 isRemote:u8 execution:u64, then as kind 1   →   (empty) the execution deleted or
-//            overwrote the tag
-//   kind 3   project:u32   →   the time since which the history is complete (horizon.store.ts)
+//   change   version ‖ flags:u8 ‖ atMs:varint ‖ actor:text ‖ cause:u8 ‖ [executionId:varint] ‖ [digest] ‖
+//            [previous digest ‖ pushedMs:varint]
 //
 // Transactions that write the same tag conflict, so their start timestamps are in commit order,
 // whatever the clocks of the registries say.
 
 import { IoError } from "@sampan/env";
-import type { Entry, Key, Timestamp, Transaction } from "@sampan/kv/txn";
+import type { Entry, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { type Cause, causeTypes } from "../../core/cause.ts";
-import { textSegment, u8Segment, u32Segment, u64Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, readFeatureKey } from "../../meta/keys.ts";
+import { fields, rising, tag, text, u8, u32, u64 } from "../../meta/key-formats.ts";
 import { RecordReader, RecordWriter } from "../../meta/record-bytes.ts";
+import { empty, table } from "../../meta/table.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 
 export interface ProjectTag {
@@ -41,59 +38,70 @@ export interface TagChange extends Change, Omit<ProjectTag, "path"> {
   readonly repository: RepositoryName;
 }
 
-export interface StoredChange extends Change, ProjectTag {
-  readonly startTs: Timestamp;
+interface ChangeRecord extends Change {
   /** True if earlier changes have expired, and `previous` with them. */
   readonly isTruncated: boolean;
+}
+
+export interface StoredChange extends ChangeRecord, ProjectTag {
+  readonly startTs: Timestamp;
 }
 
 const changeVersion = 1;
 const flags = { digest: 1, previous: 2, execution: 4, remote: 8, truncated: 16 } as const;
 
-export const changesPrefix = featurePrefix("tagHistory", 1);
+const ofTag = { projectId: u32, path: text, tag };
+export const tagSegments = fields<ProjectTag>(ofTag).encode;
 
-export function tagSegments({ projectId, path, tag }: ProjectTag): string {
-  return u32Segment(projectId) + textSegment(path) + textSegment(tag);
+export const tagChanges = table({
+  prefix: ["tagHistory", 1],
+  key: fields({ ...ofTag, startTs: u64 }),
+  value: { encode: encodeChange, decode: decodeRecord },
+  name: (id) => `a change of the tag ${id.path}:${id.tag} in project ${id.projectId}`,
+  repair: "delete",
+});
+
+/** The changes in which an execution deleted or overwrote a tag. */
+export const executionChanges = table({
+  prefix: ["tagHistory", 2],
+  key: fields({ cause: u8, remote: u8, executionId: rising, ...ofTag, startTs: u64 }),
+  value: empty,
+  name: "the tag change",
+  repair: "delete",
+});
+
+/** Returns the leading fields of the execution's rows. */
+export function executionOf({ type, isRemote, executionId = 0 }: Cause) {
+  return { cause: causeTypes.indexOf(type), remote: isRemote === true ? 1 : 0, executionId };
 }
 
-function changeKey(tag: ProjectTag, startTs: Timestamp): Key {
-  return bytes(changesPrefix + tagSegments(tag) + u64Segment(startTs));
-}
-
-export function executionPrefix({ type, isRemote, executionId = 0 }: Cause): string {
-  const kind = u8Segment(causeTypes.indexOf(type)) + u8Segment(isRemote === true ? 1 : 0);
-  return featurePrefix("tagHistory", 2) + kind + u64Segment(BigInt(executionId));
-}
-
-function executionKey(change: Change, tag: ProjectTag, startTs: Timestamp): Key | null {
-  if (change.cause.executionId === undefined || change.previous === null) return null;
-  return bytes(executionPrefix(change.cause) + tagSegments(tag) + u64Segment(startTs));
+function isIndexed({ cause, previous }: Change): boolean {
+  return cause.executionId !== undefined && previous !== null;
 }
 
 /** Call it once for each tag that the transaction creates, moves or deletes. It writes one or two keys. */
 export function recordTagChange(transaction: Transaction, change: TagChange): void {
   const { startTs } = transaction;
-  const tag = { projectId: change.projectId, path: pathOf(change.repository), tag: change.tag };
-  transaction.put(changeKey(tag, startTs), encodeChange(change, false));
-  const indexed = executionKey(change, tag, startTs);
-  if (indexed !== null) transaction.put(indexed, Buffer.alloc(0));
+  const stored = { ...change, path: pathOf(change.repository), startTs, isTruncated: false };
+  tagChanges.put(transaction, stored, stored);
+  if (isIndexed(change))
+    executionChanges.put(transaction, { ...stored, ...executionOf(change.cause) }, true);
 }
 
 export function deleteChange(transaction: Transaction, change: StoredChange): void {
-  transaction.delete(changeKey(change, change.startTs));
-  const indexed = executionKey(change, change, change.startTs);
-  if (indexed !== null) transaction.delete(indexed);
+  tagChanges.delete(transaction, change);
+  if (isIndexed(change))
+    executionChanges.delete(transaction, { ...change, ...executionOf(change.cause) });
 }
 
 /** Makes the change the start of its tag's history. */
 export function truncateAt(transaction: Transaction, change: StoredChange): void {
   deleteChange(transaction, change);
-  const value = encodeChange({ ...change, previous: null }, true);
-  transaction.put(changeKey(change, change.startTs), value);
+  tagChanges.put(transaction, change, { ...change, previous: null, isTruncated: true });
 }
 
-function encodeChange(change: Change, isTruncated: boolean): Uint8Array {
-  const { digest, previous, cause } = change;
+function encodeChange(change: ChangeRecord): Uint8Array {
+  const { digest, previous, cause, isTruncated } = change;
   const writer = new RecordWriter(changeVersion);
   writer.u8(
     (digest === null ? 0 : flags.digest) |
@@ -115,7 +123,10 @@ function encodeChange(change: Change, isTruncated: boolean): Uint8Array {
 }
 
 export function decodeChange({ key, value }: Entry): StoredChange {
-  const segments = readFeatureKey(key);
+  return { ...tagChanges.idOf(key), ...decodeRecord(value) };
+}
+
+function decodeRecord(value: Uint8Array): ChangeRecord {
   const reader = new RecordReader(value, changeVersion);
   const set = reader.u8();
   const has = (flag: keyof typeof flags) => (set & flags[flag]) !== 0;
@@ -126,10 +137,6 @@ export function decodeChange({ key, value }: Entry): StoredChange {
     throw new IoError("format-newer", "a tag's history has an unknown cause; start a newer sampan");
   }
   return {
-    projectId: segments.u32(),
-    path: segments.text(),
-    tag: segments.text() as Tag,
-    startTs: segments.u64(),
     atMs,
     actor,
     cause: {

@@ -2,24 +2,25 @@
 // existed: an older release deleted it, or its records have expired.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { projectIdKey } from "../projects/project-keys.store.ts";
-import { deletedProjectKey } from "../trash/restore/keys.store.ts";
+import { u32 } from "../../meta/key-formats.ts";
+import { json, table } from "../../meta/table.ts";
+import { projectIds } from "../projects/tables.store.ts";
+import { keptProjects } from "../trash/projects/tables.store.ts";
 
-const horizonVersion = 1;
 const allProjects = 0;
 
-const horizonKey = (projectId: number) =>
-  bytes(featurePrefix("tagHistory", 3) + u32Segment(projectId));
+export const horizons = table({
+  prefix: ["tagHistory", 3],
+  key: u32,
+  value: json<{ readonly sinceMs: number }>(),
+  name: "the start of the tag history of project",
+  repair: ({ nowMs }) => ({ sinceMs: nowMs }),
+  deletedWith: { purgedProject: (transaction, { id }): void => horizons.delete(transaction, id) },
+});
 
 export async function completeSinceMs(reader: Reader, projectId: number): Promise<number> {
-  const values = await reader.getMany([horizonKey(allProjects), horizonKey(projectId)]);
-  const times = values.map((value) =>
-    value === null ? 0 : decodeJson<{ sinceMs: number }>(value, horizonVersion).sinceMs,
-  );
-  return Math.max(...times);
+  const records = await horizons.getMany(reader, [allProjects, projectId]);
+  return Math.max(...records.map((record) => record?.sinceMs ?? 0));
 }
 
 export async function raiseHorizon(
@@ -31,20 +32,16 @@ export async function raiseHorizon(
   if (projectId !== allProjects) {
     // The changes of a project may expire after it is gone for good.
     const records = await transaction.getMany([
-      projectIdKey(projectId),
-      deletedProjectKey(projectId),
+      projectIds.key(projectId),
+      keptProjects.key(projectId),
     ]);
     if (records.every((record) => record === null)) return;
   }
-  transaction.put(horizonKey(projectId), encodeJson(horizonVersion, { sinceMs }));
-}
-
-export function removeHorizon(transaction: Transaction, { id }: { readonly id: number }): void {
-  transaction.delete(horizonKey(id));
+  horizons.put(transaction, projectId, { sinceMs });
 }
 
 /** Records the first start of a release that keeps a history. */
 export async function beginHistory(transaction: Transaction, nowMs: number): Promise<void> {
-  if ((await transaction.get(horizonKey(allProjects))) !== null) return;
+  if ((await transaction.get(horizons.key(allProjects))) !== null) return;
   await raiseHorizon(transaction, allProjects, nowMs);
 }

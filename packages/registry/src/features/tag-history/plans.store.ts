@@ -1,21 +1,21 @@
 // Lists the tags that a restore has to change. Each call reads one page, and may use a new snapshot.
 
-import type { Key, Range, Reader } from "@sampan/kv/txn";
+import type { Range, Reader, Timestamp } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeTag } from "../../content/manifests/manifest-records.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { findAnyTag } from "../../content/manifests/salvage.ts";
 import type { Cause } from "../../core/cause.ts";
-import { textSegment, u32Segment } from "../../meta/key-segments.ts";
-import { bytes, tagKey, under } from "../../meta/keys.ts";
+import { under } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { findProject, type Project } from "../projects/projects.store.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
 import {
-  changesPrefix,
   decodeChange,
-  executionPrefix,
+  executionChanges,
+  executionOf,
   type ProjectTag,
   type StoredChange,
+  tagChanges,
   tagSegments,
 } from "./changes.store.ts";
 import { completeSinceMs } from "./horizon.store.ts";
@@ -60,14 +60,20 @@ export async function listTagsAt(
   { after, limit }: PageRequest,
 ): Promise<TagPage<TagAt>> {
   const { project, atMs } = scope;
-  const path = scope.repository === null ? "" : textSegment(pathOf(scope.repository));
-  const range = rangeOf(changesPrefix, u32Segment(project.id) + path, after);
+  const path = scope.repository === null ? {} : { path: pathOf(scope.repository) };
+  const range = rangeAfter(
+    tagChanges.range({ projectId: project.id, ...path }),
+    tagChanges.range(),
+    after,
+  );
   const entries = await reader.scan(range, { limit });
   const groups = groupByTag(entries.map(decodeChange));
   const cut = entries.length === limit ? groups.at(-1) : undefined;
   const nameOf = (tag: ProjectTag) => `${project.name}/${tag.path}` as RepositoryName;
   const isLive = (await findProject(reader, project.name))?.id === project.id;
-  const keys = groups.map(([first]) => tagKey(nameOf(first), first.tag));
+  const keys = groups.map(([first]) =>
+    tagRecords.key({ repository: nameOf(first), tag: first.tag }),
+  );
   const values = isLive ? await reader.getMany(keys) : [];
   const horizonMs = await completeSinceMs(reader, project.id);
   const items: TagAt[] = [];
@@ -75,7 +81,8 @@ export async function listTagsAt(
     const [first] = group;
     const value = values[index] ?? null;
     const name = { repository: nameOf(first), tag: first.tag };
-    const record = value && (readable(value, decodeTag) ?? (await findAnyTag(reader, name)));
+    const record =
+      value && (readable(value, tagRecords.decode) ?? (await findAnyTag(reader, name)));
     const changes = group === cut ? readChanges(reader, first) : group.toReversed();
     const found = await stateAt(timelineOf(record, changes), { atMs, horizonMs });
     const { digest = null, pushedMs = null } = found.type === "known" ? found.state : {};
@@ -103,20 +110,23 @@ export async function listExecutionTags(
   execution: Cause,
   { after, limit }: PageRequest,
 ): Promise<TagPage<ExecutionTag>> {
-  const prefix = executionPrefix(execution);
-  const changesOf = async (rows: readonly { readonly key: Key }[]) => {
-    const keys = rows.map(({ key }) =>
-      Buffer.concat([bytes(changesPrefix), key.subarray(prefix.length)]),
-    );
-    const values = await reader.getMany(keys);
-    return keys.flatMap((key, at) => (values[at] ? decodeChange({ key, value: values[at] }) : []));
+  const leading = executionOf(execution);
+  const changesOf = async (ids: readonly (ProjectTag & { readonly startTs: Timestamp })[]) => {
+    const records = await tagChanges.getMany(reader, ids);
+    return ids.flatMap((id, at) => (records[at] ? { ...id, ...records[at] } : []));
   };
-  const rows = await reader.scan(rangeOf(prefix, "", after), { limit });
+  const all = executionChanges.range(leading);
+  const rows = await executionChanges.scanIds(reader, rangeAfter(all, all, after), { limit });
   const groups = groupByTag(await changesOf(rows));
   const cut = rows.length === limit ? groups.at(-1) : undefined;
   if (cut !== undefined) {
-    const range = under(prefix + tagSegments(cut[0]));
-    cut.push(...(await changesOf(await reader.scan(range, { limit: 1, reverse: true }))));
+    const { projectId, path, tag } = cut[0];
+    const range = executionChanges.range({ ...leading, projectId, path, tag });
+    cut.push(
+      ...(await changesOf(
+        await executionChanges.scanIds(reader, range, { limit: 1, reverse: true }),
+      )),
+    );
   }
   const items = groups.flatMap(([first, ...later]) => {
     const { projectId, path, tag, previous } = first;
@@ -144,10 +154,13 @@ function cursorAfter(cut: Group | undefined): string | null {
   return cut === undefined ? null : Buffer.from(tagSegments(cut[0]), "latin1").toString("hex");
 }
 
-/** Returns the keys of `scope` after the cursor's tag. A cursor from outside the scope is ignored. */
-function rangeOf(prefix: string, scope: string, cursor: string | null): Range {
-  const all = under(prefix + scope);
-  const tag = Buffer.from(cursor ?? "", "hex").toString("latin1");
-  if (tag === "" || !tag.startsWith(scope)) return all;
-  return { start: under(prefix + tag).end ?? all.start, end: all.end };
+/**
+ * Returns the keys of `scope` after the cursor's tag. `tags` starts with what precedes the tag in a key. A
+ * cursor from outside the scope is ignored.
+ */
+function rangeAfter(scope: Range, tags: Range, cursor: string | null): Range {
+  const tag = Buffer.from(cursor ?? "", "hex");
+  const key = Buffer.concat([tags.start, tag]);
+  if (tag.length === 0 || !key.subarray(0, scope.start.length).equals(scope.start)) return scope;
+  return { start: under(key.toString("latin1")).end ?? scope.start, end: scope.end };
 }

@@ -9,13 +9,13 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { app } from "../../management/testing/content.ts";
 import { isoTime } from "../../management/time.ts";
-import { featurePrefix, under } from "../../meta/keys.ts";
+import { under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { tag, value } from "../../meta/testing/meta-world.ts";
 import type { TagHistoryEntry } from "../../schema/index.ts";
 import { caughtUp, openSite, runPolicy } from "../replication/testing/sites.ts";
 import { saveTrashSettings } from "../trash/period/period.store.ts";
-import { changesPrefix } from "./changes.store.ts";
+import { executionChanges, tagChanges } from "./changes.store.ts";
 import { expireHistory, historyLimits } from "./expiry.job.ts";
 import { beginHistory, completeSinceMs } from "./horizon.store.ts";
 import { listExecutionTags, listTagsAt, type TagPage } from "./plans.store.ts";
@@ -105,8 +105,8 @@ check("a history outlives its repository, but a new project does not inherit it"
 
 check("a tag of an older release can be rolled back after its first overwrite", async (api) => {
   await play(api, "prod=a@100");
-  const rows = await rowsOf(api.store, changesPrefix);
-  while ((await rowsOf(api.store, changesPrefix)).length > 0) {
+  const rows = await rowsOf(api.store, tagChanges.prefix);
+  while ((await rowsOf(api.store, tagChanges.prefix)).length > 0) {
     await api.store.transact(async (transaction) => {
       for (const { key } of rows) transaction.delete(key);
       await beginHistory(transaction, 150);
@@ -217,7 +217,7 @@ check("changes expire by count and by age, but not within the bin's period", asy
     const limits = { ...historyLimits, changesPerTag: 2, changesPerStep: 1 };
     const clock = { ...env.clock, now: () => env.clock.now() + days * dayMs };
     await expireHistory(store, { ...limits, clock }, new AbortController().signal);
-    return (await rowsOf(store, changesPrefix)).length;
+    return (await rowsOf(store, tagChanges.prefix)).length;
   };
   assert.equal(await expire(6), 6);
   assert.equal(await expire(8), 4);
@@ -227,7 +227,7 @@ check("changes expire by count and by age, but not within the bin's period", asy
   assert.equal(await expire(99), 4);
   assert.equal(await expire(101), 1);
   assert.deepEqual(await historyOf(api, "prod"), ["set d ann replication"]);
-  assert.deepEqual(await rowsOf(store, featurePrefix("tagHistory", 2)), []);
+  assert.deepEqual(await rowsOf(store, executionChanges.prefix), []);
   assert.equal(await withSnapshot(store, (reader) => completeSinceMs(reader, project.id)), 5);
 });
 

@@ -2,19 +2,12 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeTag } from "../../content/manifests/manifest-records.ts";
-import { tagKey, under } from "../../meta/keys.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import type { TagHistoryEntry } from "../../schema/tag-history.ts";
 import { pathOf } from "../trash/entries/keys.store.ts";
-import {
-  changesPrefix,
-  decodeChange,
-  type ProjectTag,
-  type StoredChange,
-  tagSegments,
-} from "./changes.store.ts";
+import { decodeChange, type ProjectTag, type StoredChange, tagChanges } from "./changes.store.ts";
 
 export interface PastState {
   readonly action: TagHistoryEntry["action"];
@@ -31,8 +24,8 @@ export type Timeline = AsyncIterable<PastState>;
 
 const changesPerScan = 256;
 
-export function changesRange(tag: ProjectTag): Range {
-  return under(changesPrefix + tagSegments(tag));
+export function changesRange({ projectId, path, tag }: ProjectTag): Range {
+  return tagChanges.range({ projectId, path, tag });
 }
 
 export async function* readChanges(
@@ -73,13 +66,12 @@ export async function recentStates(
   limit: number,
 ): Promise<PastState[]> {
   const range = changesRange({ projectId, path: pathOf(repository), tag });
-  const [value, changes] = await Promise.all([
-    reader.get(tagKey(repository, tag)),
+  const [record, changes] = await Promise.all([
+    tagRecords.get(reader, { repository, tag }),
     reader.scan(range, { limit, reverse: true }),
   ]);
   const states: PastState[] = [];
-  for await (const state of timelineOf(value && decodeTag(value), changes.map(decodeChange)))
-    states.push(state);
+  for await (const state of timelineOf(record, changes.map(decodeChange))) states.push(state);
   return states.slice(0, limit);
 }
 

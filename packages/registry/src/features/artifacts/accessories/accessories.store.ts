@@ -3,21 +3,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
 import {
-  decodeTag,
   describeManifest,
   type ManifestRecord,
-} from "../../../content/manifests/manifest-records.ts";
-import {
-  manifestKey,
-  outlineKey,
-  readKey,
-  referrersRange,
-  repositoryReferrersRange,
-  tagKey,
+  manifestLinks,
+  referrerRecords,
+  tagRecords,
   tagsRange,
-} from "../../../meta/keys.ts";
+} from "../../../content/manifests/manifest-records.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 
 export interface Accessory extends ManifestRecord {
@@ -41,14 +35,16 @@ export async function accessoriesOf(
   repository: RepositoryName,
   subjects: readonly Digest[],
 ): Promise<Accessory[][]> {
-  const all = repositoryReferrersRange(repository);
+  const all = referrerRecords.range({ repository });
   const [[some], tagged] = await Promise.all([
     reader.scan(all, { limit: 1, keysOnly: true }),
     signaturesOf(reader, repository, subjects),
   ]);
   const referring = some === undefined ? [] : await referrersOf(reader, repository, subjects);
   const found = [...referring, ...tagged];
-  const links = await reader.getMany(found.map(({ digest }) => manifestKey(repository, digest)));
+  const links = await reader.getMany(
+    found.map(({ digest }) => manifestLinks.key({ repository, digest })),
+  );
   const accessories = found.flatMap((each, index) => {
     const link = links[index] ?? null;
     return link === null ? [] : [{ ...each, ...describeManifest(link) }];
@@ -61,15 +57,10 @@ async function referrersOf(
   repository: RepositoryName,
   subjects: readonly Digest[],
 ): Promise<Found[]> {
-  const scan = { limit: accessoriesMax, keysOnly: true } as const;
   const found = subjects.map(async (subject) => {
-    const entries = await reader.scan(referrersRange(repository, subject, null), scan);
-    return entries.map(({ key }): Found => {
-      const segments = readKey(key);
-      segments.text();
-      segments.digest();
-      return { digest: segments.digest(), subject, isTagged: false };
-    });
+    const range = referrerRecords.range({ repository, subject });
+    const rows = await referrerRecords.scanIds(reader, range, { limit: accessoriesMax });
+    return rows.map(({ digest }): Found => ({ digest, subject, isTagged: false }));
   });
   return (await Promise.all(found)).flat();
 }
@@ -81,19 +72,24 @@ export async function signaturesOf(
   subjects: readonly Digest[],
 ): Promise<Found[]> {
   if (!(await hasSignatureTags(reader, repository))) return [];
-  const tags = subjects.map((subject) => tagKey(repository, signatureTag(subject)));
+  const tags = subjects.map((subject) =>
+    tagRecords.key({ repository, tag: signatureTag(subject) }),
+  );
   const values = await reader.getMany(tags);
   const found = values.flatMap((value, index): Found[] => {
     const subject = subjects[index];
-    const record = readable(value, decodeTag);
+    const record = readable(value, tagRecords.decode);
     if (record === null || subject === undefined) return [];
     return [{ digest: record.digest, subject, isTagged: true }];
   });
   if (found.length === 0) return [];
   // A manifest that has such a tag but is not a signature is listed as an artifact.
-  const outlines = await reader.getMany(found.map(({ digest }) => outlineKey(digest)));
+  const outlines = await manifestOutlines.readable.getMany(
+    reader,
+    found.map(({ digest }) => digest),
+  );
   return found.filter((_, index) => {
-    const outline = readable(outlines[index], decodeOutline);
+    const outline = outlines[index] ?? null;
     return outline?.isAccessory === true && outline.subject === null;
   });
 }
@@ -101,11 +97,8 @@ export async function signaturesOf(
 /** In most repositories this one scan saves a read per artifact. */
 async function hasSignatureTags(reader: Reader, repository: RepositoryName): Promise<boolean> {
   const signatureRange = tagsRange(repository, signatureStart);
-  const [first] = await reader.scan(signatureRange, { limit: 1, keysOnly: true });
-  if (first === undefined) return false;
-  const segments = readKey(first.key);
-  segments.text();
-  return segments.text().startsWith(signatureStart);
+  const [first] = await tagRecords.scanIds(reader, signatureRange, { limit: 1 });
+  return first?.tag.startsWith(signatureStart) === true;
 }
 
 const signatureStart = "sha";
@@ -124,9 +117,9 @@ export async function withoutAccessories(
   reader: Reader,
   digests: readonly Digest[],
 ): Promise<Digest[]> {
-  const outlines = await reader.getMany(digests.map(outlineKey));
+  const outlines = await reader.getMany(digests.map(manifestOutlines.key));
   return digests.filter((_, index) => {
     const outline = outlines[index] ?? null;
-    return outline !== null && readable(outline, decodeOutline)?.isAccessory !== true;
+    return outline !== null && readable(outline, manifestOutlines.decode)?.isAccessory !== true;
   });
 }

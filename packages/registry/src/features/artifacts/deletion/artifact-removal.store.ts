@@ -15,15 +15,14 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { pendingDeletionKey } from "../../../content/gc/gc-keys.ts";
+import { type DeletionOrigin, pendingDeletions } from "../../../content/gc/tables.ts";
+import { workQueue } from "../../../content/gc/work-queue.ts";
 import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
 import type { Outline } from "../../../content/manifests/content-records.ts";
 import { findOrigin } from "../../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import type {
-  DeletionOrigin,
-  ManifestDeletionFailure,
-} from "../../../content/manifests/manifest-removal.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
+import type { ManifestDeletionFailure } from "../../../content/manifests/manifest-removal.ts";
 import {
   deleteManifestUnless,
   deleteTagUnless,
@@ -36,7 +35,6 @@ import {
   recordFormerAccessory,
 } from "../../../content/tags/accessory-tags.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
-import { collectionKey, manifestKey } from "../../../meta/keys.ts";
 import { type CommitFailure, isStoreFailure, runTransaction } from "../../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { snapshotPerRead } from "../../../meta/snapshot.ts";
@@ -60,11 +58,7 @@ import {
   nothingRemoved,
   planDeletion,
 } from "./dependants.store.ts";
-import {
-  findPendingDeletion,
-  type PendingDeletion,
-  putPendingDeletion,
-} from "./pending-deletions.store.ts";
+import { findPendingDeletion, type PendingDeletion } from "./pending-deletions.store.ts";
 
 export interface ArtifactDeletion extends ManifestOf, DeletionOrigin {
   /**
@@ -117,7 +111,10 @@ export async function deleteArtifact(
     if (salvaged && (keepSinceMs !== null || isKept))
       return { code: "manifest-in-use", index: null } as const;
     const immutable = await readImmutableTags(reader, repository);
-    if (immutable.isEmpty || (await reader.get(manifestKey(repository, digest))) === null) {
+    if (
+      immutable.isEmpty ||
+      (await reader.get(manifestLinks.key({ repository, digest }))) === null
+    ) {
       return null;
     }
     const plan = await planDeletion(reader, root, { gone, keepSinceMs, isChildKept });
@@ -200,7 +197,7 @@ async function deleteOne(
   const work: Key[] = [];
   const onQueue = async (transaction: Transaction): Promise<void> => {
     if (blobs.length > 0 && (origin.isPermanent || (await hasTrash(transaction, repository)))) {
-      work.push(collectionKey("freed", transaction.startTs));
+      work.push(workQueue.key({ stage: "freed", startTs: transaction.startTs }));
     }
   };
   const onUnlink = async (transaction: Transaction, outline: Outline): Promise<void> => {
@@ -211,7 +208,7 @@ async function deleteOne(
       auditPurge(transaction, origin, { resource: "artifact", name: `${repository}@${digest}` });
     if (children.length === 0 && !(await hasAccessories(transaction, of))) return;
     const { startTs } = transaction;
-    putPendingDeletion(transaction, { ...of, ...origin, startTs, keepSinceMs, children });
+    pendingDeletions.put(transaction, of, { ...origin, startTs, keepSinceMs, children });
     isPending = true;
   };
   const deleted = await deleteManifestUnless(
@@ -257,7 +254,7 @@ async function drain(run: Run): Promise<Result<null, CommitFailure>> {
     const finished = await runTransaction<null, never>(run.store, async (transaction) => {
       const current = await findPendingDeletion(transaction, of);
       if (current?.startTs !== pending.startTs) return ok(null);
-      transaction.delete(pendingDeletionKey(of.repository, of.digest));
+      pendingDeletions.delete(transaction, of);
       return ok(null);
     });
     if (!finished.ok) return finished;
@@ -318,7 +315,7 @@ async function isPushedSince(transaction: Transaction, run: Run, of: ManifestOf)
 
 /** Returns true if the deleted manifest was pushed again; a push in progress conflicts with the lock. */
 async function isBack(transaction: Transaction, of: ManifestOf): Promise<boolean> {
-  const key = manifestKey(of.repository, of.digest);
+  const key = manifestLinks.key(of);
   if ((await transaction.get(key)) !== null) return true;
   await transaction.lock([key]);
   return false;

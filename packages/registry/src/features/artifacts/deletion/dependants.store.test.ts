@@ -6,10 +6,10 @@ import { IoError } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
+import { blobRecords } from "../../../content/blobs/blob-records.ts";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import { listManifests, statManifest } from "../../../content/manifests/manifests.ts";
 import { listReferrers } from "../../../content/manifests/referrers.ts";
-import { keyPrefixes } from "../../../meta/keys.ts";
 import {
   app,
   by,
@@ -89,10 +89,7 @@ async function assertLeft(meta: MetaWorld, expected: readonly TestManifest[]): P
   const used = await usedBytes(meta);
   if (expected.length > 0) return;
   assert.equal(used, 0);
-  assert.deepEqual(
-    await meta.read((reader) => entriesOf(reader, `${keyPrefixes.feature}\x01`)),
-    [],
-  );
+  assert.deepEqual(await meta.read((reader) => entriesOf(reader, "SV\x01")), []);
 }
 
 function pushAgain(store: Store, { digest, manifest, bytes }: TestManifest, atMs: number) {
@@ -181,7 +178,7 @@ check(
     );
     await assertLeft(meta, []);
     await collect(meta);
-    assert.deepEqual(await meta.read((reader) => entriesOf(reader, keyPrefixes.blob)), []);
+    assert.deepEqual(await meta.read((reader) => entriesOf(reader, blobRecords.prefix)), []);
   },
 );
 

@@ -3,28 +3,21 @@
 
 import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { formerAccessoriesRange } from "../../../content/gc/gc-keys.ts";
+import { formerAccessories } from "../../../content/gc/tables.ts";
 import { hasTag } from "../../../content/manifests/artifact-visibility.ts";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
 import {
+  copyOrigins,
   findCopy,
   isGenerated,
   originIn,
-  originKey,
 } from "../../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
+import { manifestLinks, referrerRecords } from "../../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { salvageManifest } from "../../../content/manifests/salvage.ts";
 import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
-import {
-  manifestKey,
-  manifestTagsRange,
-  outlineKey,
-  readFeatureKey,
-  readKey,
-  referrersRange,
-} from "../../../meta/keys.ts";
+import { manifestTags } from "../../../content/tags/tag-times.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { oneSnapshot, type Read } from "../../../meta/snapshot.ts";
@@ -54,8 +47,8 @@ export async function* dependantsOf(
   { repository, digest }: ManifestOf,
   children: readonly Digest[],
 ): AsyncGenerator<Dependant> {
-  for await (const key of keysIn(read, formerAccessoriesRange(repository, digest))) {
-    yield { repository, digest: secondDigest(readFeatureKey(key)), relation: "attachment" };
+  for await (const key of keysIn(read, formerAccessories.range({ repository, subject: digest }))) {
+    yield { repository, digest: formerAccessories.idOf(key).digest, relation: "attachment" };
   }
   for await (const referrer of referrersOf(read, { repository, digest })) {
     yield { repository, digest: referrer, relation: "referrer" };
@@ -73,19 +66,16 @@ export async function dependentChildren(
   children: readonly Digest[],
 ): Promise<readonly Digest[]> {
   if (children.length === 0 || !(await isGenerated(reader, index))) return children;
-  const values = await reader.getMany(children.map((digest) => originKey({ ...index, digest })));
-  return children.filter((_, at) => originIn(values[at])?.isPushed === false);
+  const origins = await copyOrigins.getMany(
+    reader,
+    children.map((digest) => ({ ...index, digest })),
+  );
+  return children.filter((_, at) => origins[at]?.isPushed === false);
 }
 
 export async function* referrersOf(read: Read, subject: ManifestOf): AsyncGenerator<Digest> {
-  const range = referrersRange(subject.repository, subject.digest, null);
-  for await (const key of keysIn(read, range)) yield secondDigest(readKey(key));
-}
-
-function secondDigest(segments: ReturnType<typeof readKey>): Digest {
-  segments.text();
-  segments.digest();
-  return segments.digest();
+  const range = referrerRecords.range({ repository: subject.repository, subject: subject.digest });
+  for await (const key of keysIn(read, range)) yield referrerRecords.idOf(key).digest;
 }
 
 export async function hasAccessories(reader: Reader, of: ManifestOf): Promise<boolean> {
@@ -93,8 +83,8 @@ export async function hasAccessories(reader: Reader, of: ManifestOf): Promise<bo
   const [copy, ...found] = await Promise.all([
     findCopy(reader, of),
     accessoryTagsOf(reader, of),
-    reader.scan(formerAccessoriesRange(of.repository, of.digest), first),
-    reader.scan(referrersRange(of.repository, of.digest, null), first),
+    reader.scan(formerAccessories.range({ repository: of.repository, subject: of.digest }), first),
+    reader.scan(referrerRecords.range({ repository: of.repository, subject: of.digest }), first),
   ]);
   return copy !== null || found.some((entries) => entries.length > 0);
 }
@@ -121,16 +111,17 @@ export async function isDependantNeeded(
   const { repository, digest, relation } = dependant;
   if (await hasParent(reader, dependant, removed.manifests)) return true;
   const [link, stored, tie] = await reader.getMany([
-    manifestKey(repository, digest),
-    outlineKey(digest),
-    originKey(dependant),
+    manifestLinks.key({ repository, digest }),
+    manifestOutlines.key(digest),
+    copyOrigins.key(dependant),
   ]);
   const origin = originIn(tie);
   if (relation === "copy" && origin?.isPushed !== false) return true;
   const original = origin && { repository, digest: origin.original };
   if (original !== null && (await needsItsCopy(reader, original, removed))) return true;
-  const outline = readable(stored, decodeOutline);
-  if (link !== null && (outline === null || readable(link, decodeManifest) === null)) return true;
+  const outline = readable(stored, manifestOutlines.decode);
+  if (link !== null && (outline === null || readable(link, manifestLinks.decode) === null))
+    return true;
   const subject = outline?.subject ?? null;
   if (subject !== null && (await exists(reader, repository, subject, removed))) return true;
   if (relation === "child" && keepSinceMs !== null) {
@@ -161,18 +152,15 @@ async function exists(
   removed: Removed,
 ): Promise<boolean> {
   if (removed.manifests.has(manifestName({ repository, digest }))) return false;
-  return (await reader.get(manifestKey(repository, digest))) !== null;
+  return (await reader.get(manifestLinks.key({ repository, digest }))) !== null;
 }
 
 export async function* tagsOf(
   reader: Reader,
   { repository, digest }: ManifestOf,
 ): AsyncGenerator<Tag> {
-  for await (const key of keysIn(oneSnapshot(reader), manifestTagsRange(repository, digest))) {
-    const segments = readKey(key);
-    segments.text();
-    segments.digest();
-    yield segments.text() as Tag;
+  for await (const key of keysIn(oneSnapshot(reader), manifestTags.range({ repository, digest }))) {
+    yield manifestTags.idOf(key).tag;
   }
 }
 
@@ -217,7 +205,7 @@ export async function planDeletion(
     for (const { tag } of attached) tags.add(tag);
     for (const { digest } of attached)
       await consider({ repository, digest, relation: "attachment" });
-    const outline = readable(await reader.get(outlineKey(manifest.digest)), decodeOutline);
+    const outline = await manifestOutlines.readable.get(reader, manifest.digest);
     const all = (outline ?? (await salvageManifest(reader, manifest))?.outline)?.children ?? [];
     const children = await dependentChildren(reader, manifest, all);
     for await (const dependant of dependantsOf((body) => body(reader), manifest, children)) {

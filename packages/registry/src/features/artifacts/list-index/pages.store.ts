@@ -2,16 +2,15 @@
 // pull time. The rows are in descending order. Ties are in the same order in both directions, as in a scan.
 
 import type { Key, Range, Snapshot } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
 import {
   type Order,
-  orderPrefix,
-  untaggedKey,
-  untaggedPrefix,
+  orderRows,
+  projectPushTimeRows,
+  pushTimeRows,
+  untaggedRows,
 } from "../../../content/manifests/list-rows.ts";
 import type { PushTime } from "../../../content/manifests/push-times.ts";
-import { fallingSegment, KeyReader, textSegment } from "../../../meta/key-segments.ts";
-import { bytes, keyPrefixes, under } from "../../../meta/keys.ts";
+import { keyAfter } from "../../../meta/keys.ts";
 import type { ArtifactScope } from "../artifact-scan.store.ts";
 
 export type OrderedField = Order | "push_time";
@@ -32,28 +31,26 @@ export interface OrderRow extends PushTime {
   readonly value: number;
 }
 
-export function prefixOf({ scope, field, isUntagged }: Rows): string {
-  if ("project" in scope) return keyPrefixes.projectPushTime + textSegment(scope.project);
-  if (isUntagged) return untaggedPrefix + textSegment(scope.repository);
-  return field === "push_time"
-    ? keyPrefixes.pushTime + textSegment(scope.repository)
-    : orderPrefix(field, scope.repository);
+function tableOf({ scope, field, isUntagged }: Rows) {
+  if ("project" in scope) return projectPushTimeRows;
+  if (isUntagged) return untaggedRows;
+  return field === "push_time" ? pushTimeRows : orderRows[field];
 }
 
-export function decodeRow(of: Rows, key: Key): OrderRow {
-  const { scope, field } = of;
-  const segments = new KeyReader(key, prefixOf(of).length);
-  const value = segments.falling();
-  const pushedMs = field === "push_time" ? value : segments.falling();
-  const repository = "project" in scope ? (segments.text() as RepositoryName) : scope.repository;
-  return { repository, digest: segments.digest(), pushedMs, value };
+function decodeRow(of: Rows, key: Key): OrderRow {
+  const id: PushTime & { readonly value?: number } = tableOf(of).idOf(key);
+  const { repository, digest, pushedMs, value = pushedMs } = id;
+  return { repository, digest, pushedMs, value };
 }
 
 /** Without bounds it equals the whole range, whose count the store may have cached. */
 function rangeOf(of: Selection): Range {
-  const prefix = prefixOf(of);
-  const start = of.max === Number.MAX_SAFE_INTEGER ? "" : fallingSegment(of.max);
-  return { start: bytes(prefix + start), end: under(prefix + fallingSegment(of.min)).end };
+  const { scope, field, min, max } = of;
+  const owner = "project" in scope ? { project: scope.project } : { repository: scope.repository };
+  const at = (value: number) =>
+    tableOf(of).range(field === "push_time" ? { ...owner, pushedMs: value } : { ...owner, value });
+  const { start } = max === Number.MAX_SAFE_INTEGER ? tableOf(of).range(owner) : at(max);
+  return { start, end: at(min).end };
 }
 
 export async function pageRows(
@@ -112,9 +109,9 @@ export async function pageTaggedRows(
     const entries = await reader.scan({ start, end: rangeOf(of).end }, options);
     const last = entries.at(-1);
     if (last === undefined) break;
-    start = Buffer.concat([last.key, Uint8Array.of(0)]);
+    start = keyAfter(last.key);
     const batch = entries.map(({ key }) => decodeRow(of, key));
-    const marks = await reader.getMany(batch.map((row) => untaggedKey(row, row.pushedMs)));
+    const marks = await reader.getMany(batch.map(untaggedRows.key));
     const tagged = batch.filter((_, index) => marks[index] === null);
     rows.push(...tagged.slice(Math.max(0, skip - passed), end - passed));
     passed += tagged.length;

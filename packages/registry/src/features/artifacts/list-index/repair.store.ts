@@ -2,54 +2,39 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Key, Range, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
-import type { RepositoryName, Tag } from "@sampan/oci/model";
+import type { RepositoryName } from "@sampan/oci/model";
 import { hasTag } from "../../../content/manifests/artifact-visibility.ts";
 import {
-  chartKey,
-  chartsPrefix,
-  indexedMark,
+  chartRows,
   isChart,
   isIndexed,
   type Listed,
   type Order,
-  orderKey,
-  orderPrefix,
+  orderRowOf,
+  orderRows,
   orders,
+  pushTimeOf,
+  pushTimeRows,
   putChartRow,
   putListRows,
-  putUntaggedRow,
-  untaggedKey,
-  untaggedPrefix,
+  untaggedRows,
 } from "../../../content/manifests/list-rows.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import {
+  manifestLinks,
+  referrerRecords,
+  tagRecords,
+} from "../../../content/manifests/manifest-records.ts";
 import { readListed } from "../../../content/manifests/push-times.ts";
 import { findAnyTags } from "../../../content/manifests/salvage.ts";
-import {
-  decodeTagRow,
-  hasDigestName,
-  tagRowKey,
-  tagRowsRange,
-  tagRowValue,
-} from "../../../content/tags/tag-rows.ts";
+import { hasDigestName, isTagShown, tagRows } from "../../../content/tags/tag-rows.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
-import { textSegment } from "../../../meta/key-segments.ts";
-import {
-  keyPrefixes,
-  manifestKey,
-  manifestsRange,
-  pushTimeKey,
-  pushTimesRange,
-  readFeatureKey,
-  readKey,
-  tagsRange,
-  under,
-} from "../../../meta/keys.ts";
+import { inProject } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
-import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
-import { type ArtifactScope, manifestIn, visitTags } from "../artifact-scan.store.ts";
-import { decodeRow } from "./pages.store.ts";
+import { pullTimes } from "../../pulls/tables.store.ts";
+import { type ArtifactScope, visitTags } from "../artifact-scan.store.ts";
 
 const totalOnly = { skip: 0, limit: 0 } as const;
 const rowsPerStep = 200;
@@ -58,11 +43,11 @@ const rowsPerStep = 200;
 export async function isComplete(reader: Snapshot, scope: ArtifactScope): Promise<boolean> {
   const range =
     "repository" in scope
-      ? pushTimesRange(scope.repository)
-      : under(`${keyPrefixes.pushTime}${scope.project}/`);
+      ? pushTimeRows.range({ repository: scope.repository })
+      : inProject(pushTimeRows, scope.project);
   const [all, indexed] = await Promise.all([
     reader.count(range, totalOnly),
-    reader.count(range, { ...totalOnly, valueStart: indexedMark }),
+    reader.count(range, { ...totalOnly, valueStart: pushTimeRows.encode(true) }),
   ]);
   return all.total === indexed.total;
 }
@@ -73,11 +58,11 @@ export async function isInStep(
   repository: RepositoryName,
   order: Order,
 ): Promise<boolean> {
-  const artifacts = pushTimesRange(repository);
+  const artifacts = pushTimeRows.range({ repository });
   const counts = await Promise.all([
     reader.count(artifacts, totalOnly),
-    reader.count(artifacts, { ...totalOnly, valueStart: indexedMark }),
-    reader.count(under(orderPrefix(order, repository)), totalOnly),
+    reader.count(artifacts, { ...totalOnly, valueStart: pushTimeRows.encode(true) }),
+    reader.count(orderRows[order].range({ repository }), totalOnly),
   ]);
   return counts.every(({ total }) => total === counts[0].total);
 }
@@ -88,15 +73,15 @@ export async function areTagsInStep(
   repository: RepositoryName,
 ): Promise<boolean> {
   const [tags, rows] = await Promise.all([
-    reader.count(tagsRange(repository, null), totalOnly),
-    reader.count(tagRowsRange(repository), totalOnly),
+    reader.count(tagRecords.range({ repository }), totalOnly),
+    reader.count(tagRows.range({ repository }), totalOnly),
   ]);
   return tags.total === rows.total;
 }
 
 /** The manifests with a subject, in all repositories of the project. */
 export function projectReferrersRange(project: ProjectName): Range {
-  return under(`${keyPrefixes.referrer}${project}/`);
+  return inProject(referrerRecords, project);
 }
 
 /** `mark` is the value of the push-time row, or null if the manifest is not listed. */
@@ -110,7 +95,7 @@ async function readMarked(
   const listed = await readListed(reader, manifests);
   const marks = await reader.getMany(
     manifests.map(({ repository, digest }, index) =>
-      pushTimeKey(repository, listed[index]?.link.pushedMs ?? 0, digest),
+      pushTimeRows.key({ repository, pushedMs: listed[index]?.link.pushedMs ?? 0, digest }),
     ),
   );
   return listed.map((each, index) => each && { ...each, mark: marks[index] ?? null });
@@ -124,8 +109,10 @@ async function findLacking(
 ): Promise<Found[]> {
   const found = marked.filter((each) => each !== null);
   const keys = found.map((each) => [
-    ...(each.mark === null ? [] : checked.map((order) => orderKey(order, each))),
-    ...(isChart(each.link) ? [chartKey(each)] : []),
+    ...(each.mark === null
+      ? []
+      : checked.map((order) => orderRows[order].key(orderRowOf(order, each)))),
+    ...(isChart(each.link) ? [chartRows.key(each)] : []),
   ]);
   const rows = await reader.getMany(keys.flat());
   return found.filter(({ mark }, index) => {
@@ -140,10 +127,7 @@ export async function findLostRows(
   pushTimeKeys: readonly Key[],
 ): Promise<ManifestOf[]> {
   if (pushTimeKeys.length === 0) return [];
-  const manifests = pushTimeKeys.map((key) => {
-    const scope = { repository: readKey(key).text() as RepositoryName };
-    return decodeRow({ scope, field: "push_time" }, key);
-  });
+  const manifests = pushTimeKeys.map(pushTimeRows.idOf);
   return (await findLacking(reader, await readMarked(reader, manifests), ["size"])).filter(
     ({ mark }) => isIndexed(mark),
   );
@@ -174,10 +158,7 @@ export function repairReferringCharts(
   pause: () => Promise<void>,
 ): Promise<void> {
   return stepsOf(store, pause)(projectReferrersRange(project), async (transaction, keys) => {
-    const manifests = keys.map((key) => {
-      const segments = readKey(key);
-      return { repository: manifestIn(segments).repository, digest: segments.digest() };
-    });
+    const manifests = keys.map(referrerRecords.idOf);
     const charts = (await readListed(transaction, manifests)).flatMap((each) =>
       each && isChart(each.link) ? { ...each, mark: null } : [],
     );
@@ -193,8 +174,8 @@ export async function repairRows(
   pause: () => Promise<void>,
 ): Promise<void> {
   const eachStep = stepsOf(store, pause);
-  await eachStep(manifestsRange(repository, null), async (transaction, keys) => {
-    const manifests = keys.map((key) => manifestIn(readKey(key)));
+  await eachStep(manifestLinks.range({ repository }), async (transaction, keys) => {
+    const manifests = keys.map(manifestLinks.idOf);
     const found = await readMarked(transaction, manifests);
     await addUntaggedRows(
       transaction,
@@ -202,38 +183,31 @@ export async function repairRows(
     );
     const lacking = await findLacking(transaction, found, orders);
     // A deletion also deletes the pull time, so this lock conflicts with it and with a pull.
-    await transaction.lock(lacking.map(({ digest }) => manifestPullKey(repository, digest)));
+    await transaction.lock(lacking.map(({ digest }) => pullTimes.key({ repository, digest })));
     for (const each of lacking) (each.mark === null ? putChartRow : putListRows)(transaction, each);
   });
 
   // A transaction that makes a surplus row valid again writes it, and so conflicts with its deletion.
   for (const field of orders) {
     if (await withSnapshot(store, (reader) => isInStep(reader, repository, field))) continue;
-    await eachStep(under(orderPrefix(field, repository)), async (transaction, keys) => {
-      const rows = keys.map((key) => decodeRow({ scope: { repository }, field }, key));
+    await eachStep(orderRows[field].range({ repository }), async (transaction, keys) => {
+      const rows = keys.map(orderRows[field].idOf);
       const found = await readMarked(transaction, rows);
       for (const [index, key] of keys.entries()) {
         const own = found[index] ?? null;
-        const isValid = own?.mark != null && Buffer.compare(orderKey(field, own), key) === 0;
-        if (!isValid) transaction.delete(key);
+        const valid = own?.mark == null ? null : orderRows[field].key(orderRowOf(field, own));
+        if (valid === null || Buffer.compare(valid, key) !== 0) transaction.delete(key);
       }
     });
   }
-  await eachStep(under(chartsPrefix + textSegment(repository)), async (transaction, keys) => {
-    const charts = keys.map((key) => manifestIn(readFeatureKey(key)));
-    const links = await transaction.getMany(
-      charts.map(({ digest }) => manifestKey(repository, digest)),
-    );
+  await eachStep(chartRows.range({ repository }), async (transaction, keys) => {
+    const links = await transaction.getMany(keys.map(chartRows.idOf).map(manifestLinks.key));
     for (const [index, key] of keys.entries()) if (links[index] === null) transaction.delete(key);
   });
-  await eachStep(under(untaggedPrefix + textSegment(repository)), async (transaction, keys) => {
-    const rows = keys.map((key) =>
-      decodeRow({ scope: { repository }, field: "push_time", isUntagged: true }, key),
-    );
+  await eachStep(untaggedRows.range({ repository }), async (transaction, keys) => {
+    const rows = keys.map(untaggedRows.idOf);
     const [marks, tagged] = await Promise.all([
-      transaction.getMany(
-        rows.map(({ pushedMs, digest }) => pushTimeKey(repository, pushedMs, digest)),
-      ),
+      transaction.getMany(rows.map(pushTimeRows.key)),
       Promise.all(rows.map((row) => hasTag(transaction, row))),
     ]);
     for (const [index, key] of keys.entries()) {
@@ -251,10 +225,10 @@ async function addUntaggedRows(
   const untagged = new Map(artifacts.map((each) => [each.digest, each]));
   await visitTags(transaction, artifacts, ({ digest }) => untagged.delete(digest));
   if (untagged.size === 0) return;
-  const all = [...untagged.values()];
-  const rows = await transaction.getMany(all.map((each) => untaggedKey(each, each.link.pushedMs)));
+  const all = [...untagged.values()].map(pushTimeOf);
+  const rows = await untaggedRows.getMany(transaction, all);
   for (const [index, each] of all.entries())
-    if (rows[index] === null) putUntaggedRow(transaction, each);
+    if (rows[index] === null) untaggedRows.put(transaction, each, true);
 }
 
 /** Any change of a tag writes or deletes its row, and so conflicts with the repair of that row. */
@@ -263,12 +237,8 @@ async function repairTagRows(
   repository: RepositoryName,
   eachStep: EachStep,
 ): Promise<void> {
-  await eachStep(tagsRange(repository, null), async (transaction, keys) => {
-    const names = keys.map((key) => {
-      const segments = readKey(key);
-      segments.text();
-      return { repository, tag: segments.text() as Tag };
-    });
+  await eachStep(tagRecords.range({ repository }), async (transaction, keys) => {
+    const names = keys.map(tagRecords.idOf);
     const records = await findAnyTags(transaction, names);
     const tags = names.flatMap((name, index) => {
       const record = records[index];
@@ -277,18 +247,18 @@ async function repairTagRows(
     const named = tags.filter(({ tag }) => hasDigestName(tag));
     const found = named.length === 0 ? [] : await readMarked(transaction, named);
     const accessories = new Set(named.filter((_, index) => !found[index]?.mark));
-    const rows = await transaction.getMany(tags.map(tagRowKey));
+    const rows = await transaction.getMany(tags.map(tagRows.key));
     for (const [index, each] of tags.entries()) {
-      const value = tagRowValue(each.tag, accessories.has(each));
-      if (rows[index]?.[0] !== value[0]) transaction.put(tagRowKey(each), value);
+      const value = tagRows.encode(isTagShown(each.tag, accessories.has(each)));
+      if (rows[index]?.[0] !== value[0]) transaction.put(tagRows.key(each), value);
     }
   });
   if (await withSnapshot(store, (reader) => areTagsInStep(reader, repository))) return;
-  await eachStep(tagRowsRange(repository), async (transaction, keys) => {
-    const rows = keys.map(decodeTagRow);
+  await eachStep(tagRows.range({ repository }), async (transaction, keys) => {
+    const rows = keys.map(tagRows.idOf);
     const records = await findAnyTags(transaction, rows);
     for (const [index, row] of rows.entries()) {
-      if (records[index]?.pushedMs !== row.pushedMs) transaction.delete(tagRowKey(row));
+      if (records[index]?.pushedMs !== row.pushedMs) tagRows.delete(transaction, row);
     }
   });
 }

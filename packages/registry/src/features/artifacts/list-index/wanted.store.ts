@@ -4,21 +4,29 @@
 import { ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { wantedPrefix } from "../../../content/manifests/list-rows.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
-import { textSegment } from "../../../meta/key-segments.ts";
-import { bytes, readFeatureKey, under } from "../../../meta/keys.ts";
+import { type KeyFormat, text } from "../../../meta/key-formats.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
-import { decodeNumber, putNumber } from "../../pulls/pull-records.store.ts";
+import { readable } from "../../../meta/record-bytes.ts";
+import { table } from "../../../meta/table.ts";
+import { varint } from "../../../meta/value-formats.ts";
 
 export type ListName = RepositoryName | ProjectName;
 
+export const wantedLists = table({
+  prefix: ["lists", 7],
+  key: text as KeyFormat<ListName>,
+  value: varint,
+  name: "the last use of the lists of",
+  repair: "delete",
+});
+
 /** Returns the names with the time of their last use. */
 export async function listWanted(reader: Reader, limit: number): Promise<[ListName, number][]> {
-  const entries = await reader.scan(under(wantedPrefix), { limit });
+  const entries = await reader.scan(wantedLists.range(), { limit });
   return entries.map(({ key, value }) => [
-    readFeatureKey(key).text() as ListName,
-    decodeNumber(value),
+    wantedLists.idOf(key),
+    readable(value, wantedLists.decode) ?? 0,
   ]);
 }
 
@@ -28,8 +36,7 @@ export async function setWanted(
   name: ListName,
   usedMs: number | null,
 ): Promise<void> {
-  const key = bytes(wantedPrefix + textSegment(name));
   await runTransaction(store, async (each) =>
-    ok(usedMs === null ? each.delete(key) : putNumber(each, key, usedMs)),
+    ok(usedMs === null ? wantedLists.delete(each, name) : wantedLists.put(each, name, usedMs)),
   );
 }

@@ -1,29 +1,26 @@
-// Repository descriptions. Each has its own record, because it may be long and repository lists
-// scan the main record. It is deleted in the transaction that deletes the repository.
+// Reads and changes the descriptions of repositories.
 
 import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { findRepository } from "../../../content/repositories/repositories.ts";
+import {
+  findRepository,
+  repositoryDescriptions,
+  repositoryRecords,
+} from "../../../content/repositories/repositories.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
-import { repositoryDescriptionKey, repositoryKey } from "../../../meta/keys.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
-
-const descriptionVersion = 1;
 
 /** In the order of `repositories`; an empty string if there is no description. */
 export async function readDescriptions(
   reader: Reader,
   repositories: readonly RepositoryName[],
 ): Promise<string[]> {
-  const values = await reader.getMany(repositories.map(repositoryDescriptionKey));
-  return values.map((value) =>
-    value === null ? "" : decodeJson<{ readonly text: string }>(value, descriptionVersion).text,
-  );
+  const records = await repositoryDescriptions.readable.getMany(reader, repositories);
+  return records.map((record) => record?.text ?? "");
 }
 
 export interface Description {
@@ -44,7 +41,7 @@ export function setDescription(
       return err({ code: "repository-unknown" as const });
     }
     // Conflicts with a concurrent deletion of the repository.
-    await transaction.lock([repositoryKey(repository)]);
+    await transaction.lock([repositoryRecords.key(repository)]);
     putDescription(transaction, description);
     return ok(null);
   });
@@ -54,9 +51,8 @@ export function putDescription(
   transaction: Transaction,
   { repository, text, actor, nowMs }: Description,
 ): void {
-  const key = repositoryDescriptionKey(repository);
-  if (text === "") transaction.delete(key);
-  else transaction.put(key, encodeJson(descriptionVersion, { text }));
+  if (text === "") repositoryDescriptions.delete(transaction, repository);
+  else repositoryDescriptions.put(transaction, repository, { text });
   const what = { resource: "repository", operation: "update", name: repository } as const;
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "managed", ...what, project: projectOf(repository) });

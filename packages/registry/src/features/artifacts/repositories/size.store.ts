@@ -1,19 +1,11 @@
 // Measures a repository from its links and their references, so that a push maintains no counter. A
 // repository has one link for each blob and manifest, so shared layers count once without a set of digests.
 
-import type { Entry, Range, Reader } from "@sampan/kv/txn";
+import type { Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { describeManifest } from "../../../content/manifests/manifest-records.ts";
-import {
-  blobLinkKey,
-  blobLinksRange,
-  bytes,
-  keyAfter,
-  manifestsRange,
-  readKey,
-  referencesRange,
-} from "../../../meta/keys.ts";
+import { describeManifest, manifestLinks } from "../../../content/manifests/manifest-records.ts";
+import { blobLinks, referenceRows, referencesFrom } from "../../../content/references.ts";
 import { holdersPrefix } from "../../trash/entries/keys.store.ts";
 
 /** Bytes, by what else uses them: nothing, only entries of the recycle bin, or another repository. */
@@ -36,15 +28,10 @@ export async function measurePage(
   { kind, after }: Position,
   sizes: Sizes,
 ): Promise<Position | null> {
-  const range =
-    kind === "content"
-      ? manifestsRange(repository, after)
-      : {
-          ...blobLinksRange({ repository }),
-          ...(after && { start: keyAfter(blobLinkKey(repository, after)) }),
-        };
+  const table = kind === "content" ? manifestLinks : blobLinks;
+  const range = table.range({ repository }, after && { repository, digest: after });
   const links = await reader.scan(range, { limit: linksPage });
-  const digests = links.map(digestIn);
+  const digests = links.map(({ key }) => table.idOf(key).digest);
   const stored =
     kind === "blob"
       ? await locateBlobs(reader, digests)
@@ -59,12 +46,6 @@ export async function measurePage(
   return kind === "blob" ? { kind: "content", after: null } : null;
 }
 
-function digestIn({ key }: Entry): Digest {
-  const segments = readKey(key);
-  segments.text();
-  return segments.digest();
-}
-
 /** Returns null for a blob that no manifest of the repository references. */
 async function findUse(
   reader: Reader,
@@ -72,9 +53,9 @@ async function findUse(
   digest: Digest,
   kind: Position["kind"],
 ): Promise<keyof Sizes | null> {
-  const all = referencesRange(digest, kind, null);
-  const own = referencesRange(digest, kind, repository);
-  const holds = Buffer.concat([all.start, bytes(holdersPrefix(null))]);
+  const all = referenceRows.range({ digest, kind });
+  const own = referenceRows.range({ digest, kind, repository });
+  const holds = referencesFrom(digest, kind, holdersPrefix(null)).start;
   const first = await reader.scan(all, { limit: referencesPage, keysOnly: true });
   const has = async ({ start, end }: Range) => {
     const next = first.find(({ key }) => Buffer.compare(key, start) >= 0);

@@ -1,31 +1,30 @@
 // When each repository last changed. A consumer of the event log writes the time, so that concurrent
 // pushes do not conflict on it.
-//
-//   featurePrefix("repositories", 1) ‖ repository   version ‖ updatedMs:varint
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { findRepository } from "../../../content/repositories/repositories.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
 import type { LogEvent } from "../../../events/event.ts";
-import { textSegment } from "../../../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../../../meta/keys.ts";
-import { RecordReader, RecordWriter, readable } from "../../../meta/record-bytes.ts";
+import { repository } from "../../../meta/key-formats.ts";
+import { table } from "../../../meta/table.ts";
+import { varint } from "../../../meta/value-formats.ts";
 
-const recordVersion = 1;
-
-function updateTimeKey(repository: RepositoryName): Key {
-  return bytes(featurePrefix("repositories", 1) + textSegment(repository));
-}
+export const updateTimes = table({
+  prefix: ["repositories", 1],
+  key: repository,
+  value: varint,
+  name: "the update time of",
+  ifDamaged: "absent",
+  repair: ({ nowMs }) => Math.floor(nowMs),
+});
 
 /** In the order of `repositories`; 0 if no change is recorded. */
 export async function readUpdateTimes(
   reader: Reader,
   repositories: readonly RepositoryName[],
 ): Promise<number[]> {
-  const values = await reader.getMany(repositories.map(updateTimeKey));
-  const decode = (value: Uint8Array): number => new RecordReader(value, recordVersion).varint();
-  return values.map((value) => readable(value, decode) ?? 0);
+  return (await updateTimes.getMany(reader, repositories)).map((updatedMs) => updatedMs ?? 0);
 }
 
 export const updateTimesConsumer: EventConsumer = {
@@ -68,11 +67,9 @@ async function recordChange(
     readUpdateTimes(transaction, [name]),
   ]);
   if (repository === null) {
-    if (storedMs !== 0) transaction.delete(updateTimeKey(name));
+    if (storedMs !== 0) updateTimes.delete(transaction, name);
     return;
   }
-  const writer = new RecordWriter(recordVersion);
   // Clients poll the time for changes, so it also advances for a change that committed late.
-  writer.varint(Math.max(storedMs + 1, Math.floor(changedMs)));
-  transaction.put(updateTimeKey(name), writer.finish());
+  updateTimes.put(transaction, name, Math.max(storedMs + 1, Math.floor(changedMs)));
 }

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { mediaTypes } from "@sampan/oci/model";
-import { decodeEvent } from "../../../events/outbox.ts";
+import { outboxRows } from "../../../events/tables.ts";
 import { type Api, check } from "../../../management/testing/api-world.ts";
 import { app, pushContent } from "../../../management/testing/content.ts";
-import { outboxRange } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readUpdateTimes, updateTimesConsumer } from "./update-times.store.ts";
 
@@ -11,9 +10,9 @@ const path = "/api/v2.0/projects/library/repositories/app";
 
 async function consumeEvents({ store }: Api) {
   await store.transact(async (transaction) => {
-    const rows = await transaction.scan(outboxRange(0n), { limit: 100 });
+    const rows = await transaction.scan(outboxRows.range(), { limit: 100 });
     for (const { key } of rows) transaction.delete(key);
-    const events = rows.map(({ value }, seq) => ({ ...decodeEvent(value), seq }));
+    const events = rows.map(({ value }, seq) => ({ ...outboxRows.decode(value), seq }));
     await updateTimesConsumer.handle(transaction, events.filter(updateTimesConsumer.wants));
   });
 }

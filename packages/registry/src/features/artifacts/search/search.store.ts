@@ -2,28 +2,19 @@
 // Each pass has its own budget, so that a long one cannot hide the results of another.
 
 import type { Env } from "@sampan/env";
-import type { Snapshot } from "@sampan/kv/txn";
+import type { Range, Snapshot } from "@sampan/kv/txn";
 import { type Digest, parseTag, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { type ManifestOf, tagRecords } from "../../../content/manifests/manifest-records.ts";
+import { referenceRows } from "../../../content/references.ts";
 import {
   type FilteredProject,
   findRepository,
+  repositoryRecords,
 } from "../../../content/repositories/repositories.ts";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { digestSegment, textSegment, u32Segment } from "../../../meta/key-segments.ts";
-import {
-  bytes,
-  keyAfter,
-  keyPrefixes,
-  prefixBytes,
-  readKey,
-  referenceKinds,
-  tagKey,
-  under,
-} from "../../../meta/keys.ts";
-import { readable } from "../../../meta/record-bytes.ts";
+import { bytes, keyAfter, under } from "../../../meta/keys.ts";
 import type { ApiFoundArtifact, SearchKind } from "../../../schema/index.ts";
-import { decodeNumber, manifestIn } from "../../labels/labels.store.ts";
+import { labelManifests, labelNames } from "../../labels/tables.store.ts";
 
 export interface Search {
   readonly text: string;
@@ -96,9 +87,9 @@ function startPass({ clock }: Env, reader: Snapshot, search: Search) {
     covers: (name: string): name is RepositoryName =>
       name.includes(search.repository) &&
       filters.get(name.slice(0, name.indexOf("/")))?.has(name) === true,
-    /** Yields pages of the keys with this prefix, as latin1 strings, while the budget lasts. */
-    async *pages(prefix: string): AsyncGenerator<readonly string[]> {
-      for (let range = under(prefix); spend(readCost); ) {
+    /** Yields pages of the keys in the range, as latin1 strings, while the budget lasts. */
+    async *pages(all: Range): AsyncGenerator<readonly string[]> {
+      for (let range = all; spend(readCost); ) {
         // The embedded store reads without giving other requests a turn.
         if (spent - pausedAt >= keysPage) {
           pausedAt = spent;
@@ -126,23 +117,25 @@ export function digestStartsOf({ text, by }: Pick<Search, "text" | "by">): strin
 async function* byDigest(pass: Pass): AsyncGenerator<Match> {
   for (const start of digestStartsOf(pass)) {
     // The segment leaves out an odd last digit.
-    for await (const keys of pass.pages(keyPrefixes.reference + digestSegment(start as Digest))) {
+    for await (const keys of pass.pages(referenceRows.range({ digest: start as Digest }))) {
       for (const key of keys) {
-        const segments = readKey(bytes(key));
-        const [value, kind, repository] = [segments.digest(), segments.u8(), segments.text()];
+        const {
+          digest: value,
+          kind,
+          repository,
+          manifest = value,
+        } = referenceRows.idOf(bytes(key));
         if (!value.startsWith(start) || !pass.covers(repository)) continue;
-        if (kind === referenceKinds.content)
-          yield { repository, digest: value, match: "digest", value };
-        if (kind === referenceKinds.blob)
-          yield { repository, digest: segments.digest(), match: "blob", value };
+        if (kind === "content") yield { repository, digest: value, match: "digest", value };
+        if (kind === "blob") yield { repository, digest: manifest, match: "blob", value };
       }
     }
   }
 }
 
 async function* repositoriesIn(pass: Pass, start: string): AsyncGenerator<RepositoryName[]> {
-  for await (const keys of pass.pages(keyPrefixes.repository + start)) {
-    yield keys.map((key) => key.slice(prefixBytes, -1)).filter(pass.covers);
+  for await (const keys of pass.pages(under(repositoryRecords.prefix + start))) {
+    yield keys.map((key) => key.slice(repositoryRecords.prefix.length, -1)).filter(pass.covers);
   }
 }
 
@@ -163,10 +156,10 @@ async function* byWholeTag(pass: Pass): AsyncGenerator<Match> {
 async function* byPartOfTag(pass: Pass): AsyncGenerator<Match> {
   if (!/^[\w.-]+$/.test(pass.text)) return;
   for (const { start, isWhole } of pass.scopes) {
-    if (isWhole && pass.repository === "") yield* scanTags(pass, start);
+    if (isWhole && pass.repository === "") yield* scanTags(pass, under(tagRecords.prefix + start));
     else {
       for await (const names of repositoriesIn(pass, start)) {
-        for (const name of names) yield* scanTags(pass, textSegment(name));
+        for (const name of names) yield* scanTags(pass, tagRecords.range({ repository: name }));
       }
     }
   }
@@ -174,12 +167,12 @@ async function* byPartOfTag(pass: Pass): AsyncGenerator<Match> {
 
 type TagOf = readonly [RepositoryName, Tag];
 
-async function* scanTags(pass: Pass, start: string): AsyncGenerator<Match> {
+async function* scanTags(pass: Pass, range: Range): AsyncGenerator<Match> {
   const part = pass.text.toLowerCase();
-  for await (const keys of pass.pages(keyPrefixes.tag + start)) {
+  for await (const keys of pass.pages(range)) {
     const tags = keys
       .filter((key) => key.toLowerCase().includes(part, key.indexOf("\0")))
-      .map((key) => key.slice(prefixBytes, -1).split("\0") as [RepositoryName, Tag])
+      .map((key) => key.slice(tagRecords.prefix.length, -1).split("\0") as [RepositoryName, Tag])
       // The tag of a signature is a digest, which contains most short numbers.
       .filter(
         ([name, tag]) => pass.covers(name) && tag !== pass.text && subjectOfTag(tag) === null,
@@ -190,9 +183,12 @@ async function* scanTags(pass: Pass, start: string): AsyncGenerator<Match> {
 
 async function* readTags({ reader, spend }: Pass, tags: readonly TagOf[]): AsyncGenerator<Match> {
   if (tags.length === 0 || !spend(tags.length)) return;
-  const records = await reader.getMany(tags.map((tag) => tagKey(...tag)));
+  const records = await tagRecords.readable.getMany(
+    reader,
+    tags.map(([repository, tag]) => ({ repository, tag })),
+  );
   for (const [index, [repository, value]] of tags.entries()) {
-    const record = readable(records[index], decodeTag);
+    const record = records[index];
     if (record) yield { repository, digest: record.digest, match: "tag", value };
   }
 }
@@ -200,18 +196,15 @@ async function* readTags({ reader, spend }: Pass, tags: readonly TagOf[]): Async
 async function* byLabel(pass: Pass): AsyncGenerator<Match> {
   const owners = new Set([0, ...pass.projects.map(({ id }) => id)]);
   const part = pass.text.toLowerCase();
-  for await (const names of pass.pages(keyPrefixes.labelName)) {
-    for (const name of names.map(bytes)) {
-      const segments = readKey(name);
-      const [owner, value] = [segments.u32(), segments.text()];
-      if (!owners.has(owner) || !value.toLowerCase().includes(part)) continue;
-      const id = pass.spend(readCost) && (await pass.reader.get(name));
-      if (!id) return;
-      for await (const keys of pass.pages(
-        keyPrefixes.labelManifest + u32Segment(decodeNumber(id)),
-      )) {
-        for (const manifest of keys.map(bytes).map(manifestIn)) {
-          if (pass.covers(manifest.repository)) yield { ...manifest, match: "label", value };
+  for await (const names of pass.pages(labelNames.range())) {
+    for (const name of names.map(bytes).map(labelNames.idOf)) {
+      const value = name.name;
+      if (!owners.has(name.projectId) || !value.toLowerCase().includes(part)) continue;
+      const label = pass.spend(readCost) && (await labelNames.get(pass.reader, name));
+      if (!label) return;
+      for await (const keys of pass.pages(labelManifests.range({ labelId: label.id }))) {
+        for (const { repository, digest } of keys.map(bytes).map(labelManifests.idOf)) {
+          if (pass.covers(repository)) yield { repository, digest, match: "label", value };
         }
       }
     }
