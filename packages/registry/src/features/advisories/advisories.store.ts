@@ -1,32 +1,22 @@
 // Reads the stored advisories. An ecosystem whose first load has not finished is invisible here.
 
-import type { Entry, Reader } from "@sampan/kv/txn";
+import type { Reader } from "@sampan/kv/txn";
 import type { Advisory } from "@sampan/scanner/advisories";
-import { readFeatureKey } from "../../meta/keys.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import type { StaleDates } from "./age.core.ts";
 import {
-  affectedKey,
-  affectedRange,
-  type Change,
-  type Contents,
-  changeKey,
+  type AdvisoryOf,
+  advisoryHeads,
+  advisoryNames,
+  advisoryOutlines,
+  affectedEntries,
+  ageGrace,
   changesRetained,
-  contentsRange,
-  decode,
-  ecosystemsMax,
-  graceKey,
-  headKey,
-  nameRange,
-  type Outline,
-  outlineKey,
-  revisionKey,
-  staleKey,
-} from "./advisory-keys.store.ts";
-import type { Grace, StaleDates } from "./age.core.ts";
-
-type Head = Omit<Advisory, "affected">;
-type Affected = Pick<Advisory, "affected">;
+  feedChanges,
+  feedRevision,
+  listContents,
+  staleEcosystems,
+} from "./tables.store.ts";
 
 /** The entries of one read. */
 const pageEntries = 500;
@@ -40,28 +30,20 @@ const textBytesMax = 1_024;
 
 /** Returns the feed's revision, which increases whenever a read may give another result. */
 export async function readFeedRevision(reader: Reader): Promise<number> {
-  const value = await reader.get(revisionKey());
-  return value === null ? 0 : decode<{ revision: number }>(value).revision;
-}
-
-/** Returns what is stored of each ecosystem, including those that are not completely loaded. */
-export async function listContents(reader: Reader): Promise<Map<string, Contents>> {
-  const entries = await reader.scan(contentsRange(), { limit: ecosystemsMax });
-  return new Map(entries.map(({ key, value }) => [readFeatureKey(key).text(), decode(value)]));
+  return (await feedRevision.get(reader, null))?.revision ?? 0;
 }
 
 export async function readStaleDates(reader: Reader): Promise<StaleDates> {
-  const value = await reader.get(staleKey());
-  return value === null ? {} : decode<{ dates: StaleDates }>(value).dates;
+  return (await staleEcosystems.get(reader, null))?.dates ?? {};
 }
 
 export async function readAges(reader: Reader) {
   const [contents, stale, grace] = await Promise.all([
     listContents(reader),
     readStaleDates(reader),
-    reader.get(graceKey()),
+    ageGrace.get(reader, null),
   ]);
-  return { contents, stale, grace: grace && decode<Grace>(grace) };
+  return { contents, stale, grace };
 }
 
 export interface FeedCoverage {
@@ -105,16 +87,20 @@ export async function readAdvisories(
 
 async function readOfKey(
   reader: Reader,
-  lookupKey: string,
+  lookup: string,
   loaded: ReadonlySet<string>,
 ): Promise<Advisory[]> {
   const advisories: Advisory[] = [];
-  for await (const page of scanPages(oneSnapshot(reader), affectedRange(lookupKey), paging)) {
-    const rows = page.map(rowOf).filter(({ ecosystem }) => loaded.has(ecosystem));
-    const heads = await reader.getMany(rows.map(({ ecosystem, id }) => headKey(ecosystem, id)));
+  const range = affectedEntries.range({ lookup });
+  for await (const page of affectedEntries.pages(oneSnapshot(reader), range, paging)) {
+    const rows = page.filter(({ id }) => loaded.has(id.ecosystem));
+    const heads = await advisoryHeads.getMany(
+      reader,
+      rows.map(({ id }) => id),
+    );
     for (const [index, { value }] of rows.entries()) {
       const head = heads[index];
-      if (head) advisories.push({ ...decode<Head>(head), ...decode<Affected>(value) });
+      if (head) advisories.push({ ...head, ...value });
     }
   }
   return advisories;
@@ -128,25 +114,26 @@ export async function findAdvisories(reader: Reader, name: string): Promise<Advi
   if (!isStorable(name)) return [];
   const { ecosystems } = await readCoverage(reader);
   const advisories: Advisory[] = [];
-  for await (const page of scanPages(oneSnapshot(reader), nameRange(name), paging)) {
-    for (const { ecosystem, id } of page.map(rowOf)) {
-      const advisory = ecosystems.has(ecosystem) ? await readWhole(reader, ecosystem, id) : null;
+  const range = advisoryNames.range({ name: name.toUpperCase() });
+  for await (const page of advisoryNames.pages(oneSnapshot(reader), range, paging)) {
+    for (const { id: of } of page) {
+      const advisory = ecosystems.has(of.ecosystem) ? await readWhole(reader, of) : null;
       if (advisory !== null) advisories.push(advisory);
     }
   }
   return advisories;
 }
 
-async function readWhole(reader: Reader, ecosystem: string, id: string): Promise<Advisory | null> {
-  const [outline, head] = await reader.getMany([outlineKey(ecosystem, id), headKey(ecosystem, id)]);
+async function readWhole(reader: Reader, of: AdvisoryOf): Promise<Advisory | null> {
+  const [outline, head] = await reader.getMany([advisoryOutlines.key(of), advisoryHeads.key(of)]);
   if (!outline || !head) return null;
-  const keys = decode<Outline>(outline).keys.map((key) => affectedKey(key, ecosystem, id));
-  const values: (Uint8Array | null)[] = [];
-  for (let start = 0; start < keys.length; start += pageEntries) {
-    values.push(...(await reader.getMany(keys.slice(start, start + pageEntries))));
+  const ids = advisoryOutlines.decode(outline).keys.map((lookup) => ({ ...of, lookup }));
+  const values = [];
+  for (let start = 0; start < ids.length; start += pageEntries) {
+    values.push(...(await affectedEntries.getMany(reader, ids.slice(start, start + pageEntries))));
   }
-  const affected = values.flatMap((value) => (value ? decode<Affected>(value).affected : []));
-  return { ...decode<Head>(head), affected };
+  const affected = values.flatMap((value) => value?.affected ?? []);
+  return { ...advisoryHeads.decode(head), affected };
 }
 
 /**
@@ -158,10 +145,10 @@ export async function readChangedKeys(reader: Reader, since: number): Promise<Se
   if (since > revision || revision - since > changesRetained) return "all";
   const changed = new Set<string>();
   if (since === revision) return changed;
-  const range = { start: changeKey(since + 1), end: changeKey(revision + 1) };
-  for await (const page of scanPages(oneSnapshot(reader), range, { limit: 50 })) {
+  const range = { start: feedChanges.key(since + 1), end: feedChanges.key(revision + 1) };
+  for await (const page of feedChanges.pages(oneSnapshot(reader), range, { limit: 50 })) {
     for (const { value } of page) {
-      const { keys } = decode<Change>(value);
+      const { keys } = value;
       if (keys === null || changed.size + keys.length > changedKeysMax) return "all";
       for (const key of keys) changed.add(key);
     }
@@ -172,11 +159,4 @@ export async function readChangedKeys(reader: Reader, since: number): Promise<Se
 /** Package names come from images, so a lookup key may contain anything. */
 function isStorable(text: string): boolean {
   return !text.includes("\0") && Buffer.byteLength(text) <= textBytesMax;
-}
-
-/** Parses an entry of the index by lookup key or by name. */
-function rowOf({ key, value }: Entry): { ecosystem: string; id: string; value: Uint8Array } {
-  const segments = readFeatureKey(key);
-  segments.text();
-  return { ecosystem: segments.text(), id: segments.text(), value };
 }

@@ -7,30 +7,26 @@
 
 import type { Key, Store, Transaction } from "@sampan/kv/txn";
 import type { FeedRecord, FeedUpdate, StoredRecord } from "@sampan/scanner/feed";
-import { readFeatureKey } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { readAges, readFeedRevision } from "./advisories.store.ts";
+import { type AgeLimit, type Grace, nextStaleDates } from "./age.core.ts";
 import {
-  affectedKey,
+  advisoryHeads,
+  advisoryNames,
+  advisoryOutlines,
+  affectedEntries,
+  ageGrace,
   type Change,
   type Contents,
-  changeKey,
   changesRetained,
-  contentsKey,
-  decode,
-  encode,
-  encodeText,
-  graceKey,
-  headKey,
-  nameKey,
+  feedChanges,
+  feedContents,
+  feedRevision,
+  noOutline,
   type Outline,
-  outlineKey,
-  outlinesRange,
-  revisionKey,
-  staleKey,
-} from "./advisory-keys.store.ts";
-import { type AgeLimit, type Grace, nextStaleDates } from "./age.core.ts";
+  staleEcosystems,
+} from "./tables.store.ts";
 import { commit, type Lease, writeWithLease } from "./update-state.store.ts";
 
 /** A transaction commits once it has this much. Small ones keep other commits from waiting. */
@@ -41,7 +37,6 @@ const pageRecords = 250;
 const idCharsMax = 256;
 
 const noContents: Contents = { position: null, advisories: 0, releases: {} };
-const noOutline: Outline = { hash: "", modifiedMs: -1, keys: [], names: [], releases: [] };
 
 interface Write {
   readonly key: Key;
@@ -55,8 +50,7 @@ export interface Stored {
 }
 
 export async function readContents(store: Store, ecosystem: string): Promise<Contents> {
-  const value = await withSnapshot(store, (snapshot) => snapshot.get(contentsKey(ecosystem)));
-  return value === null ? noContents : decode<Contents>(value);
+  return (await withSnapshot(store, (reader) => feedContents.get(reader, ecosystem))) ?? noContents;
 }
 
 /** Returns null for a record that is not stored completely. `ids` is one page of the feed. */
@@ -78,9 +72,9 @@ async function readOutlines(
   ecosystem: string,
   ids: readonly string[],
 ): Promise<Outline[]> {
-  const keys = ids.map((id) => outlineKey(ecosystem, id));
-  const values = await withSnapshot(store, (snapshot) => snapshot.getMany(keys));
-  return values.map((value) => (value === null ? noOutline : decode<Outline>(value)));
+  const wanted = ids.map((id) => ({ ecosystem, id }));
+  const outlines = await withSnapshot(store, (reader) => advisoryOutlines.getMany(reader, wanted));
+  return outlines.map((outline) => outline ?? noOutline);
 }
 
 interface StoreOptions extends Omit<AgeLimit, "settled"> {
@@ -134,13 +128,11 @@ async function* listOutlines(
   ecosystem: string,
   except: Pick<FeedUpdate, "has">,
 ): AsyncGenerator<{ id: string; old: Outline }> {
-  const range = outlinesRange(ecosystem);
+  const range = advisoryOutlines.range({ ecosystem });
   for await (const page of scanPages(snapshotPerRead(store), range, { limit: pageRecords })) {
     for (const { key, value } of page) {
-      const segments = readFeatureKey(key);
-      segments.text();
-      const id = segments.text();
-      if (!except.has(id)) yield { id, old: decode<Outline>(value) };
+      const { id } = advisoryOutlines.idOf(key);
+      if (!except.has(id)) yield { id, old: advisoryOutlines.decode(value) };
     }
   }
 }
@@ -167,26 +159,28 @@ async function replaceRecord(batch: Batch, replacement: Replacement): Promise<vo
   const hasSameEntries =
     isSame || (old.hash !== "" && affectedHash !== undefined && old.affectedHash === affectedHash);
   const currentNames = new Set(names);
-  const textOrNull = (json: string | null | undefined) => (json ? encodeText(json) : null);
 
   const writes: Write[] = [
-    { key: headKey(ecosystem, id), value: textOrNull(record?.head) },
+    { key: advisoryHeads.key(replacement), value: textOrNull(record?.head) },
     ...(hasSameEntries ? [] : allKeys).map((key) => ({
-      key: affectedKey(key, ecosystem, id),
+      key: affectedEntries.key({ lookup: key, ecosystem, id }),
       value: textOrNull(affected.get(key)),
     })),
     ...allNames.map((name) => ({
-      key: nameKey(name, ecosystem, id),
+      key: advisoryNames.key({ name: name.toUpperCase(), ecosystem, id }),
       value: currentNames.has(name) ? new Uint8Array() : null,
     })),
   ];
-  const last = { key: outlineKey(ecosystem, id), value: record && encode(outline) };
+  const last = {
+    key: advisoryOutlines.key(replacement),
+    value: record && advisoryOutlines.encode(outline),
+  };
   if (writes.length <= batchWrites && sizeOf(writes) <= batchBytes) {
     batch.add(writes, changedKeys);
   } else {
     // The outline first lists the old and the new keys, so that none is orphaned by a crash.
     const unfinished: Outline = { ...old, hash: "", keys: allKeys, names: allNames };
-    batch.add([{ key: last.key, value: encode(unfinished) }], []);
+    batch.add([{ key: last.key, value: advisoryOutlines.encode(unfinished) }], []);
     for (const write of writes) {
       await batch.commitIfFull();
       batch.add([write], changedKeys);
@@ -197,6 +191,11 @@ async function replaceRecord(batch: Batch, replacement: Replacement): Promise<vo
   batch.count(old.releases, -1);
   batch.count(releases, 1);
   await batch.commitIfFull();
+}
+
+/** Encodes like `json`, for a non-empty object that the feed has already serialised. */
+function textOrNull(fields: string | null | undefined): Uint8Array | null {
+  return fields ? Buffer.from(`{"v":1,${fields.slice(1)}`, "utf8") : null;
 }
 
 function sizeOf(writes: readonly Write[]): number {
@@ -263,7 +262,7 @@ class Batch {
         if (value === null) transaction.delete(key);
         else transaction.put(key, value);
       }
-      transaction.put(contentsKey(this.#lease.ecosystem), encode(contents));
+      feedContents.put(transaction, this.#lease.ecosystem, contents);
       const hasRevision = limit !== null && (await putStaleDates(transaction, limit));
       if (change !== null && !hasRevision) await addRevision(transaction, change);
     });
@@ -289,7 +288,8 @@ class Batch {
 /** Only the first call has an effect, so a restart does not extend the grace. */
 export async function beginGrace(store: Store, grace: Grace): Promise<void> {
   await commit(store, async (transaction) => {
-    if ((await transaction.get(graceKey())) === null) transaction.put(graceKey(), encode(grace));
+    if ((await transaction.get(ageGrace.key(null))) === null)
+      ageGrace.put(transaction, null, grace);
   });
 }
 
@@ -303,14 +303,14 @@ async function putStaleDates(transaction: Transaction, limit: AgeLimit): Promise
   const { contents, stale, grace } = await readAges(transaction);
   const dates = nextStaleDates(contents, stale, limit, grace);
   if (dates === null) return false;
-  transaction.put(staleKey(), encode({ dates }));
+  staleEcosystems.put(transaction, null, { dates });
   await addRevision(transaction, { keys: null });
   return true;
 }
 
 async function addRevision(transaction: Transaction, change: Change): Promise<void> {
   const revision = (await readFeedRevision(transaction)) + 1;
-  transaction.put(revisionKey(), encode({ revision }));
-  transaction.put(changeKey(revision), encode(change));
-  if (revision > changesRetained) transaction.delete(changeKey(revision - changesRetained));
+  feedRevision.put(transaction, null, { revision });
+  feedChanges.put(transaction, revision, change);
+  if (revision > changesRetained) feedChanges.delete(transaction, revision - changesRetained);
 }

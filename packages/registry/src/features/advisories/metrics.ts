@@ -1,8 +1,8 @@
 // The metrics of the advisory feed. They come from the store, so all processes report the same.
 
 import type { Env } from "@sampan/env";
-import type { Contents } from "./advisory-keys.store.ts";
 import type { UpdateState } from "./schedule.core.ts";
+import type { Contents } from "./tables.store.ts";
 
 export interface FeedMetrics {
   publish(states: ReadonlyMap<string, UpdateState>, contents: ReadonlyMap<string, Contents>): void;

@@ -3,7 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Rating } from "@sampan/scanner/advisories";
-import { affectedRange, decode } from "./advisory-keys.store.ts";
+import { affectedEntries } from "./tables.store.ts";
 
 /** Further records of one vulnerability are ignored. */
 const ratingsMax = 1_000;
@@ -17,9 +17,10 @@ export async function readRatings(
 ): Promise<Map<string, readonly Rating[]>> {
   const found = new Map<string, readonly Rating[]>();
   const read = async (key: string): Promise<void> => {
-    const range = key.includes("\0") ? null : affectedRange(key);
-    const entries = range === null ? [] : await reader.scan(range, { limit: ratingsMax });
-    const ratings = entries.map(({ value }) => decode<{ rating: Rating }>(value).rating);
+    const range = key.includes("\0") ? null : affectedEntries.range({ lookup: key });
+    const entries =
+      range === null ? [] : await affectedEntries.scan(reader, range, { limit: ratingsMax });
+    const ratings = entries.flatMap(({ value }) => value.rating ?? []);
     found.set(
       key,
       ratings.filter(({ ecosystem }) => loaded.has(ecosystem)),

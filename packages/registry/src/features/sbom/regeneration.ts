@@ -4,12 +4,11 @@
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { computeDigest } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { referrerRecords } from "../../content/manifests/manifest-records.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
-import { decodeReferrer, listReferrers } from "../../content/manifests/referrers.ts";
-import { outlineKey, referrerKey } from "../../meta/keys.ts";
-import { readable } from "../../meta/record-bytes.ts";
+import { listReferrers } from "../../content/manifests/referrers.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { listReferringManifests } from "../storage/repair/references.store.ts";
 import type { RepairSource } from "../storage/repair-source.ts";
@@ -46,17 +45,19 @@ export function createRegeneration(env: Env, deps: GenerateDeps & SbomRequestDep
 
 /** Returns null unless the manifest is a current SBOM that this registry has generated. */
 async function findGenerated(reader: Reader, { repository, digest }: ManifestOf) {
-  const image = readable(await reader.get(outlineKey(digest)), decodeOutline)?.subject;
+  const image = (await manifestOutlines.readable.get(reader, digest))?.subject;
   if (!image) return null;
   const [record, subject, row] = await Promise.all([
     sbomRecords.get(reader, { repository, digest: image }),
     statManifest(reader, repository, { type: "digest", digest: image }),
-    reader.get(referrerKey(repository, image, digest)),
+    reader.get(referrerRecords.key({ repository, subject: image, digest })),
   ]);
   const documents = record?.type === "image" ? record.documents : null;
   const format = (["spdx", "cyclonedx"] as const).find((each) => documents?.[each] === digest);
   if (!documents || !format || !subject || !row) return null;
-  const createdMs = Date.parse(decodeReferrer(digest, row).annotations["created"] ?? "");
+  const createdMs = Date.parse(
+    { digest, ...referrerRecords.decode(row) }.annotations["created"] ?? "",
+  );
   // A new generation deletes both documents, and with them any signature that they have.
   const page = { artifactType: null, after: null, limit: 1 };
   const attached = await Promise.all(

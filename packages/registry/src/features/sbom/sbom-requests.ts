@@ -6,13 +6,13 @@ import type { Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { EventConsumer } from "../../events/consumer.ts";
 import { emitJobEvent } from "../../jobs/actor.ts";
 import { addExecution, stopAll } from "../../jobs/executions.ts";
-import { findTask, type Trigger } from "../../jobs/records.ts";
+import { jobTasks, type Trigger } from "../../jobs/records.store.ts";
 import { readLog } from "../../jobs/runs.ts";
-import { manifestKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import type { Reports, SbomScans, ScanRefusal } from "../scanning/scan-services.ts";
@@ -38,7 +38,7 @@ export function createSbomScans(env: Env, deps: SbomRequestDeps): SbomScans {
       const name = `${repository}@${digest}`;
       const reportId = env.random.uuid();
       return runTransaction<null, ScanRefusal>(store, async (transaction) => {
-        if ((await transaction.get(manifestKey(repository, digest))) === null) {
+        if ((await transaction.get(manifestLinks.key({ repository, digest }))) === null) {
           return err({ code: "manifest-unknown", message: `artifact ${name} not found` });
         }
         // An earlier attempt of this transaction may have committed.
@@ -73,7 +73,8 @@ export function createSbomScans(env: Env, deps: SbomRequestDeps): SbomScans {
         const nowMs = env.clock.now();
         const tasks = [];
         for (const [image, record] of records) {
-          const task = isInProgress(record.status) && (await findTask(transaction, record.task));
+          const task =
+            isInProgress(record.status) && (await jobTasks.get(transaction, record.task));
           if (!task) continue;
           tasks.push(task);
           const stopped = { ...record, status: "Stopped", endMs: nowMs } as const;
@@ -169,7 +170,7 @@ async function queue(
   const { repository } = manifest;
   // The locks conflict with a concurrent deletion, which would leave the new records behind.
   const locked = new Set([manifest.digest, ...queued]);
-  await transaction.lock([...locked].map((digest) => manifestKey(repository, digest)));
+  await transaction.lock([...locked].map((digest) => manifestLinks.key({ repository, digest })));
   if (!images.includes(manifest.digest)) {
     sbomRecords.put(transaction, manifest, { type: "index", reportId, children: images });
   }

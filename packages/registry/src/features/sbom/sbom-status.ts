@@ -3,8 +3,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { findTask } from "../../jobs/records.ts";
-import { manifestKey } from "../../meta/keys.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { jobTasks } from "../../jobs/records.store.ts";
 import { isInProgress } from "../scanning/scan.core.ts";
 import { combine, type Generation, type ImageRecord, type SbomRecord } from "./sbom.core.ts";
 import { sbomRecords } from "./sbom-records.store.ts";
@@ -66,7 +66,8 @@ async function readCurrent(
       const current = await withTaskStatus(reader, record);
       const { documents } = current;
       if (documents === null) return current;
-      if ((await reader.get(manifestKey(repository, documents.spdx))) !== null) return current;
+      if ((await reader.get(manifestLinks.key({ repository, digest: documents.spdx }))) !== null)
+        return current;
       // A user has deleted the accessory.
       return current.status === "Success" ? null : { ...current, documents: null };
     }),
@@ -76,7 +77,7 @@ async function readCurrent(
 /** The job queue can start, stop or fail a task without the job writing the record. */
 async function withTaskStatus(reader: Reader, record: ImageRecord): Promise<ImageRecord> {
   if (!isInProgress(record.status)) return record;
-  const task = await findTask(reader, record.task);
+  const task = await jobTasks.get(reader, record.task);
   if (task === null) return { ...record, status: "Stopped", endMs: record.startMs };
   const { status, message, endMs } = task;
   return { ...record, status, message: status === "Error" ? message : "", endMs };

@@ -1,62 +1,94 @@
 // Stores scanner registrations, the system's default scanner and each project's choice.
-//
-//   SV scanners 1 uuid:text       a registration
-//   SV scanners 2                 the uuid of the default; every change to a registration locks it
-//   SV scanners 3 project:text    the uuid of the project's scanner
-//
 // A uuid whose registration was deleted counts as no choice.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { project, single, text } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
+import { scanValues } from "../../meta/table-scans.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
 import { takeReservedId } from "../imported-ids/ids.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
-import { scanRecords } from "../replication/records.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 import { builtIn, type Registration, type RegistrationFields } from "./registration.core.ts";
 
-const recordVersion = 1;
 export const registrationsMax = 100;
 
-const registrationKey = (uuid: string): Key =>
-  bytes(featurePrefix("scanners", 1) + textSegment(uuid));
-const defaultKey = (): Key => bytes(featurePrefix("scanners", 2));
-export const choiceKey = (project: ProjectName): Key =>
-  bytes(featurePrefix("scanners", 3) + textSegment(project));
+export const registrations = table({
+  prefix: ["scanners", 1],
+  key: text,
+  value: json<Registration>(),
+  name: "the scanner",
+  // Scans fail until it is updated or deleted. Without a record, another scanner would judge the images.
+  repair: ({ nowMs }, uuid) => ({
+    ...builtIn,
+    uuid,
+    name: `damaged-${uuid}`,
+    description: "",
+    url: "",
+    disabled: true,
+    createdMs: nowMs,
+    updatedMs: nowMs,
+  }),
+});
+
+const choice = json<{ readonly uuid: string }>();
+
+/** Every change to a registration locks it. */
+export const defaultScanner = table({
+  prefix: ["scanners", 2],
+  key: single,
+  value: choice,
+  name: "the choice of the default scanner",
+  repair: { advice: "choose it again with `sampan scanner set-default`" },
+});
+
+export const scannerChoices = table({
+  prefix: ["scanners", 3],
+  key: project,
+  value: choice,
+  name: "the choice of a scanner for the project",
+  repair: { advice: "choose it again with `sampan scanner use`" },
+  deletedWith: {
+    project: (transaction, { name }): void => scannerChoices.delete(transaction, name),
+  },
+});
 
 /** `uuid` may be any text. */
 export async function findRegistration(reader: Reader, uuid: string): Promise<Registration | null> {
   if (uuid === builtIn.uuid) return builtIn;
-  const value = /^[0-9a-f-]{36}$/.test(uuid) ? await reader.get(registrationKey(uuid)) : null;
-  return value === null ? null : decodeJson<Registration>(value, recordVersion);
+  return /^[0-9a-f-]{36}$/.test(uuid) ? registrations.get(reader, uuid) : null;
 }
 
 /** The built-in scanner is first. */
 export async function listRegistrations(reader: Reader): Promise<Registration[]> {
-  const range = under(featurePrefix("scanners", 1));
-  const entries = await reader.scan(range, { limit: registrationsMax });
-  return [builtIn, ...entries.map(({ value }) => decodeJson<Registration>(value, recordVersion))];
+  const rows = await registrations.readable.scan(reader, registrations.range(), {
+    limit: registrationsMax,
+  });
+  return [builtIn, ...rows.map(({ value }) => value)];
 }
 
 /** Returns the scanner that the first valid choice names, or the built-in one. */
 async function findChosen(reader: Reader, keys: readonly Key[]): Promise<Registration> {
   for (const value of await reader.getMany(keys)) {
     if (value === null) continue;
-    const { uuid } = decodeJson<{ readonly uuid: string }>(value, recordVersion);
-    const found = await findRegistration(reader, uuid);
+    const found = await findRegistration(reader, choice.decode(value).uuid);
     if (found !== null) return found;
   }
   return builtIn;
 }
 
 export function findDefaultScanner(reader: Reader): Promise<Registration> {
-  return findChosen(reader, [defaultKey()]);
+  return findChosen(reader, [defaultScanner.key(null)]);
+}
+
+/** Returns null if a record is damaged, so that the scanners can still be listed and another be chosen. */
+export function findShownDefault(reader: Reader): Promise<Registration | null> {
+  return findDefaultScanner(reader).catch(ignoreUnreadable);
 }
 
 /** A minimum that denies vulnerable images relies on the default scanner, whatever a project chose. */
@@ -65,7 +97,7 @@ export async function findProjectScanner(
   project: ProjectName,
 ): Promise<Registration> {
   if (isEnforced(await readMinimums(reader), "prevent_vul")) return findDefaultScanner(reader);
-  return findChosen(reader, [choiceKey(project), defaultKey()]);
+  return findChosen(reader, [scannerChoices.key(project), defaultScanner.key(null)]);
 }
 
 /** Lists the enabled external scanners that are the default or a project's scanner. */
@@ -74,14 +106,9 @@ export async function listExternalInUse(reader: Reader): Promise<Registration[]>
   if (enabled.length === 0) return [];
   const used = new Set([(await findDefaultScanner(reader)).uuid]);
   if (!isEnforced(await readMinimums(reader), "prevent_vul")) {
-    const choices = under(featurePrefix("scanners", 3));
-    for await (const { uuid } of scanRecords<{ uuid: string }>(reader, choices)) used.add(uuid);
+    for await (const { uuid } of scanValues(reader, scannerChoices)) used.add(uuid);
   }
   return enabled.filter(({ uuid }) => used.has(uuid));
-}
-
-export function removeProjectScanner(transaction: Transaction, project: ProjectName): void {
-  transaction.delete(choiceKey(project));
 }
 
 export interface ScannerChange {
@@ -122,11 +149,11 @@ export function saveRegistration(
       const message = `at most ${registrationsMax} scanners can be registered`;
       return err({ code: "bad-request", message });
     }
-    await transaction.lock([defaultKey()]);
+    await transaction.lock([defaultScanner.key(null)]);
     if (before === undefined)
       await takeReservedId(transaction, "scanner", { ...change, name: fields.name });
     const record = { ...fields, uuid, createdMs: before?.createdMs ?? nowMs, updatedMs: nowMs };
-    transaction.put(registrationKey(uuid), encodeJson(recordVersion, record));
+    registrations.put(transaction, uuid, record);
     audit(transaction, change, { operation, name: fields.name, project: null });
     return ok(null);
   });
@@ -136,8 +163,8 @@ export function deleteRegistration(store: Store, change: ScannerChange): Promise
   return runTransaction<null, ScannerFailure>(store, async (transaction, attempt) => {
     const found = await findRegistration(transaction, change.uuid);
     if (found === null) return attempt.mayBeDone ? ok(null) : unknown(change.uuid);
-    await transaction.lock([defaultKey()]);
-    transaction.delete(registrationKey(found.uuid));
+    await transaction.lock([defaultScanner.key(null)]);
+    registrations.delete(transaction, found.uuid);
     audit(transaction, change, { operation: "delete", name: found.name, project: null });
     return ok(null);
   });
@@ -150,8 +177,8 @@ export function chooseScanner(
   change: ScannerChange,
 ): Promise<ScannerOutcome> {
   const { uuid } = change;
-  const key = project === null ? defaultKey() : choiceKey(project);
-  const choice = encodeJson(recordVersion, { uuid });
+  const key = project === null ? defaultScanner.key(null) : scannerChoices.key(project);
+  const value = choice.encode({ uuid });
   return runTransaction<null, ScannerFailure>(store, async (transaction) => {
     const found = await findRegistration(transaction, uuid);
     if (found === null) return unknown(uuid);
@@ -159,15 +186,15 @@ export function chooseScanner(
       return err({ code: "bad-request", message: `scanner ${found.name} is disabled` });
     }
     const before = await transaction.get(key);
-    if (before !== null && Buffer.compare(before, choice) === 0) return ok(null);
+    if (before !== null && Buffer.compare(before, value) === 0) return ok(null);
     if (project !== null) {
-      if ((await transaction.get(projectKey(project))) === null) {
+      if ((await transaction.get(projectRecords.key(project))) === null) {
         return err({ code: "not-found", message: `project ${project} not found` });
       }
       // Otherwise the choice could outlive a project that is being deleted.
-      await transaction.lock([projectKey(project)]);
+      await transaction.lock([projectRecords.key(project)]);
     }
-    transaction.put(key, choice);
+    transaction.put(key, value);
     audit(transaction, change, { operation: "update", name: found.name, project });
     return ok(null);
   });

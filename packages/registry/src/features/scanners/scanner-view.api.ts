@@ -19,11 +19,7 @@ import { type ApiScanner, type ApiScannerMetadata, reportMediaTypes } from "../.
 import { AdapterClient } from "./adapter-client.ts";
 import { openTarget, unreadableCredential } from "./external-scanner.ts";
 import { type AdapterTarget, builtIn, isBuiltIn, type Registration } from "./registration.core.ts";
-import {
-  findDefaultScanner,
-  listRegistrations,
-  type ScannerOutcome,
-} from "./registrations.store.ts";
+import { findShownDefault, listRegistrations, type ScannerOutcome } from "./registrations.store.ts";
 
 const word = { type: "string", maxLength: 1024 } as const;
 
@@ -57,12 +53,12 @@ export async function listScanners(
   const filter = parseFilter(query.q, filterFields);
   if (!filter.ok) return failed("bad-request", filter.error);
   const [all, fallback] = await read(context, (reader) =>
-    Promise.all([listRegistrations(reader), findDefaultScanner(reader)]),
+    Promise.all([listRegistrations(reader), findShownDefault(reader)]),
   );
   const found = all.filter((scanner) => {
     const { uuid, name, sentUrl: url = scanner.url, description, disabled } = scanner;
     const times = { create_time: scanner.createdMs, update_time: scanner.updatedMs };
-    const fields = { uuid, name, url, description, disabled, is_default: uuid === fallback.uuid };
+    const fields = { uuid, name, url, description, disabled, is_default: uuid === fallback?.uuid };
     return (
       containsIgnoringCase(name, query.name ?? "") &&
       containsIgnoringCase(description, query.description ?? "") &&
@@ -85,12 +81,12 @@ export async function showScanner(
   context: Context,
   scanner: Registration,
 ): Promise<ApiReply<ApiScanner>> {
-  const fallback = await read(context, findDefaultScanner);
+  const fallback = await read(context, findShownDefault);
   const health = scanner.disabled ? {} : healthOf(await metadataOf(context, scanner));
   return reply(200, { ...apiScanner(scanner, fallback), ...health });
 }
 
-export function apiScanner(scanner: Registration, fallback: Registration): ApiScanner {
+export function apiScanner(scanner: Registration, fallback: Registration | null): ApiScanner {
   const { uuid, name, description, sentUrl: url = scanner.url, auth, disabled } = scanner;
   const times = {
     create_time: isoTime(scanner.createdMs),
@@ -104,7 +100,7 @@ export function apiScanner(scanner: Registration, fallback: Registration): ApiSc
     auth,
     access_credential: "",
     disabled,
-    is_default: uuid === fallback.uuid,
+    is_default: uuid === fallback?.uuid,
     skip_certVerify: scanner.skipCertVerify,
     use_internal_addr: false,
     ...(isBuiltIn(scanner) ? {} : times),

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { findingsOf } from "../../management/testing/findings.ts";
-import { keyPrefixes, under } from "../../meta/keys.ts";
+import { under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { builtIn } from "./registration.core.ts";
 import { adapterMetadata, startAdapter, type TestAdapter } from "./testing/adapter-server.ts";
@@ -71,7 +71,7 @@ checkWithAdapter("credentials are sent, sealed and bound to their URL", async (a
   const { path } = await register(api, { url, auth: "Basic", access_credential: "u:hunter2" });
   assert.equal(sent().authorization, `Basic ${Buffer.from("u:hunter2").toString("base64")}`);
   const stored = await withSnapshot(api.store, (reader) =>
-    reader.scan(under(keyPrefixes.feature), { limit: 100 }),
+    reader.scan(under("SV"), { limit: 100 }),
   );
   const shown = await api.call(`GET ${path}`);
   assert.doesNotMatch(shown.text + Buffer.concat(stored.map(({ value }) => value)), /hunter2/);

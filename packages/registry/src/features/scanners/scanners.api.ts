@@ -36,6 +36,7 @@ import {
   findDefaultScanner,
   findProjectScanner,
   findRegistration,
+  findShownDefault,
   type ScannerChange,
   saveRegistration,
 } from "./registrations.store.ts";
@@ -65,7 +66,7 @@ const audit: Audit = {
   // The GET route would also contact the scanner.
   async state(reader, { request }) {
     const scanner = await findRegistration(reader, (request.params as { scanner: string }).scanner);
-    return scanner && apiScanner(scanner, await findDefaultScanner(reader));
+    return scanner && apiScanner(scanner, await findShownDefault(reader));
   },
 };
 
@@ -156,7 +157,7 @@ export const scannerRoutes = [
       if (!found.ok) return found.error;
       const deleted = reply<ApiScanner>(
         200,
-        apiScanner(found.value, await read(context, findDefaultScanner)),
+        apiScanner(found.value, await read(context, findShownDefault)),
       );
       const change = changeOf(context, request, found.value.uuid);
       return replyTo(await deleteRegistration(context.store, change), deleted);

@@ -9,7 +9,7 @@ import type { Inventory } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { JobContext } from "../../jobs/job-kind.ts";
-import type { Trigger } from "../../jobs/records.ts";
+import type { Trigger } from "../../jobs/records.store.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import type { ReportedFinding, Scan, ScannerInfo, ScanResult } from "./scan.core.ts";
 

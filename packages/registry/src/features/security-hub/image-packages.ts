@@ -2,14 +2,17 @@
 // and not scan records, because it must also count the images that were never scanned.
 
 import type { Reader } from "@sampan/kv/txn";
-import { mediaTypes, type RepositoryName } from "@sampan/oci/model";
+import { mediaTypes } from "@sampan/oci/model";
 import { type InstalledPackage, ScanError } from "@sampan/scanner/model";
 import { isGenerated } from "../../content/manifests/lazy-copies.ts";
-import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { manifestKey, projectManifestsRange, readKey } from "../../meta/keys.ts";
-import { scanKey } from "../scanning/records/scan-keys.store.ts";
-import { decodeLayerList } from "../scanning/records/scan-records.store.ts";
+import { inProject } from "../../meta/keys.ts";
+import { layerLists } from "../scanning/records/scan-records.store.ts";
 import type { ScanSource } from "./scanned-images.ts";
 
 export type ImagePackages =
@@ -33,16 +36,11 @@ export async function listProjectManifests(
   project: ProjectName,
   after: ManifestOf | null,
 ): Promise<ListedManifest[]> {
-  const range = projectManifestsRange(
-    project,
-    after && manifestKey(after.repository, after.digest),
-  );
+  const range = inProject(manifestLinks, project, after);
   return (await reader.scan(range, { limit: pageSize })).map(({ key, value }) => {
-    const segments = readKey(key);
     const { mediaType } = describeManifest(value);
     return {
-      repository: segments.text() as RepositoryName,
-      digest: segments.digest(),
+      ...manifestLinks.idOf(key),
       isIndex: mediaType === mediaTypes.ociIndex || mediaType === mediaTypes.dockerManifestList,
     };
   });
@@ -65,8 +63,8 @@ export async function readImagePackages(
     }
     if (report.inventory === null) return { type: "external" };
     const { packages, warnings } = report.inventory;
-    const layers = await reader.get(scanKey("layers", manifest));
-    const hasAllLayers = layers !== null && decodeLayerList(layers).skipped.length === 0;
+    const layers = await layerLists.get(reader, manifest);
+    const hasAllLayers = layers?.skipped.length === 0;
     // Release 0.2.0 recognised fewer kinds of packages, and its results have no strict gaps.
     const [scan] = await reports.scans(reader, manifest.repository, [manifest.digest]);
     const isCurrent = scan?.result?.summary.strictGaps !== undefined;

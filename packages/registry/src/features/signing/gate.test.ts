@@ -12,9 +12,10 @@ import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { waitFor } from "../scanning/testing/scan-world.ts";
+import { damageAndRepair } from "../storage/testing/repairing.ts";
 import { type GateWorld, gateTest } from "../vulnerability-policy/testing/gate-world.ts";
-import { readSignersRevision } from "./signers.store.ts";
-import { findVerdict, putVerdict } from "./verdicts.store.ts";
+import { readSignersRevision, signerLists } from "./signers.store.ts";
+import { putVerdict, storedVerdicts } from "./verdicts.store.ts";
 
 const repository = "team/app" as RepositoryName;
 const imageOf = (name: string) => buildImage([npmLayer(name, "1.0.0")]);
@@ -53,7 +54,7 @@ function signingOf(world: GateWorld) {
       world.pass(revalidateMs);
     },
     stored: ({ digest }: Content) =>
-      withSnapshot(world.store, (reader) => findVerdict(reader, { repository, digest })),
+      withSnapshot(world.store, (reader) => storedVerdicts.get(reader, { repository, digest })),
   };
 }
 
@@ -162,7 +163,7 @@ for (const scope of ["/projects/team", "/system"]) {
 signingTest("a verdict of 0.4.0, which ignores a withdrawal, admits nothing", async (world) => {
   const { store, api, pull } = world;
   const signed = { repository, digest: image.manifest.digest };
-  const stored = () => withSnapshot(store, (reader) => findVerdict(reader, signed));
+  const stored = () => withSnapshot(store, (reader) => storedVerdicts.get(reader, signed));
   await world.sign(image.manifest, stranger);
   const accepting = await waitFor(world.env, async () => (await stored()) ?? false);
   await api("PUT /projects/team/withdrawn-trust", { formats: ["cosign"] });
@@ -317,4 +318,16 @@ signingTest("a repeated signature layer is verified once", async (world) => {
   await world.attach({ ...signature, manifest: withFields(signature.manifest, { layers }) });
   assert.equal(await world.pull("v1"), "allowed");
   assert.equal((await world.stored(image.manifest))?.signatures.length, 1);
+});
+
+signingTest("the repair of a list of signers admits no image until one is added", async (world) => {
+  await world.trust(release, "/system");
+  await world.sign(image.manifest, release);
+  const before = await world.pull("v1");
+  await damageAndRepair(world.store, signerLists.key(0));
+  world.pass(revalidateMs);
+  assert.match(await world.pull("v1"), /blocked by the signature policy/);
+  await world.trust(release, "/system");
+  world.pass(revalidateMs);
+  assert.equal(await world.pull("v1"), before);
 });

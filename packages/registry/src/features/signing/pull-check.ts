@@ -19,7 +19,7 @@ import { indexesOf } from "../vulnerability-policy/exemptions.store.ts";
 import { type EffectiveSigners, readEffectiveSigners } from "./signers.store.ts";
 import type { CheckedSignature, ImageVerdict } from "./verdict.core.ts";
 import { explainDenial, isAccepted } from "./verdict.core.ts";
-import { findVerdict, isAttached } from "./verdicts.store.ts";
+import { isAttached, storedVerdicts } from "./verdicts.store.ts";
 import type { Verdicts } from "./verdicts.ts";
 
 export interface SignatureCheckDeps {
@@ -91,7 +91,7 @@ export function createSignatureCheck(env: Env, deps: SignatureCheckDeps): PullCh
   /** Finds an accepted signature in the stored verdicts, without verifying anything. */
   async function findStored(pull: Pull, { revision }: EffectiveSigners, format: SignatureFormat) {
     for await (const image of withAncestors(pull)) {
-      const verdict = await findVerdict(pull.reader, image);
+      const verdict = await storedVerdicts.get(pull.reader, image);
       if (verdict?.revision !== revision) continue;
       for (const signature of acceptedIn(verdict, format)) {
         if (await isAttached(pull.reader, image, signature)) return signature;

@@ -1,9 +1,6 @@
 // Stores the trusted signers of each project and of the whole system. A project trusts its own
 // signers and the system's, unless the minimums overrule its own.
 //
-//   SV signing 8 scope:u32    revision of the scope's signers
-//   SV signing 9 scope:u32    the signers, with their keys and certificates, and the withdrawn formats
-//
 // The scope is the project's id, or 0 for the system. The revision has its own small record, so
 // that checking whether a stored verdict is current does not read the certificates.
 //
@@ -11,29 +8,23 @@
 // signer that has signed nothing, so removing a signer never admits an image.
 
 import { err, ok, type Result } from "@sampan/env";
-import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { SignatureFormat, Signer } from "@sampan/trust/model";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
+import { u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { json, table } from "../../meta/table.ts";
 import { isEnforced } from "../../schema/system-policy.ts";
-import { projectIdKey } from "../projects/project-keys.store.ts";
+import { projectIds } from "../projects/tables.store.ts";
 import { readMinimums } from "../system-policy/policy.store.ts";
 
-const recordVersion = 1;
 const systemScope = 0;
 
 /** Limits per project, and for the system. A signer that would exceed one is rejected. */
 export const signersMax = 64;
 export const signersBytesMax = 1024 * 1024;
-
-const revisionKey = (scope: number): Key => bytes(featurePrefix("signing", 8) + u32Segment(scope));
-const signersKey = (scope: number): Key => bytes(featurePrefix("signing", 9) + u32Segment(scope));
 
 export interface SignerRecord {
   readonly signer: Signer;
@@ -43,21 +34,40 @@ export interface SignerRecord {
   readonly birthTs: string;
 }
 
-function decodeRevision(value: Uint8Array | null): number {
-  return value === null ? 0 : decodeJson<{ revision: number }>(value, recordVersion).revision;
-}
-
 interface SignerList {
   readonly signers: readonly SignerRecord[];
   /** Absent in a list that release 0.4 or an earlier one stored. */
   readonly withdrawn?: readonly SignatureFormat[];
 }
 
+const scopeName = (scope: number) => (scope === systemScope ? "the system" : `project ${scope}`);
+
+export const signerRevisions = table({
+  prefix: ["signing", 8],
+  key: u32,
+  value: json<{ readonly revision: number }>(),
+  name: (scope) => `the revision of the trusted signers of ${scopeName(scope)}`,
+  // No stored verdict has so high a revision.
+  repair: ({ nowMs }) => ({ revision: Math.floor(nowMs) }),
+  deletedWith: { purgedProject: removeProjectSigners },
+});
+
+export const signerLists = table({
+  prefix: ["signing", 9],
+  key: u32,
+  value: json<SignerList>(),
+  name: (scope) => `the trusted signers of ${scopeName(scope)}`,
+  // Without a list, any signature would be accepted.
+  repair({ transaction, nowMs }, scope) {
+    signerRevisions.put(transaction, scope, { revision: Math.floor(nowMs) });
+    return listOf([], ["cosign", "notation"]);
+  },
+});
+
 async function readList(reader: Reader, projectId: number | null): Promise<SignerList> {
-  const value = await reader.get(signersKey(projectId ?? systemScope));
-  return value === null
-    ? { signers: [], withdrawn: [] }
-    : decodeJson<SignerList>(value, recordVersion);
+  return (
+    (await signerLists.get(reader, projectId ?? systemScope)) ?? { signers: [], withdrawn: [] }
+  );
 }
 
 const formatOf = ({ type }: Signer): SignatureFormat =>
@@ -81,8 +91,8 @@ function listOf(
 
 /** Returns a text that changes whenever the project's or the system's signers change. */
 export async function readSignersRevision(reader: Reader, projectId: number): Promise<string> {
-  const values = await reader.getMany([revisionKey(projectId), revisionKey(systemScope)]);
-  return [projectId, ...values.map(decodeRevision)].join(".");
+  const values = await signerRevisions.getMany(reader, [projectId, systemScope]);
+  return [projectId, ...values.map((value) => value?.revision ?? 0)].join(".");
 }
 
 export interface EffectiveSigners {
@@ -156,12 +166,11 @@ export async function readTrustedFormats(
   reader: Reader,
 ): Promise<{ system: TrustedFormats | undefined; projects: Map<number, TrustedFormats> }> {
   const scopes = new Map<number, TrustedFormats>();
-  const range = under(featurePrefix("signing", 9));
-  for await (const page of scanPages(oneSnapshot(reader), range, { limit: 100 })) {
-    for (const { key, value } of page) {
-      const list = decodeJson<SignerList>(value, recordVersion);
+  const range = signerLists.range();
+  for await (const page of signerLists.pages(oneSnapshot(reader), range, { limit: 100 })) {
+    for (const { id, value: list } of page) {
       const signed = verifiedFormats({ signers: list.signers });
-      scopes.set(readFeatureKey(key).u32(), { signed, verified: verifiedFormats(list) });
+      scopes.set(id, { signed, verified: verifiedFormats(list) });
     }
   }
   return { system: scopes.get(systemScope), projects: scopes };
@@ -199,11 +208,11 @@ export function addSigner(
       birthTs: String(transaction.startTs),
     };
     const signers = [...records, added];
-    const value = encodeJson(recordVersion, listOf(signers, withdrawn));
-    if (signers.length > signersMax || value.length > signersBytesMax) {
+    const after = listOf(signers, withdrawn);
+    if (signers.length > signersMax || signerLists.encode(after).length > signersBytesMax) {
       return err({ code: "limit-exceeded" });
     }
-    await putSigners(transaction, change, value);
+    await putSigners(transaction, change, after);
     audit(transaction, change, "create", signer.name);
     return ok(added);
   });
@@ -221,7 +230,7 @@ export function removeSigner(
       return attempt.mayBeDone ? ok(null) : err({ code: "signer-unknown" });
     }
     const after = listOf(signers, verifiedFormats(before));
-    await putSigners(transaction, change, encodeJson(recordVersion, after));
+    await putSigners(transaction, change, after);
     audit(transaction, change, "delete", name);
     return ok(null);
   });
@@ -240,7 +249,7 @@ export function setWithdrawn(
     const after = { ...before, withdrawn: [...new Set(formats)].sort() };
     const text = after.withdrawn.join();
     if (text === before.withdrawn?.join()) return ok(null);
-    await putSigners(transaction, change, encodeJson(recordVersion, after));
+    await putSigners(transaction, change, after);
     audit(transaction, change, "update", `withdrawn=${text || "none"}`);
     return ok(null);
   });
@@ -249,20 +258,20 @@ export function setWithdrawn(
 /** Returns false if the project is gone. The lock conflicts with its deletion, which would leave keys. */
 async function lockProject(transaction: Transaction, { project }: SignerChange): Promise<boolean> {
   if (project === null) return true;
-  if ((await transaction.get(projectIdKey(project.id))) === null) return false;
-  await transaction.lock([projectIdKey(project.id)]);
+  if ((await transaction.get(projectIds.key(project.id))) === null) return false;
+  await transaction.lock([projectIds.key(project.id)]);
   return true;
 }
 
 async function putSigners(
   transaction: Transaction,
   { project }: SignerChange,
-  value: Uint8Array,
+  list: SignerList,
 ): Promise<void> {
   const scope = project?.id ?? systemScope;
-  const revision = decodeRevision(await transaction.get(revisionKey(scope))) + 1;
-  transaction.put(revisionKey(scope), encodeJson(recordVersion, { revision }));
-  transaction.put(signersKey(scope), value);
+  const revision = ((await signerRevisions.get(transaction, scope))?.revision ?? 0) + 1;
+  signerRevisions.put(transaction, scope, { revision });
+  signerLists.put(transaction, scope, list);
 }
 
 function audit(
@@ -280,12 +289,11 @@ function audit(
   });
 }
 
-/** Runs in the transaction that deletes the project. */
-export async function removeProjectSigners(
+async function removeProjectSigners(
   transaction: Transaction,
   project: { readonly id: number },
 ): Promise<void> {
-  if ((await transaction.get(revisionKey(project.id))) === null) return;
-  transaction.delete(revisionKey(project.id));
-  transaction.delete(signersKey(project.id));
+  if ((await transaction.get(signerRevisions.key(project.id))) === null) return;
+  signerRevisions.delete(transaction, project.id);
+  signerLists.delete(transaction, project.id);
 }

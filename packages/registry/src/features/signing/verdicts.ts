@@ -9,7 +9,7 @@ import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.ts";
 import { type CheckRequest, createAttachmentChecker, hashOf } from "./attachment-checker.ts";
 import { type Attachment, type ImageVerdict, isFresh, selectSignatures } from "./verdict.core.ts";
-import { findVerdict, isAttached, listAttachments, putVerdict } from "./verdicts.store.ts";
+import { isAttached, listAttachments, putVerdict, storedVerdicts } from "./verdicts.store.ts";
 
 export interface Verdicts {
   /** Returns the deadline for a request that starts now. All its images share it. */
@@ -45,7 +45,7 @@ export function createVerdicts(
 
   async function readInputs({ reader, image }: CheckRequest): Promise<Inputs> {
     const [stored, { attachments, more }] = await Promise.all([
-      findVerdict(reader, image),
+      storedVerdicts.get(reader, image),
       listAttachments(reader, image),
     ]);
     // The list is cut short, so its hash would not show the deletion of a signature beyond it.
@@ -104,7 +104,8 @@ export function createVerdicts(
     try {
       await runTransaction(deps.store, async (transaction) => {
         // Another writer may have seen more, so its verdict is not replaced.
-        const isUnchanged = hashOf(await findVerdict(transaction, image)) === hashOf(inputs.stored);
+        const isUnchanged =
+          hashOf(await storedVerdicts.get(transaction, image)) === hashOf(inputs.stored);
         if (isUnchanged) await putVerdict(transaction, image, verdict);
         return ok(null);
       });

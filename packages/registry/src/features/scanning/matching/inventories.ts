@@ -24,8 +24,7 @@ import { withSnapshot } from "../../../meta/snapshot.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { reportSuspect } from "../../storage/verification.ts";
 import { decodeCompressed, encodeCompressed } from "../records/compressed.store.ts";
-import { layerIndexKey } from "../records/scan-keys.store.ts";
-import type { LayerList } from "../records/scan-records.store.ts";
+import { type LayerList, layerIndexes } from "../records/scan-records.store.ts";
 import { isDocumentLayer, isRunnableImage } from "../scan.core.ts";
 import { verifyLayer } from "./verified-layer.ts";
 
@@ -118,9 +117,10 @@ export function createInventories(
     const { createLayerIndexer, indexVersion } = await loadLibrary();
     // This asks the store and not the cache, because the sweep may have deleted a cached index.
     const [stored, [blob = null]] = await withSnapshot(store, (reader) =>
-      Promise.all([reader.get(layerIndexKey(digest)), locateBlobs(reader, [digest])]),
+      Promise.all([layerIndexes.readable.get(reader, digest), locateBlobs(reader, [digest])]),
     );
-    if (stored !== null && storedVersion(stored) >= indexVersion) return false;
+    // A damaged index counts as outdated, so that this scan replaces it.
+    if (stored !== null && stored.version >= indexVersion) return false;
     if (blob === null) throw new ScanError("it is missing from the registry");
     if (blob.isDamaged) throw new ScanError("its data is missing or damaged");
     indexer ??= createLayerIndexer(env);
@@ -131,7 +131,7 @@ export function createInventories(
     await layer.finish(signal);
     const value = await encodeCompressed(index, "its package list");
     const written = await runTransaction<null, never>(store, async (transaction) => {
-      transaction.put(layerIndexKey(digest), value);
+      transaction.put(layerIndexes.key(digest), value);
       return ok(null);
     });
     if (!written.ok) throw new IoError("io", `cannot store a layer index: ${written.error.code}`);
@@ -176,7 +176,8 @@ export function createInventories(
         const batch = layers.slice(start, start + indexesPerRead);
         const cached = batch.map((digest) => cache.get(digest));
         const missing = batch.filter((_, position) => cached[position] === undefined);
-        const values = missing.length === 0 ? [] : await reader.getMany(missing.map(layerIndexKey));
+        const values =
+          missing.length === 0 ? [] : await reader.getMany(missing.map(layerIndexes.key));
         for (const [position, digest] of batch.entries()) {
           let loaded = cached[position];
           if (loaded === undefined) {
@@ -199,16 +200,6 @@ export function createInventories(
       await indexer?.close();
     },
   };
-}
-
-/** A damaged index counts as outdated, so that the next scan replaces it. */
-function storedVersion(stored: Uint8Array): number {
-  try {
-    return decodeCompressed<LayerIndex>(stored).fields.version;
-  } catch (error) {
-    if (errorCode(error) === "corrupt") return 0;
-    throw error;
-  }
 }
 
 async function* openBody(body: BlobBody): AsyncGenerator<Uint8Array> {

@@ -2,11 +2,9 @@
 // record. A scan that stores an older summary meanwhile lowers it, so that no record is missed.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
+import { single } from "../../../meta/key-formats.ts";
+import { json, table } from "../../../meta/table.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
-import { matchedRevisionKey } from "../records/scan-keys.store.ts";
-
-const recordVersion = 1;
 
 export interface MatchedRevision {
   readonly revision: number;
@@ -14,13 +12,17 @@ export interface MatchedRevision {
   readonly setbacks: number;
 }
 
-export async function readMatchedRevision(reader: Reader): Promise<MatchedRevision> {
-  const value = await reader.get(matchedRevisionKey());
-  return value === null ? { revision: 0, setbacks: 0 } : decodeJson(value, recordVersion);
-}
+export const matchedRevision = table({
+  prefix: ["scanning", 6],
+  key: single,
+  value: json<MatchedRevision>(),
+  name: "the progress of matching scans against new advisories",
+  // Every summary is matched again. No running re-match has seen so many setbacks.
+  repair: ({ nowMs }) => ({ revision: 0, setbacks: nowMs }),
+});
 
-export function putMatchedRevision(transaction: Transaction, matched: MatchedRevision): void {
-  transaction.put(matchedRevisionKey(), encodeJson(recordVersion, matched));
+export async function readMatchedRevision(reader: Reader): Promise<MatchedRevision> {
+  return (await matchedRevision.get(reader, null)) ?? { revision: 0, setbacks: 0 };
 }
 
 /**
@@ -28,10 +30,10 @@ export function putMatchedRevision(transaction: Transaction, matched: MatchedRev
  * re-match: either the re-match sees the summary, or this transaction sees the new revision.
  */
 export async function registerSummary(transaction: Transaction, revision: number): Promise<void> {
-  await transaction.lock([matchedRevisionKey()]);
+  await transaction.lock([matchedRevision.key(null)]);
   if ((await readFeedRevision(transaction)) === revision) return;
   const matched = await readMatchedRevision(transaction);
-  putMatchedRevision(transaction, {
+  matchedRevision.put(transaction, null, {
     revision: Math.min(matched.revision, revision),
     setbacks: matched.setbacks + 1,
   });

@@ -7,8 +7,7 @@ import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import { createArtifactContent } from "../../artifacts/artifact-content.ts";
-import { scanKey } from "../records/scan-keys.store.ts";
-import { findScanRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { layerLists, scanRecords } from "../records/scan-records.store.ts";
 import { createReports } from "../reports/reports.ts";
 import { check, waitFor } from "../testing/scan-world.ts";
 import { createInventories } from "./inventories.ts";
@@ -26,7 +25,7 @@ const advisory = (number: number, name: string): TestAdvisory => ({
 check("a feed change updates the affected summaries without reading a layer", async (world) => {
   const { env, store } = world;
   const recordOf = ({ digest }: Pushed) =>
-    withSnapshot(store, (reader) => findScanRecord(reader, { repository: app, digest }));
+    withSnapshot(store, (reader) => scanRecords.get(reader, { repository: app, digest }));
   const rematched = () =>
     waitFor(env, () =>
       withSnapshot(
@@ -59,7 +58,7 @@ check("a feed change updates the affected summaries without reading a layer", as
   assert.ok(late?.type === "image" && late.result !== null);
   const revision = late.result.feedRevision ?? 0;
   await store.transact(async (transaction) => {
-    putScanRecord(transaction, { repository: app, digest: affected.digest }, late);
+    scanRecords.put(transaction, { repository: app, digest: affected.digest }, late);
     await registerSummary(transaction, revision);
   });
   await rematched();
@@ -82,7 +81,7 @@ check("an outdated scan that commits during a re-match loses no finding", async 
   const image = { repository: app, digest: pushed.digest };
 
   await world.restart(async () => {
-    const keys = [scanKey("record", image), scanKey("layers", image)];
+    const keys = [scanRecords.key(image), layerLists.key(image)];
     const outdated = await withSnapshot(store, async (reader) => ({
       values: await reader.getMany(keys),
       revision: await readFeedRevision(reader),
@@ -121,7 +120,7 @@ check("an outdated scan that commits during a re-match loses no finding", async 
       await run(store);
       await publish(2 + 2 * turn, "lodash");
       await run(store);
-      const record = await withSnapshot(store, (reader) => findScanRecord(reader, image));
+      const record = await withSnapshot(store, (reader) => scanRecords.get(reader, image));
       assert.equal(record?.type === "image" && record.result?.summary.total, 2, `turn ${turn}`);
     }
   });

@@ -5,14 +5,13 @@
 // current costs nothing more than its read.
 
 import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
-import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { type Loop, loop } from "../../../meta/loop.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
-import { readable } from "../../../meta/record-bytes.ts";
-import { scanPages } from "../../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
+import type { Row } from "../../../meta/table.ts";
 import { readChangedKeys, readFeedRevision } from "../../advisories/advisories.store.ts";
 import { gapsOfScan } from "../coverage/gaps.core.ts";
 import {
@@ -66,18 +65,17 @@ export async function rematch(deps: RematchDeps, signal: AbortSignal): Promise<n
   });
 
   const pages = () =>
-    scanPages(snapshotPerRead(store), scanRecords.range(), { limit: pageRecords, signal });
+    scanRecords.pages(snapshotPerRead(store), scanRecords.range(), { limit: pageRecords, signal });
   let images = 0;
   const changesAt = createChangeReader();
   for await (const page of pages()) {
-    const rows = page.flatMap(rowOf);
-    const updates = await withSnapshot(store, (reader) => matchPage(deps, reader, rows, changesAt));
+    const updates = await withSnapshot(store, (reader) => matchPage(deps, reader, page, changesAt));
     await storeUpdates(store, updates);
     images += updates.length;
   }
   for await (const page of pages()) {
-    const indexes = page.flatMap(rowOf).filter(({ record }) => record.type === "index");
-    const manifests = indexes.map(({ manifest }) => manifest);
+    const indexes = page.filter(({ value }) => value.type === "index");
+    const manifests = indexes.map(({ id }) => id);
     await mergeIndexSummaries(store, deps.reports, manifests).catch((error: unknown) => {
       if (!isDamage(error)) throw error;
       env.log.warn("cannot update the summary of an index", { error: errorMessage(error) });
@@ -103,16 +101,6 @@ async function commit<T>(store: Store, body: (transaction: Transaction) => Promi
 
 const isDamage = (error: unknown): boolean =>
   error instanceof ScanError || errorCode(error) === "corrupt";
-
-interface Row {
-  readonly manifest: ManifestOf;
-  readonly record: ScanRecord;
-}
-
-function rowOf({ key, value }: Entry): Row | [] {
-  const record = readable(value, scanRecords.decode);
-  return record === null ? [] : { manifest: scanRecords.idOf(key), record };
-}
 
 /** The hashes of the lookup keys that changed. */
 type Changes = ReadonlySet<number> | "all";
@@ -152,15 +140,15 @@ interface Rematched {
 async function matchPage(
   deps: RematchDeps,
   reader: Reader,
-  page: readonly Row[],
+  page: readonly Row<ManifestOf, ScanRecord>[],
   changesAt: ChangeReader,
 ): Promise<Update[]> {
   const feed = await deps.matcher(reader);
   const changes = await changesAt(reader, feed.revision);
-  const stale = page.flatMap(({ manifest, record }) => {
+  const stale = page.flatMap(({ id: image, value: record }) => {
     const result = record.type === "image" ? record.result : null;
     const isStale = result !== null && (result.feedRevision ?? feed.revision) < feed.revision;
-    return isStale ? [{ image: manifest, previous: result }] : [];
+    return isStale ? [{ image, previous: result }] : [];
   });
   if (stale.length === 0) return [];
   const values = await reader.getMany(stale.map(({ image }) => layerLists.key(image)));

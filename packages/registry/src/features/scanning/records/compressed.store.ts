@@ -2,10 +2,11 @@
 // that one transaction can write even the largest.
 
 import { promisify } from "node:util";
-import { deflateRaw, inflateRawSync } from "node:zlib";
+import { deflateRaw, deflateRawSync, inflateRawSync } from "node:zlib";
 import { errorMessage, IoError } from "@sampan/env";
 import { ScanError } from "@sampan/scanner/model";
 import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
+import type { ValueFormat } from "../../../meta/table.ts";
 
 const recordVersion = 1;
 const mebibyte = 1024 * 1024;
@@ -25,11 +26,25 @@ export async function encodeCompressed(fields: object, what: string): Promise<Ui
 export function decodeCompressed<Fields extends object>(
   stored: Uint8Array,
 ): { readonly fields: Fields; readonly jsonBytes: number } {
-  let json: Buffer;
-  try {
-    json = inflateRawSync(stored, { maxOutputLength: jsonBytesMax });
-  } catch (error) {
-    throw new IoError("corrupt", `cannot decompress a scan record: ${errorMessage(error)}`);
-  }
+  const json = deflated.decode(stored);
   return { fields: decodeJson<Fields>(json, recordVersion), jsonBytes: json.length };
+}
+
+/** Encoding blocks the process, so large values are deflated asynchronously instead. */
+export const deflated: ValueFormat<Uint8Array> = {
+  encode: (content) => deflateRawSync(content),
+  decode(stored) {
+    try {
+      return inflateRawSync(stored, { maxOutputLength: jsonBytesMax });
+    } catch (error) {
+      throw new IoError("corrupt", `cannot decompress a record: ${errorMessage(error)}`);
+    }
+  },
+};
+
+export function compressed<Fields extends object>(): ValueFormat<Fields> {
+  return {
+    encode: (fields) => deflated.encode(encodeJson(recordVersion, fields)),
+    decode: (stored) => decodeCompressed<Fields>(stored).fields,
+  };
 }

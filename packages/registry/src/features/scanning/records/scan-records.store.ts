@@ -1,15 +1,15 @@
 // The stored records of a scanned manifest. They exist only while the repository has the manifest:
 // a writer locks the manifest link or reads the record, and the manifest's deletion removes them.
 
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
+import type { LayerIndex } from "@sampan/scanner/layers";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { decodeJson, encodeJson, readable } from "../../../meta/record-bytes.ts";
+import { byManifest, digest, rising } from "../../../meta/key-formats.ts";
+import { empty, json, type Repair, table } from "../../../meta/table.ts";
 import type { MergedSummary } from "../reports/index-scan.core.ts";
-import type { Scan } from "../scan.core.ts";
-import { scanKey } from "./scan-keys.store.ts";
-
-const recordVersion = 1;
+import type { ReportedFinding, Scan, ScanStatus } from "../scan.core.ts";
+import { compressed } from "./compressed.store.ts";
 
 export interface ImageRecord extends Omit<Scan, "children"> {
   readonly type: "image";
@@ -43,50 +43,79 @@ export interface LayerList {
   readonly vulnerableHashes: string;
 }
 
-export function decodeScanRecord(value: Uint8Array): ScanRecord {
-  return decodeJson<ScanRecord>(value, recordVersion);
+export interface ScanAllProgress {
+  readonly execution: number;
+  /** The last manifest that was visited. */
+  readonly after: ManifestOf | null;
+  readonly isListed: boolean;
+  /** The scans that have ended, by status. */
+  readonly ended: Readonly<Record<ScanStatus, number>>;
+  readonly outstanding: readonly ManifestOf[];
 }
 
 /** An image whose record is unreadable counts as not scanned, so a new scan replaces it. */
-export async function findScanRecord(
-  reader: Reader,
-  manifest: ManifestOf,
-): Promise<ScanRecord | null> {
-  const value = await reader.get(scanKey("record", manifest));
-  return readable(value, decodeScanRecord);
+export const scanRecords = table({
+  prefix: ["scanning", 1],
+  key: byManifest,
+  value: json<ScanRecord>(),
+  name: "the scan of",
+  ifDamaged: "absent",
+  repair: { advice: "scan the image again" },
+  deletedWith: { manifest: removeScanOf },
+});
+
+export const layerLists = table({
+  prefix: ["scanning", 2],
+  key: byManifest,
+  value: json<LayerList>(),
+  name: "the scanned layers of",
+  repair: forgetScan,
+});
+
+export const externalFindings = table({
+  prefix: ["scanning", 3],
+  key: byManifest,
+  value: compressed<{ readonly findings: readonly ReportedFinding[] }>(),
+  name: "the findings of",
+  repair: forgetScan,
+});
+
+/** The manifest is deleted, and the sweep has not yet deleted its scan jobs. */
+export const deletedScans = table({
+  prefix: ["scanning", 4],
+  key: byManifest,
+  value: empty,
+  name: "the deleted scan of",
+  repair: "delete",
+});
+
+/** All repositories share the index of a layer. */
+export const layerIndexes = table({
+  prefix: ["scanning", 5],
+  key: digest,
+  value: compressed<LayerIndex>(),
+  name: "the package list of the layer",
+  repair: { advice: "scan an image that has the layer again" },
+});
+
+/** A running execution without this record starts again, and skips what it has scanned. */
+export const scanAllProgress = table({
+  prefix: ["scanning", 7],
+  key: rising,
+  value: json<ScanAllProgress>(),
+  name: "the progress of the scan of all artifacts",
+  repair: "delete",
+});
+
+async function removeScanOf(transaction: Transaction, manifest: ManifestOf): Promise<void> {
+  if ((await transaction.get(scanRecords.key(manifest))) === null) return;
+  for (const each of [scanRecords, layerLists, externalFindings])
+    each.delete(transaction, manifest);
+  deletedScans.put(transaction, manifest, true);
 }
 
-/** Returns the records in the order of `manifests`, of which there may be `readKeysMax`. */
-export async function findScanRecords(
-  reader: Reader,
-  manifests: readonly ManifestOf[],
-): Promise<(ScanRecord | null)[]> {
-  if (manifests.length === 0) return [];
-  const values = await reader.getMany(manifests.map((manifest) => scanKey("record", manifest)));
-  return values.map((value) => readable(value, decodeScanRecord));
-}
-
-export function putScanRecord(
-  transaction: Transaction,
-  manifest: ManifestOf,
-  record: ScanRecord,
-): void {
-  transaction.put(scanKey("record", manifest), encodeJson(recordVersion, record));
-}
-
-export function decodeLayerList(value: Uint8Array): LayerList {
-  return decodeJson<LayerList>(value, recordVersion);
-}
-
-export function putLayerList(transaction: Transaction, image: ManifestOf, list: LayerList): void {
-  transaction.put(scanKey("layers", image), encodeJson(recordVersion, list));
-}
-
-/** Runs in the transaction that deletes the manifest. The job history is swept later. */
-export async function removeScanOf(transaction: Transaction, manifest: ManifestOf): Promise<void> {
-  if ((await transaction.get(scanKey("record", manifest))) === null) return;
-  transaction.delete(scanKey("record", manifest));
-  transaction.delete(scanKey("layers", manifest));
-  transaction.delete(scanKey("findings", manifest));
-  transaction.put(scanKey("deleted", manifest), Buffer.alloc(0));
+/** A summary must not outlive its report, so the image counts as not scanned again. */
+async function forgetScan({ transaction }: Repair, image: ManifestOf): Promise<null> {
+  await removeScanOf(transaction, image);
+  return null;
 }

@@ -6,7 +6,7 @@ import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import { computeDigest } from "@sampan/oci/model";
 import { app } from "../../../management/testing/content.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { findScanRecords, putScanRecord } from "../records/scan-records.store.ts";
+import { scanRecords } from "../records/scan-records.store.ts";
 import { type ReportedFinding, summarize } from "../scan.core.ts";
 import { mergeIndexSummaries } from "./index-summaries.ts";
 
@@ -31,11 +31,11 @@ async function mergedTotals(
   const scan = { reportId: "1", task: 1, message: "", startMs: nowMs, endMs: nowMs, result };
   await store.transact(async (transaction) => {
     for (const image of images) {
-      putScanRecord(transaction, image, { type: "image", status: "Success", ...scan });
+      scanRecords.put(transaction, image, { type: "image", status: "Success", ...scan });
     }
     const children = images.map(({ digest }) => digest);
     for (const index of indexes) {
-      putScanRecord(transaction, index, { type: "index", reportId: "1", children, merged: null });
+      scanRecords.put(transaction, index, { type: "index", reportId: "1", children, merged: null });
     }
   });
 
@@ -51,7 +51,7 @@ async function mergedTotals(
     unratedDistribution: null,
   });
   await mergeIndexSummaries(store, { report }, indexes);
-  const records = await withSnapshot(store, (reader) => findScanRecords(reader, indexes));
+  const records = await withSnapshot(store, (reader) => scanRecords.getMany(reader, indexes));
   return records.map((it) => (it?.type === "index" ? it.merged?.summary.total : undefined));
 }
 

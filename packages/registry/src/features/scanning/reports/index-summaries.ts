@@ -4,10 +4,10 @@ import { IoError, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Gap } from "@sampan/scanner/coverage";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { readKey, referencesRange } from "../../../meta/keys.ts";
+import { referenceRows } from "../../../content/references.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { findScanRecord, type IndexRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { type IndexRecord, scanRecords } from "../records/scan-records.store.ts";
 import { findingsMax, type ReportedFinding, summarize } from "../scan.core.ts";
 import type { Reports } from "../scan-services.ts";
 import { readImageRecords } from "../scans/scan-status.ts";
@@ -30,13 +30,9 @@ export async function findAncestors(reader: Reader, manifest: ManifestOf): Promi
   const digests = new Set([manifest.digest]);
   for (const digest of digests) {
     if (digests.size > ancestorsMax) break;
-    const range = referencesRange(digest, "child", repository);
-    for (const { key } of await reader.scan(range, { limit: ancestorsMax, keysOnly: true })) {
-      const segments = readKey(key);
-      segments.digest();
-      segments.u8();
-      segments.text();
-      digests.add(segments.digest());
+    const range = referenceRows.range({ digest, kind: "child", repository });
+    for (const row of await referenceRows.scanIds(reader, range, { limit: ancestorsMax })) {
+      if (row.manifest !== undefined) digests.add(row.manifest);
     }
   }
   return [...digests].slice(1).map((digest) => ({ repository, digest }));
@@ -64,7 +60,7 @@ async function storeChanges(store: Store, changes: readonly Change[]): Promise<v
       const state = await readState(transaction, index);
       // If an image has changed meanwhile, the writer of that change merges again.
       if (state?.basis === merged.basis) {
-        putScanRecord(transaction, index, { ...state.record, merged });
+        scanRecords.put(transaction, index, { ...state.record, merged });
       }
     }
     return ok(null);
@@ -77,7 +73,7 @@ async function readState(
   reader: Reader,
   index: ManifestOf,
 ): Promise<{ readonly record: IndexRecord; readonly basis: string } | null> {
-  const record = await findScanRecord(reader, index);
+  const record = await scanRecords.get(reader, index);
   if (record?.type !== "index" || record.children.length === 1) return null;
   const results = resultsOf(await readImageRecords(reader, index.repository, record.children));
   return results === null ? null : { record, basis: basisOf(results) };

@@ -6,20 +6,15 @@ import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { cacheLimit } from "../../../meta/cache-limit.ts";
+import { inProject } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { readFeedRevision } from "../../advisories/advisories.store.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { gapsOf, gapsOfScan, reasonsAt } from "../coverage/gaps.core.ts";
 import type { Inventories } from "../matching/inventories.ts";
 import type { Matcher } from "../matching/matcher.ts";
-import { decodeCompressed } from "../records/compressed.store.ts";
-import { manifestOfScanKey, scanKey, scanRange } from "../records/scan-keys.store.ts";
-import {
-  decodeLayerList,
-  decodeScanRecord,
-  findScanRecord,
-} from "../records/scan-records.store.ts";
-import type { ExternalReport, Report, Reports } from "../scan-services.ts";
+import { externalFindings, layerLists, scanRecords } from "../records/scan-records.store.ts";
+import type { Report, Reports } from "../scan-services.ts";
 import { findRunnableImages } from "../scans/runnable-images.store.ts";
 import { readScans, scanOf, withTaskStatus } from "../scans/scan-status.ts";
 
@@ -45,11 +40,10 @@ export function createReports({ content, inventories, matcher }: ReportsDeps): R
   });
 
   async function readExternal(reader: Reader, image: ManifestOf): Promise<Report | null> {
-    const value = await reader.get(scanKey("findings", image));
-    if (value === null) return null;
-    const { findings } = decodeCompressed<Pick<ExternalReport, "findings">>(value).fields;
+    const stored = await externalFindings.get(reader, image);
+    if (stored === null) return null;
     return {
-      findings,
+      findings: stored.findings,
       inventory: null,
       covered: [],
       notCovered: [],
@@ -59,9 +53,8 @@ export function createReports({ content, inventories, matcher }: ReportsDeps): R
   }
 
   async function derive(reader: Reader, image: ManifestOf): Promise<Report | null> {
-    const value = await reader.get(scanKey("layers", image));
-    if (value === null) return null;
-    const list = decodeLayerList(value);
+    const list = await layerLists.get(reader, image);
+    if (list === null) return null;
     const inventory = await inventories.merge(reader, list.layers);
     const matched = await (await matcher(reader)).match(inventory);
     const { findings, covered, notes, unratedDistribution } = matched;
@@ -73,7 +66,7 @@ export function createReports({ content, inventories, matcher }: ReportsDeps): R
     scans: readScans,
     images: (reader, manifest) => findRunnableImages(reader, content, manifest),
     async report(reader, image) {
-      const record = await findScanRecord(reader, image);
+      const record = await scanRecords.get(reader, image);
       if (record?.type !== "image" || record.result === null) return null;
       const { feedRevision, generatedMs } = record.result;
       const revision = feedRevision === null ? null : await readFeedRevision(reader);
@@ -86,10 +79,14 @@ export function createReports({ content, inventories, matcher }: ReportsDeps): R
       return report;
     },
     async page(reader, { project, after, limit }) {
-      const entries = await reader.scan(scanRange("record", after, project), { limit });
-      const stored = entries.map(({ value }) => readable(value, decodeScanRecord));
+      const all = project === undefined ? scanRecords.range() : inProject(scanRecords, project);
+      // The cursor may be that of an earlier project.
+      const { start } = scanRecords.range(null, after);
+      const range = Buffer.compare(start, all.start) > 0 ? { ...all, start } : all;
+      const entries = await reader.scan(range, { limit });
+      const stored = entries.map(({ value }) => readable(value, scanRecords.decode));
       const records = await withTaskStatus(reader, stored);
-      const manifests = entries.map(({ key }) => manifestOfScanKey(key));
+      const manifests = entries.map(({ key }) => scanRecords.idOf(key));
       const images = manifests.flatMap((manifest, index) => {
         const record = records[index];
         if (record?.type !== "image" || record.result === null) return [];

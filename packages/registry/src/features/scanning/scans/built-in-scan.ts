@@ -10,8 +10,7 @@ import { gapsOfScan } from "../coverage/gaps.core.ts";
 import { encodeKeyHashes } from "../matching/key-hashes.core.ts";
 import { registerSummary } from "../matching/matched-revision.store.ts";
 import type { RematchDeps } from "../matching/rematch.job.ts";
-import { scanKey } from "../records/scan-keys.store.ts";
-import { putLayerList } from "../records/scan-records.store.ts";
+import { externalFindings, layerLists } from "../records/scan-records.store.ts";
 import { type ScannerInfo, type ScanResult, summarize } from "../scan.core.ts";
 
 export interface BuiltInDeps extends RematchDeps {
@@ -57,8 +56,8 @@ export async function scanWithBuiltIn(
       generatedMs: env.clock.now(),
     },
     async write(transaction) {
-      putLayerList(transaction, image, { ...listed, keyHashes, vulnerableHashes });
-      transaction.delete(scanKey("findings", image));
+      layerLists.put(transaction, image, { ...listed, keyHashes, vulnerableHashes });
+      externalFindings.delete(transaction, image);
       await registerSummary(transaction, revision);
     },
   };

@@ -3,9 +3,12 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, Manifest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
-import { describeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../../content/manifests/manifest-records.ts";
 import { modelFormatOf } from "../../../core/model-format.ts";
-import { manifestKey } from "../../../meta/keys.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
 import { isRunnableImage } from "../scan.core.ts";
 
@@ -29,7 +32,7 @@ export async function findRunnableImages(
   // The loop also visits the children that it adds.
   const manifests = new Set([root]);
   for (const digest of manifests) {
-    const link = await reader.get(manifestKey(repository, digest));
+    const link = await reader.get(manifestLinks.key({ repository, digest }));
     if (link === null) continue;
     const found = await content.manifest(reader, { digest, ...describeManifest(link) }, (it) => it);
     if (found === null || (await needsScan(reader, content, found))) images.push(digest);

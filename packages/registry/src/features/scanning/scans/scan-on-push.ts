@@ -4,16 +4,15 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import type { EventConsumer } from "../../../events/consumer.ts";
-import { outlineKey } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { isOnFor } from "../../system-policy/policy.store.ts";
 import { indexesOf } from "../../vulnerability-policy/exemptions.store.ts";
-import { findScanRecords, type ImageRecord } from "../records/scan-records.store.ts";
+import { type ImageRecord, scanRecords } from "../records/scan-records.store.ts";
 import { type QueueDeps, queueScan, summarizeIndex } from "./scan-queue.ts";
 import { isUnfinished } from "./scan-status.ts";
 
@@ -68,10 +67,10 @@ async function hasScannedChild(
   reader: Reader,
   { repository, digest }: ManifestOf,
 ): Promise<boolean> {
-  const outline = await reader.get(outlineKey(digest));
-  const children = readable(outline, decodeOutline)?.children ?? [];
+  const outline = await reader.get(manifestOutlines.key(digest));
+  const children = readable(outline, manifestOutlines.decode)?.children ?? [];
   if (children.length === 0) return false;
-  const records = await findScanRecords(
+  const records = await scanRecords.getMany(
     reader,
     children.map((it) => ({ repository, digest: it })),
   );

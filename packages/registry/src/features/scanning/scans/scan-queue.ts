@@ -7,18 +7,19 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { ScanError } from "@sampan/scanner/model";
 import { isGenerated } from "../../../content/manifests/lazy-copies.ts";
-import { describeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import type { Actor } from "../../../jobs/actor.ts";
-import { addExecution, numbersSetting, stopAll } from "../../../jobs/executions.ts";
-import type { Vendor } from "../../../jobs/job-keys.ts";
-import { findTask } from "../../../jobs/records.ts";
+import { addExecution, lineUpForJobNumbers, stopAll } from "../../../jobs/executions.ts";
+import { jobTasks, type Vendor } from "../../../jobs/records.store.ts";
 import { readLog } from "../../../jobs/runs.ts";
-import { manifestKey } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
-import { lineUpForNumber } from "../../../meta/settings.ts";
 import type { ArtifactContent } from "../../artifacts/artifact-content.store.ts";
-import { findScanRecord, type ImageRecord, putScanRecord } from "../records/scan-records.store.ts";
+import { type ImageRecord, scanRecords } from "../records/scan-records.store.ts";
 import type { ScanOutcome, ScanRefusal, ScanRequest, SelectScanner } from "../scan-services.ts";
 import { emitScanFinished } from "./finished-event.store.ts";
 import { findRunnableImages } from "./runnable-images.store.ts";
@@ -42,7 +43,7 @@ export function vendorOf({ repository, digest }: ManifestOf): Vendor {
 
 export function startScan(deps: QueueDeps, request: ScanRequest): Promise<ScanOutcome> {
   return runTransaction<null, ScanRefusal>(deps.store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     const queued = await queueScan(deps, transaction, request, isUnfinished);
     if (!queued.ok) return queued;
     if (queued.value.isNew || attempt.mayBeDone) return ok(null);
@@ -81,7 +82,7 @@ export async function queueScan(
 
   /** Returns the task's id. The lock makes a concurrent deletion of the manifest conflict. */
   async function addTask(manifest: ManifestOf, reportId: string): Promise<number> {
-    await transaction.lock([manifestKey(repository, manifest.digest)]);
+    await transaction.lock([manifestLinks.key({ repository, digest: manifest.digest })]);
     const parameters = { ...manifest, report_id: reportId };
     const execution = await addExecution(transaction, {
       vendor: vendorOf(manifest),
@@ -100,7 +101,7 @@ export async function queueScan(
     if (skip(previous)) continue;
     const image = { repository, digest: child };
     const reportId = env.random.uuid();
-    putScanRecord(transaction, image, {
+    scanRecords.put(transaction, image, {
       type: "image",
       reportId,
       task: await addTask(image, reportId),
@@ -115,14 +116,14 @@ export async function queueScan(
   }
   if (images[0] === digest) return ok({ images, isNew });
 
-  const previous = await findScanRecord(transaction, request);
+  const previous = await scanRecords.get(transaction, request);
   const isSame = previous?.type === "index" && previous.children.join() === images.join();
   if (isSame && !isNew) return ok({ images, isNew });
   const reportId = env.random.uuid();
   const merged = isSame ? previous.merged : null;
-  putScanRecord(transaction, request, { type: "index", reportId, children: images, merged });
+  scanRecords.put(transaction, request, { type: "index", reportId, children: images, merged });
   // An image's task merges the summaries of its indexes. Without one, the index needs its own.
-  if (isNew) await transaction.lock([manifestKey(repository, digest)]);
+  if (isNew) await transaction.lock([manifestLinks.key({ repository, digest })]);
   else await addTask({ repository, digest }, reportId);
   return ok({ images, isNew: true });
 }
@@ -147,7 +148,7 @@ async function findTargets(
 ): Promise<Result<Digest[], ScanRefusal>> {
   const { repository, digest } = manifest;
   const project = projectOf(repository);
-  const link = await reader.get(manifestKey(repository, digest));
+  const link = await reader.get(manifestLinks.key({ repository, digest }));
   if (link === null || project === null) {
     return err({ code: "manifest-unknown", message: `artifact ${repository}@${digest} not found` });
   }
@@ -171,7 +172,7 @@ async function findTargets(
 export function stopScan(store: Store, manifest: ManifestOf, by: Actor): Promise<ScanOutcome> {
   const { repository, digest } = manifest;
   return runTransaction<null, ScanRefusal>(store, async (transaction) => {
-    const record = await findScanRecord(transaction, manifest);
+    const record = await scanRecords.get(transaction, manifest);
     if (record === null) {
       return err({ code: "no-scan", message: `no scan job for artifact ${repository}@${digest}` });
     }
@@ -193,9 +194,9 @@ export async function stopImages(
     const [record = null] = await readImageRecords(transaction, image.repository, [image.digest]);
     if (!isUnfinished(record)) continue;
     const stopped = { ...record, status: "Stopped", endMs: by.nowMs } as const;
-    putScanRecord(transaction, image, stopped);
+    scanRecords.put(transaction, image, stopped);
     emitScanFinished(transaction, image, stopped);
-    const task = await findTask(transaction, record.task);
+    const task = await jobTasks.get(transaction, record.task);
     if (task !== null) tasks.push(task);
   }
   await stopAll(transaction, { tasks, name: imageScan }, by);
@@ -213,7 +214,7 @@ export async function readScanLog(
   manifest: ManifestOf,
   reportId: string,
 ): Promise<string | null> {
-  const record = await findScanRecord(reader, manifest);
+  const record = await scanRecords.get(reader, manifest);
   if (record === null) return null;
   if (record.type === "image") {
     return record.reportId === reportId ? readLog(reader, record.task) : null;

@@ -4,22 +4,17 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { taskKey } from "../../../jobs/job-keys.ts";
-import { decode, type Task } from "../../../jobs/records.ts";
-import {
-  findScanRecords,
-  type ImageRecord,
-  type ScanRecord,
-} from "../records/scan-records.store.ts";
+import { jobTasks } from "../../../jobs/records.store.ts";
+import { type ImageRecord, type ScanRecord, scanRecords } from "../records/scan-records.store.ts";
 import { aggregateScans } from "../reports/index-scan.core.ts";
 import { isInProgress, type Scan } from "../scan.core.ts";
 
-/** Like `findScanRecords`, but with the status of the task if that has ended first. */
+/** Like `scanRecords.getMany`, but with the status of the task if that has ended first. */
 export async function readCurrentRecords(
   reader: Reader,
   manifests: readonly ManifestOf[],
 ): Promise<(ScanRecord | null)[]> {
-  return withTaskStatus(reader, await findScanRecords(reader, manifests));
+  return withTaskStatus(reader, await scanRecords.getMany(reader, manifests));
 }
 
 export async function withTaskStatus(
@@ -27,8 +22,8 @@ export async function withTaskStatus(
   records: readonly (ScanRecord | null)[],
 ): Promise<(ScanRecord | null)[]> {
   const ids = records.filter(isUnfinished).map(({ task }) => task);
-  const values = ids.length === 0 ? [] : await reader.getMany(ids.map(taskKey));
-  const tasks = new Map(ids.map((id, index) => [id, decode<Task>(values[index] ?? null)]));
+  const values = await jobTasks.getMany(reader, ids);
+  const tasks = new Map(ids.map((id, index) => [id, values[index] ?? null]));
   return records.map((record) => {
     if (!isUnfinished(record)) return record;
     const task = tasks.get(record.task) ?? null;

@@ -3,7 +3,7 @@
 
 import type { NeededEcosystems } from "@sampan/scanner/coverage";
 import { type JobContext, JobPostponed } from "../../../jobs/job-kind.ts";
-import type { Attributes } from "../../../jobs/records.ts";
+import type { Attributes } from "../../../jobs/records.store.ts";
 import type { Advisories, Loading } from "../../advisories/advisories.job.ts";
 
 type Loader = Pick<Advisories, "requestLoads">;

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { debianLayer, filesLayer, npmLayer } from "@sampan/scanner/testing";
-import { affectedKey, contentsKey, encode, headKey } from "../../advisories/advisory-keys.store.ts";
+import { json } from "../../../meta/table.ts";
+import { advisoryHeads, affectedEntries, feedContents } from "../../advisories/tables.store.ts";
 import { check, type ScanWorld } from "../testing/scan-world.ts";
 
 const head = { modifiedMs: 1, publishedMs: null, summary: "", cvss: null, links: [], cweIds: [] };
@@ -29,9 +30,10 @@ async function storeOlderFeed({ store, feed }: ScanWorld): Promise<void> {
   await store.transact(async (transaction) => {
     for (const { ecosystem, release, entry, fields } of records) {
       const contents = { position, advisories: 1, releases: { [release]: 1 } };
-      transaction.put(contentsKey(ecosystem), encode(contents));
-      transaction.put(headKey(ecosystem, fields.id), encode({ ...head, ...fields }));
-      transaction.put(affectedKey(entry.key, ecosystem, fields.id), encode({ affected: [entry] }));
+      const of = { ecosystem, id: fields.id };
+      feedContents.put(transaction, ecosystem, contents);
+      transaction.put(advisoryHeads.key(of), json().encode({ ...head, ...fields }));
+      affectedEntries.put(transaction, { ...of, lookup: entry.key }, { affected: [entry] });
     }
   });
 }

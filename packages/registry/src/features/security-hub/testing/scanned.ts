@@ -5,8 +5,7 @@ import type { Severity } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { pushImage, repository, testImage } from "../../../meta/testing/meta-world.ts";
 import { encodeCompressed } from "../../scanning/records/compressed.store.ts";
-import { scanKey } from "../../scanning/records/scan-keys.store.ts";
-import { putScanRecord } from "../../scanning/records/scan-records.store.ts";
+import { externalFindings, scanRecords } from "../../scanning/records/scan-records.store.ts";
 import { type ReportedFinding, summarize } from "../../scanning/scan.core.ts";
 
 export function finding(
@@ -49,8 +48,8 @@ export async function pushScanned(
     generatedMs: 1,
   };
   await store.transact(async (transaction) => {
-    transaction.put(scanKey("findings", image), stored);
-    putScanRecord(transaction, image, {
+    transaction.put(externalFindings.key(image), stored);
+    scanRecords.put(transaction, image, {
       type: "image",
       task: 1,
       reportId: name,
