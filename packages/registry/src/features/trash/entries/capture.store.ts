@@ -5,41 +5,33 @@
 // earlier ones by that time.
 
 import { createHash } from "node:crypto";
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName, Tag } from "@sampan/oci/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
+import { repositoryDescriptions } from "../../../content/repositories/repositories.ts";
 import type { Cause } from "../../../core/cause.ts";
 import { projectOf } from "../../../core/project-name.ts";
-import { manifestsRange, repositoryDescriptionKey, under } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
+import { idIn, idPrefixAt, type PathOf, pathOf, startingWith } from "./keys.store.ts";
 import {
-  byDigest,
-  byPath,
-  byTag,
-  descriptionKey,
-  entryKey,
-  entryTagKey,
-  idIn,
-  idPrefixAt,
-  type PathOf,
-  pathOf,
-  unlistedAtRange,
-  unlistedKey,
-} from "./keys.store.ts";
-import {
-  decodeRecord,
+  deletedDescriptions,
+  entriesByMember,
+  entriesByPath,
+  entriesByTag,
+  entryTags,
   entryTagsOf,
   findEntry,
+  listedEntries,
   listingKeys,
-  memberRoles,
   membersOf,
-  putRecord,
   rowsIn,
   type TrashEntry,
   type TrashManifest,
   type UnlistedEntry,
+  unlistedEntries,
 } from "./records.store.ts";
 import { unlistEntry } from "./removal.store.ts";
 import { listEntries } from "./search.store.ts";
@@ -114,7 +106,7 @@ export async function capture(transaction: Transaction, what: Capture): Promise<
   if (walk !== undefined) {
     spareKeys -= await advanceWalk({ ...writer, walk, root });
     if (!isWalkDone(walk) || spareKeys < 0) {
-      putRecord(transaction, unlistedKey(entry), { entry, walk });
+      unlistedEntries.put(transaction, entry, { entry, walk });
       return "unfinished";
     }
     if (walk.members.root === 0) {
@@ -122,7 +114,7 @@ export async function capture(transaction: Transaction, what: Capture): Promise<
       unlistEntry(transaction, entry);
       return "done";
     }
-    if (begun !== null) transaction.delete(unlistedKey(entry));
+    if (begun !== null) unlistedEntries.delete(transaction, entry);
     const accessoryCount = walk.members.accessory - (walk.copies ?? 0);
     entry = { ...entry, childCount: walk.members.child, accessoryCount };
     for (const key of listingKeys(entry)) transaction.put(key, Buffer.alloc(0));
@@ -131,29 +123,33 @@ export async function capture(transaction: Transaction, what: Capture): Promise<
   if (what.kind === "artifact" && what.cause.type === "replication") {
     tagCount += await mergeTagEntries({ ...writer, entry }, spareKeys);
   }
-  putRecord(transaction, entryKey(entry), { ...entry, kind: what.kind, tagCount });
+  listedEntries.put(transaction, entry, { ...entry, kind: what.kind, tagCount });
   return begun === null ? "held" : "done";
 }
 
 /** Returns the entry that an earlier step began, or `copied` if another artifact's entry has it all. */
 async function findBegun(reader: Reader, what: Capture): Promise<UnlistedEntry | "copied" | null> {
-  const time = idPrefixAt(what.nowMs);
+  const { projectId, path, digest } = what;
+  const atTime = (range: Range) => startingWith(range, idPrefixAt(what.nowMs));
+  const holders = atTime(entriesByMember.range({ projectId, digest, path }));
   let mayBeCopied = what.isDependant === true;
-  for await (const { key, value } of rowsIn(reader, under(byDigest(what, what.digest) + time))) {
-    const isRoot = value[0] === memberRoles.indexOf("root");
+  for await (const { key, value } of rowsIn(reader, holders)) {
+    const isRoot = readable(value, entriesByMember.decode) === "root";
     if (!isRoot && !mayBeCopied) continue;
-    const entry = await findEntry(reader, { projectId: what.projectId, id: idIn(key) });
+    const entry = await findEntry(reader, { projectId, id: idIn(key) });
     if (entry === null || !isSameOrigin(entry, what)) continue;
     if (isRoot && entry.kind === "tag") return { entry };
     if (isRoot) continue;
-    const tags = what.tags.map((tag) => reader.scan(under(byTag(what, tag) + time), first));
+    const tags = what.tags.map((tag) =>
+      reader.scan(atTime(entriesByTag.range({ projectId, tag, path })), first),
+    );
     if ((await Promise.all(tags)).every((rows) => rows.length > 0)) return "copied";
     mayBeCopied = false;
   }
-  for await (const { value } of rowsIn(reader, unlistedAtRange(what.projectId, what.nowMs))) {
-    const draft = readable(value, decodeRecord<UnlistedEntry>);
+  for await (const { value } of rowsIn(reader, atTime(unlistedEntries.range({ projectId })))) {
+    const draft = readable(value, unlistedEntries.decode);
     if (draft === null) continue;
-    const isOurs = draft.entry.path === what.path && draft.entry.digest === what.digest;
+    const isOurs = draft.entry.path === path && draft.entry.digest === digest;
     if (draft.walk !== undefined && isOurs && isSameOrigin(draft.entry, what)) return draft;
   }
   return null;
@@ -182,12 +178,15 @@ const mergeWindowMs = 10 * 60_000;
  * deletion does. Returns true if the artifact's entry has all that this step removes.
  */
 async function isJustCopied(reader: Reader, what: Capture): Promise<boolean> {
-  const { projectId, digest } = what;
-  const [newest] = await reader.scan(under(byDigest(what, digest)), { ...first, reverse: true });
-  const entry = newest && (await findEntry(reader, { projectId, id: idIn(newest.key) }));
+  const { projectId, path, digest } = what;
+  const range = entriesByMember.range({ projectId, digest, path });
+  const [newest] = await entriesByMember.scanIds(reader, range, { limit: 1, reverse: true });
+  const entry = newest && (await findEntry(reader, newest));
   if (entry?.kind !== "artifact" || entry.digest === digest) return false;
   if (!isSameOrigin(entry, what) || what.nowMs - entry.deletedMs > mergeWindowMs) return false;
-  const tags = await reader.getMany(what.tags.map((tag) => entryTagKey(entry, digest, tag)));
+  const tags = await reader.getMany(
+    what.tags.map((tag) => entryTags.key({ ...entry, digest, tag })),
+  );
   return !tags.includes(null);
 }
 
@@ -214,7 +213,7 @@ async function mergeTagEntries(writer: EntryWriter, spareKeys: number): Promise<
       if (!(await isMember(writer, member.digest))) return moved;
     }
     for await (const tag of entryTagsOf(transaction, other, null)) {
-      if ((await transaction.get(entryTagKey(entry, tag.digest, tag.tag))) !== null) continue;
+      if ((await transaction.get(entryTags.key({ ...entry, ...tag }))) !== null) continue;
       putEntryTag(writer, tag);
       if (tag.digest === digest) moved += 1;
     }
@@ -231,10 +230,10 @@ export async function keepDescription(
   const bin = await findProjectOf(transaction, repository);
   if (!bin?.hasTrash) return;
   const [value, manifests, entries] = await Promise.all([
-    transaction.get(repositoryDescriptionKey(repository)),
-    transaction.scan(manifestsRange(repository, null), first),
-    transaction.scan(under(byPath(bin)), first),
+    transaction.get(repositoryDescriptions.key(repository)),
+    transaction.scan(manifestLinks.range({ repository }), first),
+    transaction.scan(entriesByPath.range({ projectId: bin.projectId, path: bin.path }), first),
   ]);
   if (value !== null && manifests.length + entries.length > 0)
-    transaction.put(descriptionKey(bin), value);
+    transaction.put(deletedDescriptions.key(bin), value);
 }

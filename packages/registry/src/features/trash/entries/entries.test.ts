@@ -5,11 +5,14 @@ import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import { findBlob, mountBlob } from "../../../content/blobs/blob-links.ts";
+import { blobRecords } from "../../../content/blobs/blob-records.ts";
+import { manifestContents } from "../../../content/manifests/content-records.ts";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
 import { deleteTag } from "../../../content/manifests/manifest-removal.ts";
+import { referenceRows } from "../../../content/references.ts";
 import { check } from "../../../management/testing/api-world.ts";
 import { auditEntries } from "../../../management/testing/audit-entries.ts";
-import { blobKey, featurePrefix, keyPrefixes } from "../../../meta/keys.ts";
+import { featurePrefix } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import {
   app,
@@ -48,11 +51,20 @@ import { setDescription } from "../../artifacts/repositories/repository-descript
 import { createCollector } from "../../gc/collect.job.ts";
 import { deleteUntagged, estimateUntagged } from "../../gc/untagged.ts";
 import { deleteRepository } from "../../projects/repository-deletion.store.ts";
+import { damageAndRepair } from "../../storage/testing/repairing.ts";
 import { saveTrashSettings } from "../period/period.store.ts";
-import { memberKey, unlistedKey } from "./keys.store.ts";
 import { purgeEntries } from "./purge.store.ts";
-import { entryTagsOf, findDeletedDescription, membersOf } from "./records.store.ts";
-import { removeEntry, removeUnlistedEntries } from "./removal.store.ts";
+import {
+  deletedDescriptions,
+  entriesByMember,
+  entryMembers,
+  entryTags,
+  entryTagsOf,
+  listedEntries,
+  membersOf,
+  unlistedEntries,
+} from "./records.store.ts";
+import { removeEntry, removeUnlistedEntries, unlistEntry } from "./removal.store.ts";
 import { listOldestEntries } from "./search.store.ts";
 
 const dayMs = 86_400_000;
@@ -93,7 +105,7 @@ async function contents(meta: MetaWorld) {
     const each = { kind: entry.kind, members: 0, tags: [] as string[] };
     await meta.read(async (reader) => {
       for await (const { blobs } of membersOf(reader, entry)) {
-        assert.ok(!(await reader.getMany(blobs.map(blobKey))).includes(null));
+        assert.ok(!(await reader.getMany(blobs.map(blobRecords.key))).includes(null));
         each.members += 1;
       }
       for await (const { tag } of entryTagsOf(reader, entry, null)) each.tags.push(tag);
@@ -114,8 +126,8 @@ const withBin = (body: (meta: MetaWorld) => Promise<void>) =>
     for (const entry of await listed(meta)) value(await removeEntry(calm, entry, by));
     await removeUnlistedEntries(calm, nowMs + dayMs);
     await collect(meta);
-    const { blob, content, reference } = keyPrefixes;
-    for (const prefix of [blob, content, reference, featurePrefix("trash", 1).slice(0, -1)]) {
+    const core = [blobRecords.prefix, manifestContents.prefix, referenceRows.prefix];
+    for (const prefix of [...core, featurePrefix("trash", 1).slice(0, -1)]) {
       assert.equal((await read((reader) => entriesOf(reader, prefix))).length, 0, prefix);
     }
   });
@@ -158,7 +170,7 @@ test("a repository's deletion keeps one entry for each image, and the descriptio
     assert.deepEqual(await contents(meta), [signed]);
     const [entry = assert.fail()] = await listed(meta);
     assert.equal(entry.cause.type, "repository-deletion");
-    assert.equal(await meta.read((at) => findDeletedDescription(at, entry)), "the app");
+    assert.equal((await meta.read((at) => deletedDescriptions.get(at, entry)))?.text, "the app");
   }));
 
 test("a repository whose images are attached to each other is deleted with all their tags", () =>
@@ -267,7 +279,7 @@ test("only a purge and a permanent deletion skip the grace period", () =>
       await collector.round(signal);
       await env.clock.sleep(1_000, signal);
     }
-    const left = await read((reader) => entriesOf(reader, keyPrefixes.blob));
+    const left = await read((reader) => entriesOf(reader, blobRecords.prefix));
     assert.equal(left.length, attestation.blobs.length);
     assert.deepEqual(await listed(meta), []);
   }));
@@ -378,10 +390,29 @@ check("damaged records stop neither a purge nor the collector", async ({ call, s
   await pushImage(store, app, amd);
   await remove(store, amd);
   const [{ id, project_id: projectId }] = (await call(`GET ${project}/trash`)).json;
-  const keys = [memberKey({ projectId, id }, 0), unlistedKey({ projectId, id: "other" })];
+  const keys = [
+    entryMembers.key({ projectId, id, position: 0 }),
+    unlistedEntries.key({ projectId, id: "other" }),
+  ];
   await store.transact(async (transaction) => {
     for (const key of keys) transaction.put(key, Buffer.from("damaged"));
   });
   assert.equal((await call(`DELETE ${project}/trash?all=true`)).json.entries, 1);
   assert.equal(await removeUnlistedEntries(store, nowMs), false);
 });
+
+test("a repaired entry is whole, and one that was being removed frees its content", () =>
+  withBin(async (meta) => {
+    const { calm: store } = meta;
+    await pushSigned(store);
+    await remove(store, index);
+    const [entry = assert.fail()] = await listed(meta);
+    await damageAndRepair(store, listedEntries.key(entry));
+    await damageAndRepair(store, entryTags.key({ ...entry, tag: tag("v1") }));
+    await damageAndRepair(store, entriesByMember.key(entry));
+    assert.deepEqual(await contents(meta), [signed]);
+
+    await store.transact(async (transaction) => unlistEntry(transaction, entry));
+    await damageAndRepair(store, unlistedEntries.key(entry));
+    assert.equal(await removeUnlistedEntries(store, nowMs), true);
+  }));

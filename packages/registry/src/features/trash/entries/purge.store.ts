@@ -10,14 +10,10 @@ import {
   listLeasedLayers,
   revokeLeases,
 } from "../../../content/blobs/layer-leases.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
+import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
-import {
-  manifestKey,
-  projectReferencesRange,
-  readKey,
-  referencesRange,
-} from "../../../meta/keys.ts";
 import type { CommitFailure } from "../../../meta/outcome.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
@@ -69,7 +65,10 @@ export async function* entriesToPurge(
     const children: Digest[] = [];
     if (digest === match.digest && match.childCount > 0) {
       await eachMember(store, match, async (member, reader) => {
-        const link = manifestKey(repositoryOf({ name: project }, match), member.digest);
+        const link = manifestLinks.key({
+          repository: repositoryOf({ name: project }, match),
+          digest: member.digest,
+        });
         if (member.role === "child" && (await reader.get(link)) === null)
           children.push(member.digest);
       });
@@ -187,9 +186,9 @@ async function findHolder(
 ): Promise<ApiHeldBlob | null> {
   const first = { limit: 1, keysOnly: true };
   const unnamed = { digest, repository: null, manifest: null };
-  const [layer] = await reader.scan(referencesRange(digest, "blob", null), first);
+  const [layer] = await reader.scan(referenceRows.range({ digest, kind: "blob" }), first);
   const kind = layer === undefined ? "content" : "blob";
-  const any = layer ?? (await reader.scan(referencesRange(digest, kind, null), first))[0];
+  const any = layer ?? (await reader.scan(referenceRows.range({ digest, kind }), first))[0];
   if (any === undefined) {
     // The lease is that of a deleted image of another repository.
     if (await hasLeases(reader, digest)) return { ...unnamed, holder: "trash" };
@@ -198,12 +197,9 @@ async function findHolder(
     return linking.length === 0 ? null : { ...unnamed, holder: "upload", repository };
   }
   const [own] = await reader.scan(projectReferencesRange(digest, kind, project.name), first);
-  const segments = readKey((own ?? any).key);
-  segments.digest();
-  segments.u8();
-  const repository = segments.text();
+  const { repository, manifest } = referenceRows.idOf((own ?? any).key);
   if (own !== undefined)
-    return { digest, holder: "artifact", repository, manifest: layer ? segments.digest() : digest };
+    return { digest, holder: "artifact", repository, manifest: manifest ?? digest };
   const holder = holderOf(repository);
   if (holder === null) return { ...unnamed, holder: "artifact" };
   const entry = holder.projectId === project.id ? await findEntry(reader, holder) : null;

@@ -2,32 +2,27 @@
 // each of its children and accessories, even for those that stayed in the repository. No later deletion,
 // and no other entry, can therefore make it incomplete.
 
-import type { Entry, Key, Range, Reader, Transaction } from "@sampan/kv/txn";
+import { IoError } from "@sampan/env";
+import type { Entry, Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { CopyOrigin } from "../../../content/manifests/lazy-copies.ts";
 import type { ManifestRecord } from "../../../content/manifests/manifest-records.ts";
 import { byUser, type Cause } from "../../../core/cause.ts";
-import { readFeatureKey } from "../../../meta/keys.ts";
-import { decodeJson, encodeJson, readable } from "../../../meta/record-bytes.ts";
+import {
+  digest,
+  fields,
+  type KeyFormat,
+  rising,
+  tag,
+  text,
+  u32,
+} from "../../../meta/key-formats.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../../meta/snapshot.ts";
+import { empty, json, table, type ValueFormat } from "../../../meta/table.ts";
 import type { SbomRecord } from "../../sbom/sbom.core.ts";
-import {
-  ageKey,
-  byExecution,
-  byPath,
-  deletedMsIn,
-  descriptionKey,
-  type EntryOf,
-  entryKey,
-  entryTagsRange,
-  idIn,
-  indexKey,
-  isEntryId,
-  membersRange,
-  type PathOf,
-  pathsRange,
-} from "./keys.store.ts";
+import { deletedMsIn, type EntryOf, idIn, isEntryId, type PathOf } from "./keys.store.ts";
 
 export interface TrashManifest extends ManifestRecord {
   readonly digest: Digest;
@@ -86,30 +81,133 @@ export interface UnlistedEntry {
 /** A step ends at this many keys, which leaves room for one more member of the largest size. */
 export const stepKeys = 800;
 
-const recordVersion = 1;
+const byEntry = { projectId: u32, id: text };
+const nameOf = ({ projectId, id }: EntryOf) =>
+  `the entry ${id} in the recycle bin of project ${projectId}`;
+const indexRow = { value: empty, name: nameOf, repair: "delete" } as const;
 
-export function putRecord(transaction: Transaction, key: Key, record: object): void {
-  transaction.put(key, encodeJson(recordVersion, record));
+/** Every removal of an entry deletes this record first, so a restore locks it. */
+export const listedEntries = table({
+  prefix: ["trash", 1],
+  key: fields(byEntry),
+  value: json<TrashEntry>(),
+  name: nameOf,
+  async repair({ transaction }, of) {
+    const entry = await rebuildEntry(transaction, of, "listed");
+    if (entry === null) entriesByAge.delete(transaction, of);
+    return entry;
+  },
+});
+
+/** The entries that are being written or removed. A deletion that finds none begins another. */
+export const unlistedEntries = table<EntryOf, UnlistedEntry>({
+  prefix: ["trash", 2],
+  key: fields(byEntry),
+  value: json(),
+  name: nameOf,
+  async repair({ transaction }, of) {
+    const entry = await rebuildEntry(transaction, of, "unlisted");
+    return entry && { entry };
+  },
+});
+
+export const entryMembers = table({
+  prefix: ["trash", 3],
+  key: fields({ ...byEntry, position: u32 }),
+  value: json<TrashMember>(),
+  name: nameOf,
+  // Without the member, a restore would seem complete although it lacks a manifest.
+  repair: { advice: "purge the entry" },
+});
+
+export const entryTags = table({
+  prefix: ["trash", 4],
+  key: fields({ ...byEntry, digest, tag }),
+  value: json<TrashTag>(),
+  name: nameOf,
+  async repair({ transaction }, of) {
+    const entry = await findEntry(transaction, of);
+    if (entry === null) return null;
+    const { pushedMs } = entry;
+    return { tag: of.tag, digest: of.digest, pushedMs, pulledMs: null, tagVersion: pushedMs };
+  },
+});
+
+// The first three indexes have only the listed entries.
+
+export const entriesByPath = table({
+  ...indexRow,
+  prefix: ["trash", 5],
+  key: fields({ projectId: u32, path: text, id: text }),
+});
+
+export const entriesByExecution = table({
+  ...indexRow,
+  prefix: ["trash", 6],
+  key: fields({ projectId: u32, executionId: rising, id: text }),
+});
+
+export const entriesByAge = table({
+  ...indexRow,
+  prefix: ["trash", 7],
+  key: fields({ id: text, projectId: u32 }),
+});
+
+export const entriesByTag = table({
+  ...indexRow,
+  prefix: ["trash", 8],
+  key: fields({ projectId: u32, tag, path: text, id: text }),
+});
+
+const roleByte: ValueFormat<TrashMember["role"]> = {
+  encode: (role) => Uint8Array.of(memberRoles.indexOf(role)),
+  decode([position = -1]) {
+    const role = memberRoles[position];
+    if (role === undefined) throw new IoError("corrupt", "a member has an unknown role");
+    return role;
+  },
+};
+
+/** The digest is stored as text, so that its first characters find it. */
+export const entriesByMember = table({
+  prefix: ["trash", 9],
+  key: fields({ projectId: u32, digest: text as KeyFormat<Digest>, path: text, id: text }),
+  value: roleByte,
+  name: nameOf,
+  async repair({ transaction }, of) {
+    for await (const member of membersOf(transaction, of)) {
+      if (member.digest === of.digest) return member.role;
+    }
+    return null;
+  },
+});
+
+/** The description that a repository had when it was deleted. */
+export const deletedDescriptions = table({
+  prefix: ["trash", 10],
+  key: fields({ projectId: u32, path: text }),
+  value: json<{ readonly text: string }>(),
+  name: ({ projectId, path }) =>
+    `the description of the deleted repository ${path} of project ${projectId}`,
+  repair: "delete",
+});
+
+/** The listed entries of one project, or of all projects if `projectId` is null. */
+export function entriesRange(projectId: number | null): Range {
+  return listedEntries.range(projectId === null ? null : { projectId });
 }
 
-export function decodeRecord<Fields extends object>(value: Uint8Array): Fields {
-  return decodeJson<Fields>(value, recordVersion);
-}
-
-export async function findRecord<Fields extends object>(
-  reader: Reader,
-  key: Key,
-): Promise<Fields | null> {
-  const value = await reader.get(key);
-  return value === null ? null : decodeRecord<Fields>(value);
+/** The tags of one member, or of all members if `member` is null. */
+export function entryTagsRange({ projectId, id }: EntryOf, member: Digest | null): Range {
+  return entryTags.range({ projectId, id, ...(member && { digest: member }) });
 }
 
 /** The index rows that exist while the entry is listed. */
 export function listingKeys(entry: TrashEntry): Key[] {
-  const { projectId, id, cause } = entry;
-  const keys = [ageKey(entry), indexKey(byPath(entry), id)];
-  if (cause.executionId === undefined) return keys;
-  return [...keys, indexKey(byExecution(projectId, cause.executionId), id)];
+  const { executionId } = entry.cause;
+  const keys = [entriesByAge.key(entry), entriesByPath.key(entry)];
+  if (executionId === undefined) return keys;
+  return [...keys, entriesByExecution.key({ ...entry, executionId })];
 }
 
 export function repositoryOf(project: { readonly name: string }, of: PathOf): RepositoryName {
@@ -118,28 +216,37 @@ export function repositoryOf(project: { readonly name: string }, of: PathOf): Re
 
 /** Returns null unless the entry is listed. The ID may be any text. */
 export async function findEntry(reader: Reader, of: EntryOf): Promise<TrashEntry | null> {
-  const key = isEntryId(of.id) ? entryKey(of) : null;
+  const key = isEntryId(of.id) ? listedEntries.key(of) : null;
   const value = key && (await reader.get(key));
   return key === null || value === null ? null : entryIn(reader, { key, value });
 }
 
 /** An unreadable entry is rebuilt from its key and its other rows, so it can be restored and purged. */
 export async function entryIn(reader: Reader, { key, value }: Entry): Promise<TrashEntry> {
-  const stored = readable(value, decodeRecord<TrashEntry>);
-  if (stored !== null) return stored;
-  const of = { projectId: readFeatureKey(key).u32(), id: idIn(key) };
+  return (
+    readable(value, listedEntries.decode) ??
+    (await rebuildEntry(reader, listedEntries.idOf(key), "listed")) ??
+    listedEntries.decode(value)
+  );
+}
+
+/** Returns null if too little of it is left. An unlisted entry may lack its root, and is only removed. */
+async function rebuildEntry(
+  reader: Reader,
+  of: EntryOf,
+  state: "listed" | "unlisted",
+): Promise<TrashEntry | null> {
+  const index = state === "listed" ? entriesByPath : entriesByMember;
   let path: string | undefined;
-  for await (const row of rowsIn(reader, pathsRange(of.projectId))) {
-    if (idIn(row.key) !== of.id) continue;
-    const segments = readFeatureKey(row.key);
-    segments.u32();
-    path = segments.text();
+  for await (const { key } of rowsIn(reader, index.range({ projectId: of.projectId }))) {
+    if (idIn(key) !== of.id) continue;
+    path = index.idOf(key).path;
     break;
   }
   const members: TrashMember[] = [];
   for await (const member of membersOf(reader, of)) members.push(member);
-  const root = members.find(({ role }) => role === "root");
-  if (root === undefined || path === undefined) return decodeRecord(value);
+  const root = members.find(({ role }) => role === "root" || state === "unlisted");
+  if (root === undefined || path === undefined) return null;
   let tagCount = 0;
   for await (const _ of entryTagsOf(reader, of, root.digest)) tagCount += 1;
   const count = (role: TrashMember["role"]) =>
@@ -160,7 +267,8 @@ export async function entryIn(reader: Reader, { key, value }: Entry): Promise<Tr
 
 /** Yields children before their index, and the artifact before all accessories. */
 export async function* membersOf(reader: Reader, of: EntryOf): AsyncGenerator<TrashMember> {
-  for await (const { value } of rowsIn(reader, membersRange(of))) yield decodeRecord(value);
+  const range = entryMembers.range({ projectId: of.projectId, id: of.id });
+  for await (const { value } of rowsIn(reader, range)) yield entryMembers.decode(value);
 }
 
 /** Yields the tags of one member, or of all members if `digest` is null. Skips unreadable ones. */
@@ -170,14 +278,9 @@ export async function* entryTagsOf(
   digest: Digest | null,
 ): AsyncGenerator<TrashTag> {
   for await (const { value } of rowsIn(reader, entryTagsRange(of, digest))) {
-    const tag = readable(value, decodeRecord<TrashTag>);
+    const tag = readable(value, entryTags.decode);
     if (tag !== null) yield tag;
   }
-}
-
-/** Returns the description that the repository had when it was deleted, or an empty string. */
-export async function findDeletedDescription(reader: Reader, of: PathOf): Promise<string> {
-  return (await findRecord<{ text: string }>(reader, descriptionKey(of)))?.text ?? "";
 }
 
 const rowsPage = 64;

@@ -3,40 +3,29 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { repositoryDeletionKey } from "../../../content/gc/gc-keys.ts";
+import { repositoryDeletions } from "../../../content/gc/tables.ts";
 import { addWork, type WorkItem } from "../../../content/gc/work-queue.ts";
-import { under } from "../../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { unlessUnreadable } from "../../../meta/record-bytes.ts";
+import { readable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
+import { type EntryOf, holdKeys } from "./keys.store.ts";
 import {
-  byDigest,
-  byPath,
-  byTag,
-  descriptionKey,
-  type EntryOf,
-  entryKey,
+  deletedDescriptions,
+  entriesByMember,
+  entriesByPath,
+  entriesByTag,
+  entryMembers,
+  entryTags,
   entryTagsRange,
-  holdKeys,
-  indexKey,
-  membersRange,
-  unlistedKey,
-  unlistedRange,
-} from "./keys.store.ts";
-import {
-  decodeRecord,
   findEntry,
-  findRecord,
+  listedEntries,
   listingKeys,
-  putRecord,
   repositoryOf,
   rowsIn,
   stepKeys,
   type TrashEntry,
-  type TrashMember,
-  type TrashTag,
-  type UnlistedEntry,
+  unlistedEntries,
 } from "./records.store.ts";
 
 export interface EntryRemoval {
@@ -60,8 +49,7 @@ export async function removeEntry(
   for (;;) {
     const step = await runTransaction<boolean, never>(store, async (transaction) => {
       const listed = how.onlyUnlisted ? null : await findEntry(transaction, of);
-      const unlisted =
-        listed === null ? await findRecord<UnlistedEntry>(transaction, unlistedKey(of)) : null;
+      const unlisted = listed === null ? await unlistedEntries.get(transaction, of) : null;
       const entry = listed ?? unlisted?.entry;
       if (entry === undefined) return ok(true);
       if (listed !== null) {
@@ -74,8 +62,8 @@ export async function removeEntry(
       const items: WorkItem[] = [];
       const isDone = await removeRows(transaction, entry, items);
       addWork(transaction, "freed", { atMs: how.nowMs, items, isUrgent });
-      if (isDone) transaction.delete(unlistedKey(of));
-      else putRecord(transaction, unlistedKey(of), { entry, isUrgent });
+      if (isDone) unlistedEntries.delete(transaction, of);
+      else unlistedEntries.put(transaction, of, { entry, isUrgent });
       return ok(isDone);
     });
     if (!step.ok) return step;
@@ -85,8 +73,8 @@ export async function removeEntry(
 
 /** Unlists the entry in the caller's transaction. `removeEntry` or the collector removes its rows. */
 export function unlistEntry(transaction: Transaction, entry: TrashEntry): void {
-  for (const key of [entryKey(entry), ...listingKeys(entry)]) transaction.delete(key);
-  putRecord(transaction, unlistedKey(entry), { entry });
+  for (const key of [listedEntries.key(entry), ...listingKeys(entry)]) transaction.delete(key);
+  unlistedEntries.put(transaction, entry, { entry });
 }
 
 /** Returns true if no row is left. */
@@ -96,21 +84,21 @@ async function removeRows(
   freed: WorkItem[],
 ): Promise<boolean> {
   let keys = 0;
-  for await (const { key, value } of rowsIn(transaction, entryTagsRange(entry, null))) {
+  for await (const { key } of rowsIn(transaction, entryTagsRange(entry, null))) {
     if (keys >= stepKeys) return false;
     transaction.delete(key);
-    const copy = unlessUnreadable(() => decodeRecord<TrashTag>(value));
-    if (copy !== null) transaction.delete(indexKey(byTag(entry, copy.tag), entry.id));
+    entriesByTag.delete(transaction, { ...entry, tag: entryTags.idOf(key).tag });
     keys += 2;
   }
-  for await (const { key, value } of rowsIn(transaction, membersRange(entry))) {
+  const members = entryMembers.range({ projectId: entry.projectId, id: entry.id });
+  for await (const { key, value } of rowsIn(transaction, members)) {
     if (keys >= stepKeys) return false;
-    const member = unlessUnreadable(() => decodeRecord<TrashMember>(value));
+    const member = readable(value, entryMembers.decode);
     transaction.delete(key);
     keys += 1;
     // The references of a damaged member are unknown, so its content stays.
     if (member === null) continue;
-    const indexed = indexKey(byDigest(entry, member.digest), entry.id);
+    const indexed = entriesByMember.key({ ...entry, digest: member.digest });
     const rows = [indexed, ...holdKeys(entry, member)];
     for (const row of rows) transaction.delete(row);
     keys += rows.length;
@@ -122,10 +110,10 @@ async function removeRows(
 
 /** A deleted repository's description goes with its last entry. */
 async function removeUnusedDescription(transaction: Transaction, entry: TrashEntry): Promise<void> {
-  const key = descriptionKey(entry);
+  const key = deletedDescriptions.key(entry);
   if ((await transaction.get(key)) === null) return;
-  const first = { limit: 1, keysOnly: true };
-  if ((await transaction.scan(under(byPath(entry)), first)).length > 0) return;
+  const others = entriesByPath.range({ projectId: entry.projectId, path: entry.path });
+  if ((await entriesByPath.scanIds(transaction, others, { limit: 1 })).length > 0) return;
   // A deletion that is still running adds further entries.
   if (!(await isInDeletion(transaction, entry))) transaction.delete(key);
 }
@@ -133,7 +121,7 @@ async function removeUnusedDescription(transaction: Transaction, entry: TrashEnt
 async function isInDeletion(reader: Reader, entry: TrashEntry): Promise<boolean> {
   const project = await findProjectById(reader, entry.projectId);
   if (project === null) return false;
-  return (await reader.get(repositoryDeletionKey(repositoryOf(project, entry)))) !== null;
+  return (await reader.get(repositoryDeletions.key(repositoryOf(project, entry)))) !== null;
 }
 
 /** An entry that is still being written after this long belongs to a deletion that has failed. */
@@ -151,8 +139,8 @@ export async function removeUnlistedEntries(
 ): Promise<boolean> {
   const due = await withSnapshot(store, async (reader) => {
     const entries: TrashEntry[] = [];
-    for await (const { value } of rowsIn(reader, unlistedRange(null))) {
-      const { entry, walk } = unlessUnreadable(() => decodeRecord<UnlistedEntry>(value)) ?? {};
+    for await (const { value } of rowsIn(reader, unlistedEntries.range())) {
+      const { entry, walk } = readable(value, unlistedEntries.decode) ?? {};
       if (entry === undefined || isPurged?.(entry) === false) continue;
       const isRecent = nowMs - entry.deletedMs < abandonedMs;
       if (!isPurged && walk !== undefined && (isRecent || (await isInDeletion(reader, entry))))

@@ -1,29 +1,29 @@
 // Finds the listed entries of the recycle bin.
 
-import type { Key, Reader } from "@sampan/kv/txn";
+import type { Key, Range, Reader } from "@sampan/kv/txn";
 import type { Digest, Tag } from "@sampan/oci/model";
 import type { CauseType } from "../../../core/cause.ts";
 import type { RepositoryFilter } from "../../../core/repository-limit.ts";
-import { keyAfter, readFeatureKey, under } from "../../../meta/keys.ts";
+import { text } from "../../../meta/key-formats.ts";
+import { keyAfter } from "../../../meta/keys.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../../meta/snapshot.ts";
+import { type EntryOf, idIn, startingWith } from "./keys.store.ts";
 import {
-  ageKey,
-  agesRange,
-  byDigest,
-  byDigestStart,
-  byExecution,
-  byPath,
-  byTag,
-  type EntryOf,
-  entriesPrefix,
-  entryKey,
-  entryTagKey,
-  idIn,
-  indexKey,
-} from "./keys.store.ts";
-import { entryIn, entryTagsOf, memberRoles, rowsIn, type TrashEntry } from "./records.store.ts";
+  entriesByAge,
+  entriesByExecution,
+  entriesByMember,
+  entriesByPath,
+  entriesByTag,
+  entryIn,
+  entryTags,
+  entryTagsOf,
+  listedEntries,
+  memberRoles,
+  rowsIn,
+  type TrashEntry,
+} from "./records.store.ts";
 
 export interface EntryFilter {
   readonly projectId: number;
@@ -57,13 +57,13 @@ export async function* entriesOf(
   { after = null, oldestFirst = false }: EntryOrder = {},
 ): AsyncGenerator<TrashEntry> {
   const { projectId } = filter;
-  const prefix = indexFor(filter);
   const options = { limit: idsPage, reverse: !oldestFirst, keysOnly: true };
-  const range = { ...under(prefix) };
-  if (after !== null && oldestFirst) range.start = keyAfter(indexKey(prefix, after));
-  if (after !== null && !oldestFirst) range.end = indexKey(prefix, after);
+  const range = { ...indexFor(filter) };
+  const last = after === null ? null : startingWith(range, text.encode(after)).start;
+  if (last !== null && oldestFirst) range.start = keyAfter(last);
+  if (last !== null && !oldestFirst) range.end = last;
   for await (const page of scanPages(oneSnapshot(reader), range, options)) {
-    const keys = page.map(({ key }) => entryKey({ projectId, id: idIn(key) }));
+    const keys = page.map(({ key }) => listedEntries.key({ projectId, id: idIn(key) }));
     for (const entry of await readEntries(reader, keys)) {
       if (await matches(reader, entry, filter)) yield entry;
     }
@@ -95,12 +95,8 @@ export async function listOldestEntries(
   reader: Reader,
   { after = null, limit }: { readonly after?: EntryOf | null; readonly limit: number },
 ): Promise<TrashEntry[]> {
-  const range = after === null ? agesRange() : { ...agesRange(), start: keyAfter(ageKey(after)) };
-  const keys = (await reader.scan(range, { limit, keysOnly: true })).map(({ key }) => {
-    const segments = readFeatureKey(key);
-    return entryKey({ id: segments.text(), projectId: segments.u32() });
-  });
-  return readEntries(reader, keys);
+  const ids = await entriesByAge.scanIds(reader, entriesByAge.range(null, after), { limit });
+  return readEntries(reader, ids.map(listedEntries.key));
 }
 
 /** Returns up to two digests of members that begin with `start`, such as `sha256:4f2a`. */
@@ -110,11 +106,9 @@ export async function completeDigest(
   start: string,
 ): Promise<Digest[]> {
   const found = new Set<Digest>();
-  for await (const { key } of rowsIn(reader, under(byDigestStart(projectId, start)))) {
-    const segments = readFeatureKey(key);
-    segments.u32();
-    const digest = segments.text() as Digest;
-    const own = segments.text();
+  const range = startingWith(entriesByMember.range({ projectId }), start);
+  for await (const { key } of rowsIn(reader, range)) {
+    const { digest, path: own } = entriesByMember.idOf(key);
     if (own === (path ?? own) && repositories?.hasPath(own) !== false) found.add(digest);
     if (found.size === 2) break;
   }
@@ -130,11 +124,15 @@ export async function readEntries(reader: Reader, keys: readonly Key[]): Promise
   return (await Promise.all(entries)).filter((entry) => entry !== null);
 }
 
-function indexFor({ projectId, path, tag, digest, executionId }: EntryFilter): string {
-  if (path !== undefined && digest !== undefined) return byDigest({ projectId, path }, digest);
-  if (path !== undefined && tag !== undefined) return byTag({ projectId, path }, tag);
-  if (executionId !== undefined) return byExecution(projectId, executionId);
-  return path === undefined ? entriesPrefix(projectId) : byPath({ projectId, path });
+/** Each key of the range ends with the ID of an entry. */
+function indexFor({ projectId, path, tag, digest, executionId }: EntryFilter): Range {
+  if (path !== undefined && digest !== undefined)
+    return entriesByMember.range({ projectId, digest, path });
+  if (path !== undefined && tag !== undefined) return entriesByTag.range({ projectId, tag, path });
+  if (executionId !== undefined) return entriesByExecution.range({ projectId, executionId });
+  return path === undefined
+    ? listedEntries.range({ projectId })
+    : entriesByPath.range({ projectId, path });
 }
 
 async function matches(reader: Reader, entry: TrashEntry, filter: EntryFilter): Promise<boolean> {
@@ -146,12 +144,12 @@ async function matches(reader: Reader, entry: TrashEntry, filter: EntryFilter): 
   if (filter.isRemote === !entry.cause.isRemote) return false;
   if (digest !== entry.digest) {
     if (filter.orChild !== true) return false;
-    const role = await reader.get(indexKey(byDigest(entry, digest), entry.id));
+    const role = await reader.get(entriesByMember.key({ ...entry, digest }));
     if (role === null || (role[0] !== memberRoles.indexOf("child") && !filter.orAccessory))
       return false;
   }
   if (filter.search !== undefined && !(await hasText(reader, entry, filter.search))) return false;
-  return tag === undefined || (await reader.get(entryTagKey(entry, entry.digest, tag))) !== null;
+  return tag === undefined || (await reader.get(entryTags.key({ ...entry, tag }))) !== null;
 }
 
 async function hasText(reader: Reader, entry: TrashEntry, text: string): Promise<boolean> {

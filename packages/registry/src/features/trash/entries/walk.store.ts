@@ -2,43 +2,34 @@
 // can hold, so the walk's state is plain data, which the unlisted entry stores between transactions.
 
 import { IoError } from "@sampan/env";
-import type { Range, Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
-import { formerAccessoriesRange, formerAccessoryKey } from "../../../content/gc/gc-keys.ts";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
-import { findCopy, originIn, originKey } from "../../../content/manifests/lazy-copies.ts";
+import { formerAccessories } from "../../../content/gc/tables.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
+import { copyOrigins, findCopy, originIn } from "../../../content/manifests/lazy-copies.ts";
 import {
-  decodeManifest,
-  decodeTag,
   type ManifestOf,
+  manifestLinks,
+  referrerRecords,
+  tagRecords,
 } from "../../../content/manifests/manifest-records.ts";
 import { accessoryTagsOf } from "../../../content/tags/accessory-tags.ts";
-import { decodeTagTimes } from "../../../content/tags/tag-times.ts";
+import { manifestTags } from "../../../content/tags/tag-times.ts";
 import { getGroups } from "../../../meta/groups.ts";
-import { KeyReader } from "../../../meta/key-segments.ts";
-import {
-  keyAfter,
-  manifestKey,
-  manifestTagKey,
-  manifestTagsRange,
-  outlineKey,
-  referrerKey,
-  referrersRange,
-  tagKey,
-} from "../../../meta/keys.ts";
-import { ignoreUnreadable, isUnreadable, readable } from "../../../meta/record-bytes.ts";
+import { isUnreadable, readable } from "../../../meta/record-bytes.ts";
+import { empty } from "../../../meta/table.ts";
 import { labelIdsOf } from "../../labels/artifact-labels.store.ts";
-import { manifestPullKey } from "../../pulls/pull-keys.store.ts";
-import { decodeNumber } from "../../pulls/pull-records.store.ts";
+import { decodeNumber, pullTimes } from "../../pulls/tables.store.ts";
 import { sbomRecords } from "../../sbom/sbom-records.store.ts";
-import { scanKey } from "../../scanning/records/scan-keys.store.ts";
-import { byDigest, byTag, entryTagKey, holdKeys, indexKey, memberKey } from "./keys.store.ts";
+import { scanRecords } from "../../scanning/records/scan-records.store.ts";
+import { holdKeys } from "./keys.store.ts";
 import {
-  findRecord,
+  entriesByMember,
+  entriesByTag,
+  entryMembers,
+  entryTags,
   isAttachedCopy,
-  memberRoles,
-  putRecord,
   stepKeys,
   type TrashEntry,
   type TrashManifest,
@@ -85,7 +76,6 @@ interface Walker extends EntryWriter {
 }
 
 const page = 64;
-const noBytes = Buffer.alloc(0);
 
 export function startWalk(digest: Digest): Walk {
   const members = { root: 0, child: 0, accessory: 0 };
@@ -129,23 +119,19 @@ async function runTask(walker: Walker, task: Task | undefined): Promise<number> 
   }
   if (task.type === "tags") {
     if (!(await isMember(walker, digest))) return 0;
-    const after = task.after && manifestTagKey(repository, digest, task.after);
-    const keys = await keyEnds(transaction, manifestTagsRange(repository, digest), after);
-    const tags = keys.map((end) => end.text() as Tag);
+    const of = { repository, digest };
+    const range = manifestTags.range(of, task.after && { ...of, tag: task.after });
+    const tags = (await manifestTags.scanIds(transaction, range, { limit: page })).map(
+      ({ tag }) => tag,
+    );
     if (tags.length === page) walk.tasks.push({ ...task, after: tags.at(-1) });
     return 2 * (await copyTags(walker, digest, tags));
   }
   const isFormer = task.type === "former";
-  const range = isFormer
-    ? formerAccessoriesRange(repository, digest)
-    : referrersRange(repository, digest, null);
-  const keyOf = isFormer ? formerAccessoryKey : referrerKey;
-  const keys = await keyEnds(
-    transaction,
-    range,
-    task.after && keyOf(repository, digest, task.after),
-  );
-  const found = keys.map((end) => end.digest());
+  const index = isFormer ? formerAccessories : referrerRecords;
+  const of = { repository, subject: digest };
+  const range = index.range(of, task.after && { ...of, digest: task.after });
+  const found = (await index.scanIds(transaction, range, { limit: page })).map((id) => id.digest);
   if (found.length === page) walk.tasks.push({ ...task, after: found.at(-1) });
   for (const each of found) {
     if (isFormer) walk.tasks.push(accessory(each, digest));
@@ -156,15 +142,8 @@ async function runTask(walker: Walker, task: Task | undefined): Promise<number> 
   return 0;
 }
 
-/** Returns a page of the keys with a prefix, each ready to read the segment after that prefix. */
-async function keyEnds(reader: Reader, all: Range, after?: Uint8Array): Promise<KeyReader[]> {
-  const range = after === undefined ? all : { ...all, start: keyAfter(after) };
-  const rows = await reader.scan(range, { limit: page, keysOnly: true });
-  return rows.map(({ key }) => new KeyReader(key, all.start.length));
-}
-
 async function queueAccessories({ transaction, repository, entry, walk }: Walker): Promise<0> {
-  const member = await findRecord<TrashMember>(transaction, memberKey(entry, walk.searched++));
+  const member = await entryMembers.get(transaction, { ...entry, position: walk.searched++ });
   if (member === null) return 0;
   const { digest } = member;
   walk.tasks.push({ type: "former", digest }, { type: "referrers", digest });
@@ -184,7 +163,7 @@ export async function isMember(
   { transaction, entry }: EntryWriter,
   digest: Digest,
 ): Promise<boolean> {
-  return (await transaction.get(indexKey(byDigest(entry, digest), entry.id))) !== null;
+  return (await transaction.get(entriesByMember.key({ ...entry, digest }))) !== null;
 }
 
 /** Queues a page of the manifest's children or, after the last page, makes it a member. */
@@ -192,12 +171,15 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
   const { transaction, repository, entry, walk } = walker;
   const { digest, role, formerSubject, done } = task;
   const of = { repository, digest };
-  const indexed = indexKey(byDigest(entry, digest), entry.id);
+  const indexed = entriesByMember.key({ ...entry, digest });
   const known = role === "root" ? walker.root : undefined;
-  const checked = known ? [] : [indexed, manifestKey(repository, digest)];
-  const [value, copied, link] = await transaction.getMany([outlineKey(digest), ...checked]);
+  const checked = known ? [] : [indexed, manifestLinks.key({ repository, digest })];
+  const [value, copied, link] = await transaction.getMany([
+    manifestOutlines.key(digest),
+    ...checked,
+  ]);
   if (!value || copied || link === null) return 0;
-  const outline = decodeOutline(value);
+  const outline = manifestOutlines.decode(value);
   if (done < outline.children.length) {
     walk.tasks.push({ ...task, done: done + page });
     for (const child of outline.children.slice(done, done + page)) {
@@ -213,9 +195,9 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
   const [manifest, blobs, sbom, scan, tie] = await Promise.all([
     known ?? readTrashManifest(transaction, of),
     heldBlobs(transaction, of, outline),
-    sbomRecords.get(transaction, of).catch(ignoreUnreadable),
-    transaction.get(scanKey("record", of)),
-    transaction.get(originKey(of)),
+    sbomRecords.readable.get(transaction, of),
+    transaction.get(scanRecords.key(of)),
+    transaction.get(copyOrigins.key(of)),
   ]);
   const member: TrashMember = {
     ...manifest,
@@ -226,10 +208,10 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
     sbom: sbom ?? undefined,
     wasScanned: scan !== null,
   };
-  putRecord(transaction, memberKey(entry, sizeOf(walk)), member);
-  transaction.put(indexed, Uint8Array.of(memberRoles.indexOf(role)));
+  entryMembers.put(transaction, { ...entry, position: sizeOf(walk) }, member);
+  transaction.put(indexed, entriesByMember.encode(role));
   // Like a push, this transaction saw the content in use, so the delete phase will see the references.
-  for (const key of holdKeys(entry, member)) transaction.put(key, noBytes);
+  for (const key of holdKeys(entry, member)) transaction.put(key, empty.encode(true));
   walk.members[role] += 1;
   if (isAttachedCopy(member)) walk.copies = (walk.copies ?? 0) + 1;
   return 3 + blobs.length;
@@ -238,11 +220,11 @@ async function copyManifest(walker: Walker, task: ManifestTask): Promise<number>
 export async function readTrashManifest(reader: Reader, of: ManifestOf): Promise<TrashManifest> {
   const { repository, digest } = of;
   const [[link = null, pull = null], labelIds] = await Promise.all([
-    reader.getMany([manifestKey(repository, digest), manifestPullKey(repository, digest)]),
+    reader.getMany([manifestLinks.key({ repository, digest }), pullTimes.key(of)]),
     labelIdsOf(reader, of),
   ]);
   if (link === null) throw new IoError("corrupt", `manifest ${repository}@${digest} is missing`);
-  return { ...decodeManifest(link), digest, pulledMs: decodeNumber(pull) || null, labelIds };
+  return { ...manifestLinks.decode(link), digest, pulledMs: decodeNumber(pull) || null, labelIds };
 }
 
 /** Copies the tags that point at the digest. Returns how many of them are new to the entry. */
@@ -254,17 +236,17 @@ export async function copyTags(
   const { transaction, repository, entry } = writer;
   if (tags.length === 0) return 0;
   const { records, times, copies } = await getGroups(transaction, {
-    records: tags.map((tag) => tagKey(repository, tag)),
-    times: tags.map((tag) => manifestTagKey(repository, digest, tag)),
-    copies: tags.map((tag) => entryTagKey(entry, digest, tag)),
+    records: tags.map((tag) => tagRecords.key({ repository, tag })),
+    times: tags.map((tag) => manifestTags.key({ repository, digest, tag })),
+    copies: tags.map((tag) => entryTags.key({ ...entry, digest, tag })),
   });
   let added = 0;
   for (const [index, tag] of tags.entries()) {
     const [record = null, time = null] = [records[index], times[index]];
     if (record === null || time === null || copies[index] !== null) continue;
-    const row = readable(time, decodeTagTimes);
+    const row = readable(time, manifestTags.decode);
     const knownMs = row?.pushedMs ?? entry.pushedMs;
-    const { pushedMs = knownMs, tagVersion = knownMs } = readable(record, decodeTag) ?? {};
+    const { pushedMs = knownMs, tagVersion = knownMs } = readable(record, tagRecords.decode) ?? {};
     putEntryTag(writer, {
       tag,
       digest,
@@ -278,6 +260,6 @@ export async function copyTags(
 }
 
 export function putEntryTag({ transaction, entry }: EntryWriter, tag: TrashTag): void {
-  putRecord(transaction, entryTagKey(entry, tag.digest, tag.tag), tag);
-  transaction.put(indexKey(byTag(entry, tag.tag), entry.id), noBytes);
+  entryTags.put(transaction, { ...entry, ...tag }, tag);
+  entriesByTag.put(transaction, { ...entry, tag: tag.tag }, true);
 }

@@ -14,7 +14,7 @@ import {
 } from "../../../core/trash-period.ts";
 import type { Ages } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
-import { findSetting, putSetting } from "../../../meta/settings.ts";
+import { setting } from "../../../meta/table.ts";
 import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
 import { millisecondsOf } from "../../backup/origin.store.ts";
 import {
@@ -34,7 +34,11 @@ export interface TrashSettings {
 type SettingsRecord = TrashSettings &
   Pick<TrashPeriod, "former" | "restoredMs"> & { readonly isNew: boolean };
 
-const settingName = "trash";
+export const trashSettings = setting<SettingsRecord>("trash", {
+  name: "the server's period for the recycle bin",
+  // Nothing expires until the next start copies the server's period, and ages count from now.
+  repair: ({ nowMs }) => ({ retentionMs: trashPeriodMsMax, isNew: true, restoredMs: nowMs }),
+});
 
 export interface TrashPeriod {
   /** 0 if the bin is off. */
@@ -107,17 +111,17 @@ export async function restartTrashPeriods(
   transaction: Transaction,
   restoredMs: number,
 ): Promise<void> {
-  putSetting(transaction, settingName, { ...(await readSettings(transaction)), restoredMs });
+  trashSettings.put(transaction, null, { ...(await readSettings(transaction)), restoredMs });
 }
 
 async function readSettings(reader: Reader): Promise<SettingsRecord> {
-  const stored = await findSetting<SettingsRecord>(reader, settingName);
+  const stored = await trashSettings.get(reader, null);
   return { isNew: false, retentionMs: null, setsGcGrace: false, ...stored };
 }
 
 /** Runs in the transaction that creates the installation. */
 export function installTrashSettings(transaction: Transaction, settings: TrashSettings): void {
-  putSetting(transaction, settingName, { ...settings, isNew: true });
+  trashSettings.put(transaction, null, { ...settings, isNew: true });
 }
 
 /** Writes only if a setting has changed, so that a server starts on a full disk. */
@@ -132,7 +136,7 @@ export function saveTrashSettings(
     const untilMs = millisecondsOf(transaction.startTs) + 1;
     const former =
       stored.retentionMs === null ? stored.former : { periodMs: stored.retentionMs, untilMs };
-    putSetting(transaction, settingName, { ...stored, retentionMs, setsGcGrace, former });
+    trashSettings.put(transaction, null, { ...stored, retentionMs, setsGcGrace, former });
     return ok(null);
   });
 }

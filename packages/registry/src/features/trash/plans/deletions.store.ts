@@ -3,13 +3,11 @@
 import type { Reader } from "@sampan/kv/txn";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
 import type { Cause } from "../../../core/cause.ts";
-import { readFeatureKey, under } from "../../../meta/keys.ts";
 import { findProjectById, listProjects, type Project } from "../../projects/projects.store.ts";
 import { listExecutionTags } from "../../tag-history/plans.store.ts";
-import { byPath, pathsRange } from "../entries/keys.store.ts";
-import { findRecord, repositoryOf } from "../entries/records.store.ts";
+import { entriesByPath, repositoryOf } from "../entries/records.store.ts";
 import { entriesOf, findNewestEntry } from "../entries/search.store.ts";
-import { undoneDeletionKey } from "../restore/keys.store.ts";
+import { undoneDeletions } from "../restore/restored.store.ts";
 import {
   allOf,
   conflictStep,
@@ -82,10 +80,7 @@ export async function* repositorySteps(
     ? pathsOf(reader, projectId)
     : [selection.path]) {
     // Without this record, a repeated restore would go on to undo the deletion before the last.
-    const undone = await findRecord<{ deletedMs: number }>(
-      reader,
-      undoneDeletionKey({ projectId, path }),
-    );
+    const undone = await undoneDeletions.get(reader, { projectId, path });
     let lastMs = undone?.deletedMs ?? 0;
     for await (const entry of entriesOf(reader, {
       projectId,
@@ -101,14 +96,12 @@ export async function* repositorySteps(
 
 /** Yields the repositories that have entries. */
 async function* pathsOf(reader: Reader, projectId: number): AsyncGenerator<string> {
-  for (let range = pathsRange(projectId); ; ) {
-    const [row] = await reader.scan(range, { limit: 1, keysOnly: true });
+  for (let range = entriesByPath.range({ projectId }); ; ) {
+    const [row] = await entriesByPath.scanIds(reader, range, { limit: 1 });
     if (row === undefined) return;
-    const segments = readFeatureKey(row.key);
-    segments.u32();
-    const path = segments.text();
+    const { path } = row;
     yield path;
-    range = { ...range, start: under(byPath({ projectId, path })).end as Uint8Array };
+    range = { ...range, start: entriesByPath.range({ projectId, path }).end as Uint8Array };
   }
 }
 

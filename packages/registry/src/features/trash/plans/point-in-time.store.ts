@@ -4,25 +4,23 @@
 
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
 import { lastArrivalMs, wasPresentAt } from "../../../content/manifests/presence.ts";
 import { lastPushMs } from "../../../content/manifests/repeated-pushes.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { outlineKey } from "../../../meta/keys.ts";
-import { readable } from "../../../meta/record-bytes.ts";
 import { manifestName } from "../../gc/untagged.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { listCandidates } from "../../retention/candidates.store.ts";
 import { listTagsAt, type TagAt } from "../../tag-history/plans.store.ts";
-import { entryTagKey, pathOf } from "../entries/keys.store.ts";
-import { repositoryOf } from "../entries/records.store.ts";
+import { pathOf } from "../entries/keys.store.ts";
+import { entryTags, repositoryOf } from "../entries/records.store.ts";
 import { entriesOf } from "../entries/search.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { findSource } from "../restore/entry-writes.store.ts";
-import { findRestored } from "../restore/restored.store.ts";
+import { restoredArtifacts } from "../restore/restored.store.ts";
 import {
   allOf,
   conflictStep,
@@ -100,7 +98,7 @@ async function* restoringSteps(
     if (!wasPresentAt(entry, atMs) || entry.deletedMs > askedMs) continue;
     const target = { project, repository: repositoryOf(project, entry), digest: entry.digest };
     if (kept.has(manifestName(target)) || (await isPresent(reader, target))) continue;
-    const outline = readable(await reader.get(outlineKey(entry.digest)), decodeOutline);
+    const outline = await manifestOutlines.readable.get(reader, entry.digest);
     const warnings = outline?.isAccessory ? [accessoryWarning] : [];
     yield keep({ ...stepOf("restore", target), warnings, how: { tags: [] } });
   }
@@ -168,7 +166,10 @@ async function followsSubject(
   if (current !== null || digest === null) return true;
   const source = await findSource(reader, { project, repository, digest: subject });
   if (source === null) return true;
-  return source.from !== null && (await reader.get(entryTagKey(source.from, digest, tag))) !== null;
+  return (
+    source.from !== null &&
+    (await reader.get(entryTags.key({ ...source.from, digest, tag }))) !== null
+  );
 }
 
 /** Returns null if the tag is absent and stays so, because its past is unknown or it was just deleted. */
@@ -204,7 +205,7 @@ async function isOldOrRenewed(
   if (record === null) return false;
   if (Math.max(lastArrivalMs(record), (await lastPushMs(reader, of)) ?? 0) > askedMs) return true;
   // Release 0.3.0 recorded the absence of a restored artifact only here.
-  const absence = record.presence ? undefined : (await findRestored(reader, of))?.absence;
+  const absence = record.presence ? undefined : (await restoredArtifacts.get(reader, of))?.absence;
   if (absence !== undefined && absence.fromMs <= atMs && atMs < absence.untilMs) return false;
   if (wasPresentAt(record, atMs)) return true;
   // It may have been deleted and pushed again.

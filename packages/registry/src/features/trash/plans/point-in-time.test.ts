@@ -2,11 +2,10 @@
 
 import assert from "node:assert/strict";
 import type { Store } from "@sampan/kv/txn";
-import { decodeManifest } from "../../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { movePushTime } from "../../../content/manifests/push-times.ts";
 import { JobLog } from "../../../jobs/job-log.ts";
 import { app } from "../../../management/testing/content.ts";
-import { manifestKey } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import {
   overlapped,
@@ -16,10 +15,11 @@ import {
   testIndex,
 } from "../../../meta/testing/meta-world.ts";
 import { createArtifactContent } from "../../artifacts/artifact-content.ts";
-import { findQuota, setQuota } from "../../quotas/quotas.store.ts";
+import { setQuota } from "../../quotas/quotas.store.ts";
+import { quotaRecords } from "../../quotas/tables.store.ts";
 import { library, pushAt } from "../../retention/testing/retention-world.ts";
 import { artifacts } from "../../scanning/testing/scan-world.ts";
-import { changesPrefix } from "../../tag-history/changes.store.ts";
+import { tagChanges } from "../../tag-history/changes.store.ts";
 import {
   type BinApi,
   checkApi,
@@ -33,7 +33,7 @@ import { runRestore } from "./restore.job.ts";
 const limit = (store: Store, hardBytes: number) =>
   setQuota(store, { project: library, hardBytes, estimateBytes: 0, actor: "ann", nowMs: 1 });
 const usage = async (store: Store) =>
-  (await withSnapshot(store, (reader) => findQuota(reader, library)))?.usedBytes ?? 0;
+  (await withSnapshot(store, (reader) => quotaRecords.get(reader, library)))?.usedBytes ?? 0;
 
 function pusher({ env, store }: BinApi) {
   return (image: TestManifest, tags: string[], more = {}) =>
@@ -82,7 +82,7 @@ function watched(store: Store, before: (count: number) => Promise<void>): Store 
       const snapshot = await store.snapshot(at);
       const scan = snapshot.scan.bind(snapshot);
       snapshot.scan = (range, options) => {
-        isPlanned ||= Buffer.from(range.start).toString("latin1").startsWith(changesPrefix);
+        isPlanned ||= Buffer.from(range.start).toString("latin1").startsWith(tagChanges.prefix);
         return scan(range, options);
       };
       return snapshot;
@@ -220,9 +220,11 @@ checkApi("an artifact counts from its arrival, whatever push time it carries", a
   const before = await mark();
   for (const image of late) await push(image, [], image === imported ? {} : { pushedMs: 1 });
   await store.transact(async (transaction) => {
-    const link = (await transaction.get(manifestKey(app, imported.digest))) ?? assert.fail();
+    const link =
+      (await transaction.get(manifestLinks.key({ repository: app, digest: imported.digest }))) ??
+      assert.fail();
     const time = { repository: app, digest: imported.digest, pushedMs: 1 };
-    await movePushTime(transaction, time, decodeManifest(link));
+    await movePushTime(transaction, time, manifestLinks.decode(link));
   });
   const present = await mark();
   const goTo = async (at: string, has: boolean) => {

@@ -2,11 +2,11 @@
 // each manifest counts once in the project. Memory grows with the plan, by about 200 bytes for each.
 
 import type { Reader } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
+import type { RepositoryName } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
-import { projectReferencesRange, readKey } from "../../../meta/keys.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { planDeletion } from "../../artifacts/deletion/dependants.store.ts";
 import { manifestName } from "../../gc/untagged.store.ts";
@@ -90,11 +90,8 @@ async function isOnlyIn(
 ): Promise<boolean> {
   const references = projectReferencesRange(named.digest, named.kind, project);
   for await (const { key } of rowsIn(reader, references)) {
-    const segments = readKey(key);
-    segments.digest();
-    segments.u8();
-    const repository = segments.text() as RepositoryName;
-    const digest: Digest = named.kind === "blob" ? segments.digest() : named.digest;
+    const { repository, manifest } = referenceRows.idOf(key);
+    const digest = manifest ?? named.digest;
     if (!manifests.has(manifestName({ repository, digest }))) return false;
   }
   return true;

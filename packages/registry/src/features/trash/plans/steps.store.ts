@@ -4,9 +4,9 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { findAnyTag } from "../../../content/manifests/salvage.ts";
 import type { Cause } from "../../../core/cause.ts";
-import { manifestKey } from "../../../meta/keys.ts";
 import { type ApiRestoreStep, restoreItemsMax } from "../../../schema/restore.ts";
 import { readImmutableTags } from "../../immutability/immutable-tags.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
@@ -85,7 +85,7 @@ export async function isPresent(
   reader: Reader,
   { repository, digest }: ManifestOf,
 ): Promise<boolean> {
-  return (await reader.get(manifestKey(repository, digest))) !== null;
+  return (await reader.get(manifestLinks.key({ repository, digest }))) !== null;
 }
 
 export function readTag(reader: Reader, repository: RepositoryName, tag: Tag) {

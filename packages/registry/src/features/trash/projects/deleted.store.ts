@@ -4,69 +4,42 @@
 
 import { type Clock, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { deferredProjectCleanups } from "../../../content/cleanup.ts";
+import { deleteRecordsOf } from "../../../content/tables.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { Ages, readAge } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { ignoreUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { immutableTagsKey } from "../../immutability/immutable-keys.store.ts";
-import type { Label } from "../../labels/labels.store.ts";
-import {
-  type GroupMember,
-  listGroupMembers,
-  listMembers,
-  type Member,
-} from "../../members/members.store.ts";
-import type { Policy as PreheatPolicy } from "../../preheat/policy.core.ts";
+import { deletePage } from "../../../meta/table-scans.ts";
+import { immutableRules } from "../../immutability/immutable-tags.store.ts";
+import { listGroupMembers, listMembers } from "../../members/members.store.ts";
 import { listPolicies as listPreheatPolicies } from "../../preheat/records.store.ts";
 import type { Project } from "../../projects/projects.store.ts";
 import { unlimitedBytes } from "../../quotas/quota.core.ts";
-import { quotaKey } from "../../quotas/quota-keys.store.ts";
-import { decodeQuota } from "../../quotas/quota-records.store.ts";
-import { deletePage } from "../../replication/records.store.ts";
-import type { Policy as RetentionPolicy } from "../../retention/policy.core.ts";
+import { quotaRecords } from "../../quotas/tables.store.ts";
 import { findPolicy } from "../../retention/records.store.ts";
-import { choiceKey } from "../../scanners/registrations.store.ts";
+import { scannerChoices } from "../../scanners/registrations.store.ts";
 import { listPolicies as listWebhooks } from "../../webhooks/policies.store.ts";
-import type { Policy as Webhook } from "../../webhooks/policy.core.ts";
-import { entriesRange } from "../entries/keys.store.ts";
-import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
+import { listedEntries, rowsIn } from "../entries/records.store.ts";
 import { keptMsOf, keptSince, periodStartMs, readTrashPeriod } from "../period/period.store.ts";
 import {
-  deletedProjectKey,
-  deletedProjectsRange,
-  keptRobotsRange,
-  settingKey,
-  settingsRange,
-} from "../restore/keys.store.ts";
-
-export interface DeletedProject {
-  readonly project: Project;
-  readonly actor: string;
-  readonly deletedMs: number;
-  readonly hardBytes: number;
-  /** The values of `keysByName`, in base64. */
-  readonly values: readonly (string | null)[];
-  /** Its settings are being removed, so it can no longer be restored. */
-  readonly isForgotten?: boolean;
-}
+  type DeletedProject,
+  keptProjects,
+  keptRobots,
+  keptSettings,
+  type Setting,
+} from "./tables.store.ts";
 
 /** The records that are copied as they are. Their order is stored. */
-export const keysByName = (name: ProjectName) => [immutableTagsKey(name), choiceKey(name)];
-
-/** The settings that do not restrict pulls or pushes, and so may come back after the project. */
-export type Setting =
-  | { readonly part: "label"; readonly value: Label }
-  | { readonly part: "members"; readonly value: readonly (Member | GroupMember)[] }
-  | { readonly part: "preheat"; readonly value: PreheatPolicy }
-  | { readonly part: "retention"; readonly value: RetentionPolicy }
-  | { readonly part: "webhook"; readonly value: Webhook };
+export const keysByName = (name: ProjectName) => [
+  immutableRules.key(name),
+  scannerChoices.key(name),
+];
 
 export function keepSetting(transaction: Transaction, projectId: number, setting: Setting): void {
   const id = setting.part === "members" ? 0 : setting.value.id;
-  putRecord(transaction, settingKey(projectId, setting.part, id), setting);
+  keptSettings.put(transaction, { projectId, part: setting.part, id }, setting);
 }
 
 /** Runs in the transaction that deletes the project, before its records are removed. */
@@ -76,11 +49,14 @@ export async function keepProject(
   { actor, nowMs: deletedMs }: { readonly actor: string; readonly nowMs: number },
 ): Promise<void> {
   const { id, name } = project;
-  const [quota, ...stored] = await transaction.getMany([quotaKey(name), ...keysByName(name)]);
-  const hardBytes = readable(quota, decodeQuota)?.hardBytes ?? unlimitedBytes;
+  const [quota, ...stored] = await transaction.getMany([
+    quotaRecords.key(name),
+    ...keysByName(name),
+  ]);
+  const hardBytes = readable(quota, quotaRecords.decode)?.hardBytes ?? unlimitedBytes;
   const values = stored.map((value) => value && Buffer.from(value).toString("base64"));
   const record: DeletedProject = { project, actor, deletedMs, hardBytes, values };
-  putRecord(transaction, deletedProjectKey(id), record);
+  keptProjects.put(transaction, id, record);
   const keep = (setting: Setting) => keepSetting(transaction, id, setting);
   const members = [
     ...(await listMembers(transaction, name)),
@@ -100,16 +76,14 @@ export async function findDeletedProject(
   reader: Reader,
   id: number,
 ): Promise<DeletedProject | null> {
-  const found = isSequenceNumber(id)
-    ? await findRecord<DeletedProject>(reader, deletedProjectKey(id))
-    : null;
+  const found = isSequenceNumber(id) ? await keptProjects.get(reader, id) : null;
   return found?.isForgotten ? null : found;
 }
 
 /** Yields the highest ID first, and includes the forgotten projects. */
 export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedProject> {
-  for await (const { value } of rowsIn(reader, deletedProjectsRange(), true)) {
-    const deleted = readable(value, decodeRecord<DeletedProject>);
+  for await (const { value } of rowsIn(reader, keptProjects.range(), true)) {
+    const deleted = readable(value, keptProjects.decode);
     if (deleted !== null) yield deleted;
   }
 }
@@ -118,8 +92,8 @@ export async function* deletedProjects(reader: Reader): AsyncGenerator<DeletedPr
 export async function keptGroupIds(reader: Reader): Promise<Set<number>> {
   const ids = new Set<number>();
   for await (const { project } of deletedProjects(reader)) {
-    const value = await reader.get(settingKey(project.id, "members", 0));
-    const setting = readable(value, decodeRecord<Setting>);
+    const of = { projectId: project.id, part: "members", id: 0 };
+    const setting = await keptSettings.readable.get(reader, of);
     if (setting?.part !== "members") continue;
     for (const member of setting.value) if ("groupId" in member) ids.add(member.groupId);
   }
@@ -143,20 +117,19 @@ export async function forgetProject(
   id: number,
   onDone?: (transaction: Transaction) => void,
 ): Promise<Result<null, CommitFailure>> {
-  const key = deletedProjectKey(id);
   for (;;) {
     const step = await runTransaction<"more" | "done", never>(store, async (transaction) => {
-      const deleted = await findRecord<DeletedProject>(transaction, key);
+      const deleted = await keptProjects.get(transaction, id);
       if (deleted === null) return ok("done");
       if (
-        (await deletePage(transaction, settingsRange(id))) ||
-        (await deletePage(transaction, keptRobotsRange(id)))
+        (await deletePage(transaction, keptSettings.range({ projectId: id }))) ||
+        (await deletePage(transaction, keptRobots.range({ projectId: id })))
       ) {
-        putRecord(transaction, key, { ...deleted, isForgotten: true });
+        keptProjects.put(transaction, id, { ...deleted, isForgotten: true });
         return ok("more");
       }
-      for (const cleanup of deferredProjectCleanups) await cleanup(transaction, deleted.project);
-      transaction.delete(key);
+      await deleteRecordsOf(transaction, "purgedProject", deleted.project);
+      keptProjects.delete(transaction, id);
       onDone?.(transaction);
       return ok("done");
     });
@@ -173,8 +146,8 @@ export function expireDeletedProjects(store: Store, clock: Clock): Promise<void>
       const ageMs = await readAge(clock, store, keptSince(period, deletedMs));
       if (ageMs < keptMsOf(period, deletedMs)) return false;
       // An entry needs its project, and outlasts it if the project was deleted by a late clock.
-      const [entry] = await reader.scan(entriesRange(project.id), { limit: 1 });
-      return readable(entry?.value, decodeRecord) === null;
+      const range = listedEntries.range({ projectId: project.id });
+      return (await listedEntries.readable.scan(reader, range, { limit: 1 })).length === 0;
     }
     for await (const deleted of deletedProjects(reader)) {
       if (deleted.isForgotten || (await isDue(deleted)))

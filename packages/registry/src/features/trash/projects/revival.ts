@@ -6,12 +6,11 @@ import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
 import type { Actor } from "../../../jobs/actor.ts";
-import { addExecution, listExecutions, numbersSetting } from "../../../jobs/executions.ts";
+import { addExecution, lineUpForJobNumbers, listExecutions } from "../../../jobs/executions.ts";
 import { FinalJobError } from "../../../jobs/job-kind.ts";
-import type { Execution } from "../../../jobs/records.ts";
+import type { Execution } from "../../../jobs/records.store.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { readable } from "../../../meta/record-bytes.ts";
-import { lineUpForNumber } from "../../../meta/settings.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findGroupById } from "../../groups/group-records.store.ts";
@@ -30,11 +29,11 @@ import * as retention from "../../retention/policies.ts";
 import { findPolicy } from "../../retention/records.store.ts";
 import { findUserById } from "../../users/users.store.ts";
 import * as webhooks from "../../webhooks/policies.store.ts";
-import { decodeRecord, rowsIn } from "../entries/records.store.ts";
+import { rowsIn } from "../entries/records.store.ts";
 import { executionFor } from "../plans/queue.ts";
-import { deletedProjectKey, settingsRange } from "../restore/keys.store.ts";
-import { findDeletedProject, keysByName, type Setting } from "./deleted.store.ts";
+import { findDeletedProject, keysByName } from "./deleted.store.ts";
 import { restoreRobots } from "./robots.store.ts";
+import { keptProjects, keptSettings, type Setting } from "./tables.store.ts";
 
 type RevivalFailure = { readonly code: "project-unknown" } | { readonly code: "project-exists" };
 
@@ -47,7 +46,7 @@ export function reviveProject(
   const selection = { projectId: id, overwrite: false, askedMs: nowMs };
   const job = executionFor({ project: name }, { selection, actor });
   return runTransaction<Execution, RevivalFailure>(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     const deleted = await findDeletedProject(transaction, id);
     if (deleted === null) {
       const jobs = await listExecutions(transaction, job.vendor);
@@ -68,7 +67,7 @@ export function reviveProject(
       const value = deleted.values[index];
       if (value) transaction.put(key, Buffer.from(value, "base64"));
     }
-    transaction.delete(deletedProjectKey(id));
+    keptProjects.delete(transaction, id);
     return ok(await addExecution(transaction, job));
   });
 }
@@ -84,10 +83,10 @@ export function restoreSettings(store: Store, id: number, by: Actor): Promise<Se
     if (!robots.ok)
       throw new Error(`cannot restore the robots of ${project.name}: ${robots.error.code}`);
     const refused = robots.value;
-    for await (const { key, value } of rowsIn(reader, settingsRange(id))) {
+    for await (const { key, value } of rowsIn(reader, keptSettings.range({ projectId: id }))) {
       if (await isReadOnly(store))
         throw new FinalJobError("cannot restore: the registry is in read-only mode");
-      const setting = readable(value, decodeRecord<Setting>);
+      const setting = readable(value, keptSettings.decode);
       if (setting === null)
         refused.add(`cannot restore a setting of ${project.name}: its record is unreadable`);
       const check = (saved: Saved) => {

@@ -2,10 +2,10 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { basic } from "../../../auth/testing/auth-world.ts";
-import { featurePrefix, under } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { workloadRulesKey } from "../../robots/robot-keys.store.ts";
+import { workloadRules } from "../../workload-identity/tables.store.ts";
 import { checkApi } from "../testing/restore-world.ts";
+import { keptRobots } from "./tables.store.ts";
 
 const robotOf = (name: string, namespace = "team") => ({
   name,
@@ -26,7 +26,7 @@ checkApi("a restored project has the robots that it had at its deletion", async 
     await must("POST /robots", { ...robotOf(`off${n}`), disable: true });
   await must(`DELETE /robots/${gone.id}`);
   const rules = Buffer.from('{"v":1,"rules":[]}');
-  await store.transact(async (transaction) => transaction.put(workloadRulesKey(ci.id), rules));
+  await store.transact(async (transaction) => transaction.put(workloadRules.key(ci.id), rules));
   const list = () => must(`GET /robots?page_size=50&q=Level%3Dproject,ProjectID%3D${id}`);
   const before = await list();
   const status = async (project: string) => {
@@ -38,7 +38,7 @@ checkApi("a restored project has the robots that it had at its deletion", async 
   equal((await ask(`GET /robots/${ci.id}`)).status, 404);
   await ended((await must(`POST /trash/projects/${id}/restore`, {})).job);
   deepEqual([before.length, await list(), await status("team")], [18, before, 200]);
-  ok(await withSnapshot(store, (reader) => reader.get(workloadRulesKey(ci.id))));
+  ok(await withSnapshot(store, (reader) => reader.get(workloadRules.key(ci.id))));
 
   // A new project of the same name gets none of them.
   await must("DELETE /projects/team");
@@ -52,7 +52,7 @@ checkApi("a restored project has the robots that it had at its deletion", async 
 
   await must("DELETE /projects/old");
   await must(`DELETE /trash/projects/${id}`);
-  const kept = under(featurePrefix("trash", 39));
+  const kept = keptRobots.range();
   deepEqual(await withSnapshot(store, (reader) => reader.scan(kept, { limit: 1 })), []);
 });
 

@@ -12,36 +12,31 @@ import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { isUnreadable, readable } from "../../../meta/record-bytes.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import {
-  decodeRobot,
   disableEncodedRobot,
   nameInSystem,
   type RemovedRobot,
   type Robot,
   restoreRobot,
 } from "../../robots/robots.store.ts";
-import { decodeRecord, findRecord, putRecord, rowsIn } from "../entries/records.store.ts";
-import { allKeptRobotsRange, keptRobotKey, keptRobotsRange } from "../restore/keys.store.ts";
-
-/** The stored values in base64, so that a damaged one does not stop the deletion. */
-interface KeptRobot {
-  readonly record: string;
-  readonly rules: string | null;
-}
+import { robotRecords } from "../../robots/tables.store.ts";
+import { rowsIn } from "../entries/records.store.ts";
+import { type KeptRobot, keptRobots } from "./tables.store.ts";
 
 export function keepRobot(transaction: Transaction, projectId: number, robot: RemovedRobot): void {
   const text = (value: Uint8Array) => Buffer.from(value).toString("base64");
   const kept: KeptRobot = { record: text(robot.record), rules: robot.rules && text(robot.rules) };
-  putRecord(transaction, keptRobotKey(projectId, robot.id), kept);
+  keptRobots.put(transaction, { projectId, id: robot.id }, kept);
 }
 
-const robotIn = ({ record }: KeptRobot): Robot => decodeRobot(Buffer.from(record, "base64"));
+const robotIn = ({ record }: KeptRobot): Robot =>
+  robotRecords.decode(Buffer.from(record, "base64"));
 
 /** Yields the robots that a restore could bring back. */
 export async function* scanKeptRobots(
   reader: Reader,
 ): AsyncGenerator<Robot & { readonly keptKey: Key }> {
-  for await (const { key, value } of rowsIn(reader, allKeptRobotsRange())) {
-    const robot = readable(value, (bytes) => robotIn(decodeRecord<KeptRobot>(bytes)));
+  for await (const { key, value } of rowsIn(reader, keptRobots.range())) {
+    const robot = readable(value, (bytes) => robotIn(keptRobots.decode(bytes)));
     if (robot !== null) yield { ...robot, keptKey: key };
   }
 }
@@ -52,13 +47,16 @@ export function disableKeptRobot(
   { actor, nowMs }: { readonly actor: string; readonly nowMs: number },
 ): Promise<Result<Robot, { readonly code: "robot-unknown" } | CommitFailure>> {
   return runTransaction<Robot, { readonly code: "robot-unknown" }>(store, async (transaction) => {
-    const kept = await findRecord<KeptRobot>(transaction, key);
+    const kept = await keptRobots.get(transaction, keptRobots.idOf(key));
     if (kept === null) return err({ code: "robot-unknown" });
     const before = robotIn(kept);
     if (before.disabled) return ok(before);
     const robot = { ...before, disabled: true, updatedMs: nowMs };
     const value = disableEncodedRobot(Buffer.from(kept.record, "base64"), nowMs);
-    putRecord(transaction, key, { ...kept, record: Buffer.from(value).toString("base64") });
+    keptRobots.put(transaction, keptRobots.idOf(key), {
+      ...kept,
+      record: Buffer.from(value).toString("base64"),
+    });
     createOutbox(transaction, { actor, occurredMs: nowMs }).add({
       type: "managed",
       resource: "robot",
@@ -84,7 +82,7 @@ export async function restoreRobots(
   const refused = new Set<string>();
   for (;;) {
     const step = await runTransaction<boolean, ProjectUnknown>(store, async (transaction) => {
-      const [row] = await transaction.scan(keptRobotsRange(projectId), { limit: 1 });
+      const [row] = await transaction.scan(keptRobots.range({ projectId }), { limit: 1 });
       if (row === undefined) return ok(false);
       const name = (await findProjectById(transaction, projectId))?.name;
       if (name === undefined) return err({ code: "project-unknown" });
@@ -94,7 +92,7 @@ export async function restoreRobots(
       await transaction.lock(admissionKeys(name));
       transaction.delete(row.key);
       try {
-        const { record, rules } = decodeRecord<KeptRobot>(row.value);
+        const { record, rules } = keptRobots.decode(row.value);
         const removed = {
           record: Buffer.from(record, "base64"),
           rules: rules === null ? null : Buffer.from(rules, "base64"),

@@ -4,21 +4,21 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import { projectDeletions } from "../../../content/gc/tables.ts";
+import { repositoryRecords } from "../../../content/repositories/repositories.ts";
 import {
   finishDeletion,
   isBeingDeleted,
   withReleasedQuota,
 } from "../../../content/repositories/repository-removal.ts";
-import { repositoryKey } from "../../../meta/keys.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { readConfiguration } from "../../configuration/configuration.store.ts";
-import { findProjectDeletion } from "../../projects/project-deletions.store.ts";
 import { findProject } from "../../projects/projects.store.ts";
-import { quotaKey } from "../../quotas/quota-keys.store.ts";
 import { noteRefusal } from "../../quotas/quotas.store.ts";
-import { entryKey } from "../entries/keys.store.ts";
+import { quotaRecords } from "../../quotas/tables.store.ts";
+import { listedEntries } from "../entries/records.store.ts";
 import { entryWrites, findSource } from "./entry-writes.store.ts";
 import { sharedKeysMax, type Write } from "./member-writes.store.ts";
 import {
@@ -29,7 +29,7 @@ import {
   type Restorer,
   type Source,
 } from "./restoration.store.ts";
-import { findRestored } from "./restored.store.ts";
+import { restoredArtifacts } from "./restored.store.ts";
 
 export type RestoreOutcome = Result<Restored, RestoreFailure>;
 
@@ -134,8 +134,9 @@ async function commit(store: Store, parts: readonly Part[]): Promise<Restored[]>
   if (first === undefined) return [];
   const attempts = new Map<string, Restored[]>();
   const committed = await runTransaction<Restored[], never>(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([quotaKey(first.project.name)], { hot: true });
-    const last = attempt.mayBeDone ? await findRestored(transaction, first) : null;
+    if (attempt.isRetry)
+      await transaction.lock([quotaRecords.key(first.project.name)], { hot: true });
+    const last = attempt.mayBeDone ? await restoredArtifacts.get(transaction, first) : null;
     const earlier = attempts.get(last?.changeTs ?? "");
     if (earlier !== undefined) return ok(earlier);
     const results: Restored[] = [];
@@ -167,12 +168,12 @@ async function checkParts(
   // A new project may have taken the name.
   if (
     (await findProject(transaction, name))?.id !== id ||
-    (await findProjectDeletion(transaction, name))
+    (await projectDeletions.get(transaction, name))
   )
     throw new RestoreError({ code: "project-unknown" });
   const entries = parts
     .flatMap(({ source }) => [source.entry ?? [], source.from ?? []].flat())
-    .map(entryKey);
+    .map(listedEntries.key);
   if ((await transaction.getMany(entries)).includes(null))
     throw new RestoreError({ code: "entry-gone" });
   const repositories = [...new Set(parts.map(({ what }) => what.repository))];
@@ -180,5 +181,5 @@ async function checkParts(
     if (await isBeingDeleted(transaction, repository))
       throw new RestoreError({ code: "being-deleted" });
   }
-  await transaction.lock([...entries, ...repositories.map(repositoryKey)]);
+  await transaction.lock([...entries, ...repositories.map(repositoryRecords.key)]);
 }

@@ -3,9 +3,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { heldBlobs } from "../../../content/blobs/manifest-blobs.ts";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
-import { decodeManifest, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { manifestKey, outlineKey } from "../../../meta/keys.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
+import { type ManifestOf, manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import {
   isAttachedCopy,
   membersOf,
@@ -54,9 +53,12 @@ export async function readLiveContents(
   of: ManifestOf,
 ): Promise<(Contents & { readonly children: readonly Digest[] }) | null> {
   const { repository, digest } = of;
-  const [link, value] = await reader.getMany([manifestKey(repository, digest), outlineKey(digest)]);
+  const [link, value] = await reader.getMany([
+    manifestLinks.key({ repository, digest }),
+    manifestOutlines.key(digest),
+  ]);
   if (!link || !value) return null;
-  const outline = decodeOutline(value);
+  const outline = manifestOutlines.decode(value);
   const blobs = await heldBlobs(reader, of, outline);
-  return { digest, bytes: decodeManifest(link).bytes, blobs, children: outline.children };
+  return { digest, bytes: manifestLinks.decode(link).bytes, blobs, children: outline.children };
 }

@@ -3,29 +3,23 @@
 // signatures, and a copy finds its original.
 
 import { type Key, type Reader, readKeysMax, type Transaction } from "@sampan/kv/txn";
+import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
 import { findListedManifest } from "../../../content/manifests/manifests.ts";
-import {
-  manifestKey,
-  manifestTagKey,
-  repositoryDescriptionKey,
-  tagKey,
-} from "../../../meta/keys.ts";
+import { repositoryDescriptions } from "../../../content/repositories/repositories.ts";
+import { manifestTags } from "../../../content/tags/tag-times.ts";
 import { putDescription } from "../../artifacts/repositories/repository-descriptions.store.ts";
-import { descriptionKey, pathOf } from "../entries/keys.store.ts";
+import { pathOf } from "../entries/keys.store.ts";
 import {
+  deletedDescriptions,
   entryTagsOf,
-  findDeletedDescription,
   findEntry,
-  findRecord,
   isAttachedCopy,
-  putRecord,
   type TrashEntry,
   type TrashMember,
 } from "../entries/records.store.ts";
 import { unlistEntry } from "../entries/removal.store.ts";
 import { findNewestEntry } from "../entries/search.store.ts";
 import { contentsOf, restoredMembers } from "./contents.store.ts";
-import { restoredKey, undoneDeletionKey } from "./keys.store.ts";
 import { memberWrites, type Write } from "./member-writes.store.ts";
 import {
   type Restoration,
@@ -35,7 +29,7 @@ import {
   type Source,
   type TagRestore,
 } from "./restoration.store.ts";
-import { findRestored, type RestoredRecord } from "./restored.store.ts";
+import { type RestoredRecord, restoredArtifacts, undoneDeletions } from "./restored.store.ts";
 import { isWithdrawnSince, undoesWithdrawal } from "./withdrawals.store.ts";
 
 /** Returns null if there is nothing to restore from. */
@@ -55,7 +49,7 @@ export async function findSource(reader: Reader, what: Restoration): Promise<Sou
   if (asked === null) return null;
   if (live !== null) {
     const entry = asked ?? (await findNewestEntry(reader, { ...filter, tag: what.tags?.[0]?.tag }));
-    const revivedMs = (await findRestored(reader, what))?.absence?.fromMs ?? 0;
+    const revivedMs = (await restoredArtifacts.get(reader, what))?.absence?.fromMs ?? 0;
     if (entry === null || entry.kind === "tag" || entry.deletedMs === revivedMs)
       return { entry, from: null, live };
     // An artifact that was pushed again lacks the signatures and labels in its entry.
@@ -101,8 +95,8 @@ export async function* entryWrites(
     }
     const names = own.map(({ tag }) => tag);
     const keys = [
-      manifestKey(job.repository, member.digest),
-      ...names.map((tag) => tagKey(job.repository, tag)),
+      manifestLinks.key({ repository: job.repository, digest: member.digest }),
+      ...names.map((tag) => tagRecords.key({ repository: job.repository, tag })),
     ];
     if (isAccessory && !job.mayDelete && (await isWithdrawnSince(reader, from, member, names))) {
       if ((await reader.getMany(keys)).includes(null)) yield withdrawnWrite;
@@ -124,7 +118,7 @@ export async function* entryWrites(
     yield* memberWrites(reader, job, { member, tags: [], isLive: false, deletedMs });
   }
   const run: Write["run"] = (transaction, result) => finish(transaction, job, source, result);
-  yield afterCheck({ keys: 15, run }, [manifestKey(job.repository, job.digest)]);
+  yield afterCheck({ keys: 15, run }, [manifestLinks.key(job)]);
 }
 
 const withdrawnWrite: Write = {
@@ -166,17 +160,22 @@ async function finish(
   const absence =
     result.isRevived && from !== null
       ? { fromMs: from.deletedMs, untilMs: restoredMs }
-      : (await findRestored(transaction, job))?.absence;
+      : (await restoredArtifacts.get(transaction, job))?.absence;
   const record: RestoredRecord = { restoredMs, absence, changeTs: String(transaction.startTs) };
-  await transaction.lock([manifestKey(job.repository, job.digest)]);
-  putRecord(transaction, restoredKey(job), record);
+  await transaction.lock([manifestLinks.key(job)]);
+  restoredArtifacts.put(transaction, job, record);
   if (entry === null) return;
   if (entry.cause.type === "repository-deletion")
     await undoRepositoryDeletion(transaction, job, entry);
   // An entry stays until all its tags are back, so that the rest can still be restored.
   if (result.conflictCount > 0) return;
   for await (const { tag } of job.tags ? entryTagsOf(transaction, entry, entry.digest) : []) {
-    if ((await transaction.get(manifestTagKey(job.repository, entry.digest, tag))) === null) return;
+    if (
+      (await transaction.get(
+        manifestTags.key({ repository: job.repository, digest: entry.digest, tag }),
+      )) === null
+    )
+      return;
   }
   unlistEntry(transaction, entry);
 }
@@ -187,12 +186,12 @@ async function undoRepositoryDeletion(
   entry: TrashEntry,
 ): Promise<void> {
   const { deletedMs } = entry;
-  const undone = await findRecord<{ deletedMs: number }>(transaction, undoneDeletionKey(entry));
+  const undone = await undoneDeletions.get(transaction, entry);
   if (undone !== null && undone.deletedMs >= deletedMs) return;
-  putRecord(transaction, undoneDeletionKey(entry), { deletedMs });
-  const text = await findDeletedDescription(transaction, entry);
+  undoneDeletions.put(transaction, entry, { deletedMs });
+  const text = (await deletedDescriptions.get(transaction, entry))?.text ?? "";
   if (text === "") return;
-  transaction.delete(descriptionKey(entry));
-  if ((await transaction.get(repositoryDescriptionKey(repository))) !== null) return;
+  deletedDescriptions.delete(transaction, entry);
+  if ((await transaction.get(repositoryDescriptions.key(repository))) !== null) return;
   putDescription(transaction, { repository, text, actor, nowMs: env.clock.now() });
 }

@@ -4,18 +4,22 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import { putLink, rescueBlob } from "../../../content/blobs/blob-links.ts";
-import { decodeBlob, decodeBlobLink } from "../../../content/blobs/blob-records.ts";
+import { blobRecords } from "../../../content/blobs/blob-records.ts";
 import { addWork } from "../../../content/gc/work-queue.ts";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
-import { decodeOutline, outlineOf } from "../../../content/manifests/content-records.ts";
+import { manifestOutlines, outlineOf } from "../../../content/manifests/content-records.ts";
 import { type CopyOrigin, findOrigin, mayAttach } from "../../../content/manifests/lazy-copies.ts";
 import { pushTagsMax, putManifestIn } from "../../../content/manifests/manifest-push.ts";
-import { decodeTag, type ManifestOf } from "../../../content/manifests/manifest-records.ts";
+import {
+  type ManifestOf,
+  manifestLinks,
+  tagRecords,
+} from "../../../content/manifests/manifest-records.ts";
 import { presenceAfterRestore } from "../../../content/manifests/presence.ts";
+import { blobLinks } from "../../../content/references.ts";
 import { recordFormerAccessory, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
 import { putTagPulls } from "../../../content/tags/tag-times.ts";
 import { getGroups } from "../../../meta/groups.ts";
-import { blobKey, blobLinkKey, manifestKey, outlineKey, tagKey } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { live } from "../../../meta/record-state.ts";
 import { restoreItemsMax } from "../../../schema/restore.ts";
@@ -80,7 +84,7 @@ export async function* memberWrites(
       12 * page.length +
       (mustExist ? 0 : 6 * (blobs.length + outlineOf(manifest).children.length)),
     async run(transaction, result) {
-      const isMissing = (await transaction.get(manifestKey(repository, digest))) === null;
+      const isMissing = (await transaction.get(manifestLinks.key({ repository, digest }))) === null;
       if (isMissing && mustExist) throw new RestoreError({ code: "deleted" });
       const { origin } = member;
       const isTied = origin !== undefined && (await mayTie(transaction, of, origin, manifest));
@@ -88,7 +92,7 @@ export async function* memberWrites(
       if (isAttachedCopy(member) && digest !== job.digest && !isTied) return;
       if (isMissing && (await isLeftToDockerHub(transaction, repository)))
         throw new RestoreError({ code: "name-released" });
-      if (!isMissing) await transaction.lock([manifestKey(repository, digest)]);
+      if (!isMissing) await transaction.lock([manifestLinks.key({ repository, digest })]);
       else if (!isLarge) await relink(transaction, { repository, blobs }, null);
       const moved = await tagsToMove(transaction, job, { digest, page }, result);
       const nowMs = env.clock.now();
@@ -149,14 +153,14 @@ async function mayTie(
   const { children } = outlineOf(manifest);
   const [isFree, outline, links] = await Promise.all([
     mayAttach(reader, { repository, digest, convertedFrom: original }),
-    reader.get(outlineKey(original)),
+    reader.get(manifestOutlines.key(original)),
     children.length === 0
       ? []
-      : reader.getMany(children.map((each) => manifestKey(repository, each))),
+      : reader.getMany(children.map((each) => manifestLinks.key({ repository, digest: each }))),
   ]);
   if (!isFree) return false;
   // A sparse original lacks some of the children that it shares with its copy.
-  const shared = readable(outline, decodeOutline)?.children ?? [];
+  const shared = readable(outline, manifestOutlines.decode)?.children ?? [];
   return children.every((child, index) => links[index] !== null || shared.includes(child));
 }
 
@@ -169,13 +173,13 @@ async function tagsToMove(
 ): Promise<TagRestore[]> {
   if (page.length === 0) return [];
   const { repository, overwrite } = job;
-  const keys = page.map(({ tag }) => tagKey(repository, tag));
+  const keys = page.map(({ tag }) => tagRecords.key({ repository, tag }));
   const values = await transaction.getMany(keys);
   // An unfinished deletion of the artifact may be removing the tags of its signatures.
   await transaction.lock(keys.filter((_, index) => values[index] !== null));
   return page.filter(({ tag, expected }, index) => {
     const value = values[index] ?? null;
-    const current = value === null ? null : decodeTag(value).digest;
+    const current = value === null ? null : tagRecords.decode(value).digest;
     if (digest !== job.digest) {
       // The tag of a newer signature always stays.
       const subject = (current ?? digest) === digest ? null : subjectOfTag(tag);
@@ -221,14 +225,14 @@ async function relink(
 ): Promise<void> {
   if (blobs.length === 0) return;
   const { links, records } = await getGroups(transaction, {
-    links: blobs.map((digest) => blobLinkKey(repository, digest)),
-    records: blobs.map(blobKey),
+    links: blobs.map((digest) => blobLinks.key({ repository, digest })),
+    records: blobs.map(blobRecords.key),
   });
   for (const [index, digest] of blobs.entries()) {
     const [value, record] = [links[index], records[index]];
     if (!record) throw new RestoreError({ code: "manifest-blob-unknown", digests: [digest] });
-    rescueBlob(transaction, digest, decodeBlob(record));
-    const link = value ? decodeBlobLink(value) : null;
+    rescueBlob(transaction, digest, blobRecords.decode(record));
+    const link = value ? blobLinks.decode(value) : null;
     if (link?.state.type === "live" && linkedMs === null) continue;
     putLink(
       transaction,
@@ -246,7 +250,7 @@ function labelWrite(
   return {
     keys: 4 * labelIds.length,
     async run(transaction) {
-      const link = await transaction.get(manifestKey(repository, digest));
+      const link = await transaction.get(manifestLinks.key({ repository, digest }));
       if (link === null) throw new RestoreError({ code: "deleted" });
       const present = await labelIdsOf(transaction, { repository, digest });
       const missing = labelIds

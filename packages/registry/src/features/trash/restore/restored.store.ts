@@ -1,11 +1,11 @@
 // A restored artifact has its old push time, so that it displaces no newer one in a retention rule. The
 // rule that deleted it would then delete it again, so retention and garbage collection spare it for a time.
 
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { decodeRecord, findRecord } from "../entries/records.store.ts";
-import { restoredKey } from "./keys.store.ts";
+import { type ManifestOf, manifestLinks } from "../../../content/manifests/manifest-records.ts";
+import { byManifest, fields, text, u32 } from "../../../meta/key-formats.ts";
+import { json, table } from "../../../meta/table.ts";
 
 export const sparedMs = 7 * 24 * 60 * 60_000;
 
@@ -17,9 +17,28 @@ export interface RestoredRecord {
   readonly changeTs: string;
 }
 
-export function findRestored(reader: Reader, of: ManifestOf): Promise<RestoredRecord | null> {
-  return findRecord<RestoredRecord>(reader, restoredKey(of));
-}
+export const restoredArtifacts = table<ManifestOf, RestoredRecord>({
+  prefix: ["trash", 30],
+  key: byManifest,
+  value: json(),
+  name: "the last restore of",
+  // The artifact may still have been spared, so its time begins again.
+  async repair({ transaction, nowMs }, of) {
+    if ((await transaction.get(manifestLinks.key(of))) === null) return null;
+    return { restoredMs: nowMs, changeTs: String(transaction.startTs) };
+  },
+  deletedWith: "manifest",
+});
+
+/** The time of a repository's last deletion that was undone. */
+export const undoneDeletions = table({
+  prefix: ["trash", 31],
+  key: fields({ projectId: u32, path: text }),
+  value: json<{ readonly deletedMs: number }>(),
+  name: ({ projectId, path }) =>
+    `the last restore of the repository ${path} of project ${projectId}`,
+  repair: "delete",
+});
 
 /** Returns the times in the order of `digests`, with 0 for an artifact that was never restored. */
 export async function readSparedUntil(
@@ -27,13 +46,7 @@ export async function readSparedUntil(
   repository: RepositoryName,
   digests: readonly Digest[],
 ): Promise<number[]> {
-  const values = await reader.getMany(digests.map((digest) => restoredKey({ repository, digest })));
-  return values.map((value) =>
-    value === null ? 0 : decodeRecord<RestoredRecord>(value).restoredMs + sparedMs,
-  );
-}
-
-/** Runs in the transaction that deletes the manifest. */
-export async function removeRestoredOf(transaction: Transaction, of: ManifestOf): Promise<void> {
-  if ((await transaction.get(restoredKey(of))) !== null) transaction.delete(restoredKey(of));
+  const ids = digests.map((digest) => ({ repository, digest }));
+  const records = await restoredArtifacts.getMany(reader, ids);
+  return records.map((record) => (record === null ? 0 : record.restoredMs + sparedMs));
 }

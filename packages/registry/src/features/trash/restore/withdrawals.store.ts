@@ -4,11 +4,10 @@
 import type { Reader } from "@sampan/kv/txn";
 import { parseManifest, type Tag } from "@sampan/oci/model";
 import { readContents } from "../../../content/manifests/batch-lookups.ts";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
 import { hasAccessoryLayers } from "../../../content/manifests/manifest-kinds.ts";
 import type { ListedManifest } from "../../../content/manifests/manifests.ts";
 import { isAttachment, subjectOfTag } from "../../../content/tags/accessory-tags.ts";
-import { outlineKey } from "../../../meta/keys.ts";
 import { entryTagsOf, type TrashEntry } from "../entries/records.store.ts";
 import { type EntryFilter, entriesOf } from "../entries/search.store.ts";
 import type { Restoration, Source } from "./restoration.store.ts";
@@ -69,9 +68,9 @@ async function isAccessory(
   }
   const [[content = null], outline] = await Promise.all([
     readContents(reader, [digest]),
-    reader.get(outlineKey(digest)),
+    manifestOutlines.get(reader, digest),
   ]);
-  if (outline !== null && decodeOutline(outline).isAccessory) return true;
+  if (outline?.isAccessory) return true;
   // An attestation that has lost its tag shows only in its layers.
   const manifest = content?.type === "inline" ? parseManifest(content.bytes, mediaType) : null;
   return manifest?.ok === true && hasAccessoryLayers(manifest.value);

@@ -18,7 +18,7 @@ import type { EntryOf } from "../entries/keys.store.ts";
 import { auditPurge } from "../entries/purge.store.ts";
 import { repositoryOf } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
-import { listUrgentWork, putLastEvicted, readLastEvicted } from "./eviction.store.ts";
+import { lastEvictedEntry, listUrgentWork } from "./eviction.store.ts";
 import { skipUnreadable } from "./expiry.ts";
 import { entriesToFree, planPurge } from "./purge-plan.ts";
 import { unfinishedBytes } from "./unfinished-uploads.ts";
@@ -112,7 +112,7 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
       nowMs: by.nowMs,
       isUrgent: true,
       onUnlist(transaction, listed) {
-        putLastEvicted(transaction, entry.id);
+        lastEvictedEntry.put(transaction, null, entry.id);
         if (project === null) return;
         const name = `${repositoryOf(project, listed)}@${listed.digest}`;
         auditPurge(transaction, by, { resource: "artifact", name });
@@ -183,14 +183,15 @@ export function createEviction(env: Env, deps: SpaceDeps, signal: AbortSignal): 
   }
 
   async function evict(goal: SpaceGoal): Promise<boolean> {
-    let lastEvicted = await read(readLastEvicted);
+    const readLastEvicted = () => read((reader) => lastEvictedEntry.get(reader, null));
+    let lastEvicted = await readLastEvicted();
     if (!(await isReady())) return false;
     const hasReclaimed = await reclaim(goal.targetBytes);
     if (!(await isReady())) return false;
     let entries = 0;
     for (const entry of await chooseEntries(goal)) {
       // If another process is evicting too, the disk is measured again after its bytes are gone.
-      if ((await read(readLastEvicted)) !== lastEvicted) return awaitCollector();
+      if ((await readLastEvicted()) !== lastEvicted) return awaitCollector();
       if (signal.aborted || !(await read(canFreeBytes))) break;
       if (!(await purge(entry).catch(skipUnreadable(env)))) continue;
       lastEvicted = entry.id;

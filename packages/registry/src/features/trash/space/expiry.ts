@@ -8,8 +8,8 @@ import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
-import { entriesRange, entryKey, idPrefixAt } from "../entries/keys.store.ts";
-import { entryIn } from "../entries/records.store.ts";
+import { idPrefixAt } from "../entries/keys.store.ts";
+import { entryIn, listedEntries } from "../entries/records.store.ts";
 import { removeEntry } from "../entries/removal.store.ts";
 import { isInOrder, readEntryAge } from "../period/entry-age.ts";
 import { keptMsOf, readTrashPeriod } from "../period/period.store.ts";
@@ -36,7 +36,7 @@ export async function expireTrash(
         // Entries with a shorter period, or with a time in the future, may still be due.
         const untilMs = period.former?.untilMs ?? 0;
         const nextMs = nowMs + skewMsMax;
-        return entryKey({
+        return listedEntries.key({
           projectId,
           id: idPrefixAt(deletedMs < untilMs ? Math.min(untilMs, nextMs) : nextMs),
         });
@@ -51,7 +51,7 @@ export async function expireTrash(
     return null;
   }
 
-  const range = { ...entriesRange(null) };
+  const range = { ...listedEntries.range() };
   while (!signal.aborted && !(await isReadOnly(store))) {
     const [row] = await withSnapshot(store, (reader) => reader.scan(range, { limit: 1 }));
     if (row === undefined) {

@@ -7,7 +7,7 @@ import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import { readHead } from "../../../events/log.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { entriesRange } from "../entries/keys.store.ts";
+import { entriesRange } from "../entries/records.store.ts";
 import { measure, noUsage, type Usage } from "./usage.store.ts";
 
 export type ReadUsage = (projectId: number | null) => Promise<Usage & { isComplete: boolean }>;
@@ -37,7 +37,10 @@ export function createUsageCache(env: Env, store: Store, closed: AbortSignal): R
   /** Any event, even a pull, counts as a change. Expiry lowers the number of entries. */
   function readRevision(projectId: number | null): Promise<string> {
     return withSnapshot(store, async (reader) => {
-      const { total } = await reader.count(entriesRange(projectId), { skip: 0, limit: 0 });
+      const { total } = await reader.count(entriesRange(projectId), {
+        skip: 0,
+        limit: 0,
+      });
       const period = Math.floor(env.clock.monotonic() / unchangedMsMax);
       return `${(await readHead(reader)).seq} ${total} ${period}`;
     });

@@ -4,18 +4,17 @@
 import type { Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
-import { keyAfter, readFeatureKey, readKey, referencesRange, under } from "../../../meta/keys.ts";
+import { referenceRows } from "../../../content/references.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import {
   type EntryOf,
-  entriesRange,
   holderOf,
   holdersPrefix,
   holdKeys,
-  idIn,
+  startingWith,
 } from "../entries/keys.store.ts";
-import { membersOf, rowsIn } from "../entries/records.store.ts";
+import { entriesRange, listedEntries, membersOf, rowsIn } from "../entries/records.store.ts";
 
 export interface Usage {
   entries: number;
@@ -32,18 +31,17 @@ const first = { limit: 1, keysOnly: true };
 /** Measures one project's bin, or all bins if `projectId` is null. Yields the total after each page. */
 export async function* measure(store: Store, projectId: number | null): AsyncGenerator<Usage> {
   const usage = noUsage();
-  for (let range = entriesRange(projectId); ; ) {
+  const all = entriesRange(projectId);
+  for (let range = all; ; ) {
     const last = await withSnapshot(store, async (reader) => {
-      const rows = await reader.scan(range, { limit: entriesPage });
-      for (const { key } of rows) {
-        const entry = { projectId: readFeatureKey(key).u32(), id: idIn(key) };
+      const entries = await listedEntries.scanIds(reader, range, { limit: entriesPage });
+      for (const entry of entries)
         await addEntry(reader, entry, projectId, usage).catch(ignoreUnreadable);
-      }
-      return rows[entriesPage - 1];
+      return entries[entriesPage - 1];
     });
     yield { ...usage };
     if (last === undefined) return;
-    range = { ...range, start: keyAfter(last.key) };
+    range = { ...listedEntries.range(null, last), end: all.end };
   }
 }
 
@@ -54,8 +52,9 @@ async function addEntry(reader: Reader, entry: EntryOf, projectId: number | null
     const stored = [member, ...(await locateBlobs(reader, member.blobs))];
     const digests = [member.digest, ...member.blobs];
     for (const [index, digest] of digests.entries()) {
-      const all = referencesRange(digest, index === 0 ? "content" : "blob", null);
-      const holds = holdsIn(all, projectId);
+      const all = referenceRows.range({ digest, kind: index === 0 ? "content" : "blob" });
+      // The references of entries sort after those of repositories.
+      const holds = startingWith(all, holdersPrefix(projectId));
       const [counted] = await reader.scan(holds, first);
       const own = keys[index];
       if (counted === undefined || own === undefined) continue;
@@ -77,7 +76,7 @@ export async function listSoleHolders(
   newest: EntryOf,
 ): Promise<EntryOf[]> {
   const holders: EntryOf[] = [];
-  const range = referencesRange(digest, "blob", null);
+  const range = referenceRows.range({ digest, kind: "blob" });
   // The last reference is usually the newest, which saves a long scan for each entry of a base layer.
   const [last] = await reader.scan(range, { ...first, reverse: true });
   if (last === undefined || (holderIn(last.key)?.id ?? "") > newest.id) return [];
@@ -90,15 +89,7 @@ export async function listSoleHolders(
 }
 
 function holderIn(referenceKey: Uint8Array): EntryOf | null {
-  const segments = readKey(referenceKey);
-  segments.digest();
-  segments.u8();
-  return holderOf(segments.text());
-}
-
-/** Narrows a digest's references to those of entries, which sort after those of repositories. */
-function holdsIn(references: Range, projectId: number | null): Range {
-  return under(Buffer.from(references.start).toString("latin1") + holdersPrefix(projectId));
+  return holderOf(referenceRows.idOf(referenceKey).repository);
 }
 
 async function hasKey(reader: Reader, range: Range): Promise<boolean> {
