@@ -12,23 +12,14 @@ import type { Key, Reader, Store, Timestamp, Transaction } from "@sampan/kv/txn"
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { readFeatureKey } from "../../meta/keys.ts";
+import { fields, text, u64 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import {
-  deferredKey,
-  deferredRange,
-  holdKey,
-  holdsRange,
-  incarnationKey,
-} from "./backup-keys.store.ts";
-import { millisecondsOf, putMissingIds } from "./origin.store.ts";
+import { empty, json, table } from "../../meta/table.ts";
+import { incarnationId, millisecondsOf, putMissingIds } from "./origin.store.ts";
 
 export const holdsMax = 16;
 export const holdLifeMs = 120_000;
 export const holdRenewMs = 15_000;
-
-const holdVersion = 1;
 
 interface HoldRecord {
   /** The start timestamp of the transaction that created it, in decimal. */
@@ -38,8 +29,26 @@ interface HoldRecord {
 }
 
 interface Hold extends HoldRecord {
-  readonly key: Key;
+  readonly id: string;
 }
+
+export const backupHolds = table({
+  prefix: ["backup", 1],
+  key: text,
+  value: json<HoldRecord>(),
+  name: "the hold of the backup",
+  // It holds back every deletion until its backup ends or it expires.
+  repair: ({ transaction }) => holdFrom(transaction, "0"),
+});
+
+/** The bytes to delete when no older hold remains. */
+export const deferredDeletions = table({
+  prefix: ["backup", 2],
+  key: fields({ startTs: u64, location: text }),
+  value: empty,
+  name: ({ location }) => `the deferred deletion of the data at ${location}`,
+  repair: "delete",
+});
 
 export const tooManyMessage =
   `cannot start a backup: ${holdsMax} are running already; wait for one to end ` +
@@ -54,11 +63,11 @@ export function createHold(
   const ids = { installation: env.random.uuid(), incarnation: env.random.uuid() };
   return runTransaction<null, { readonly code: "too-many" }>(store, async (transaction) => {
     // Creations queue on this key, so that together they cannot exceed the limit.
-    await transaction.lock([incarnationKey()], { hot: true });
+    await transaction.lock([incarnationId.key(null)], { hot: true });
     if (await hasHold(transaction, id)) return ok(null);
     if ((await listHolds(transaction)).length >= holdsMax) return err({ code: "too-many" });
     await putMissingIds(transaction, ids);
-    putHold(transaction, id, String(transaction.startTs));
+    backupHolds.put(transaction, id, holdFrom(transaction, String(transaction.startTs)));
     createOutbox(transaction, { actor, occurredMs: env.clock.now() }).add({
       type: "managed",
       resource: "backup",
@@ -75,19 +84,19 @@ export function renewHold(
   id: string,
 ): Promise<Result<null, { readonly code: "lapsed" } | CommitFailure>> {
   return runTransaction<null, { readonly code: "lapsed" }>(store, async (transaction) => {
-    const value = await transaction.get(holdKey(id));
-    if (value === null) return err({ code: "lapsed" });
-    putHold(transaction, id, decodeJson<HoldRecord>(value, holdVersion).sinceTs);
+    const hold = await backupHolds.get(transaction, id);
+    if (hold === null) return err({ code: "lapsed" });
+    backupHolds.put(transaction, id, holdFrom(transaction, hold.sinceTs));
     return ok(null);
   });
 }
 
 export function deleteHold(store: Store, id: string): Promise<Result<null, CommitFailure>> {
-  return deleteKeys(store, [holdKey(id)]);
+  return deleteKeys(store, [backupHolds.key(id)]);
 }
 
 export async function hasHold(reader: Reader, id: string): Promise<boolean> {
-  return (await reader.get(holdKey(id))) !== null;
+  return (await reader.get(backupHolds.key(id))) !== null;
 }
 
 export function lapsedMessage(id: string): string {
@@ -97,14 +106,13 @@ export function lapsedMessage(id: string): string {
   );
 }
 
-function putHold(transaction: Transaction, id: string, sinceTs: string): void {
-  const expiresMs = millisecondsOf(transaction.startTs) + holdLifeMs;
-  transaction.put(holdKey(id), encodeJson(holdVersion, { sinceTs, expiresMs }));
+function holdFrom(transaction: Transaction, sinceTs: string): HoldRecord {
+  return { sinceTs, expiresMs: millisecondsOf(transaction.startTs) + holdLifeMs };
 }
 
 export async function listHolds(reader: Reader): Promise<Hold[]> {
-  const entries = await reader.scan(holdsRange(), { limit: holdsMax });
-  return entries.map(({ key, value }) => ({ key, ...decodeJson<HoldRecord>(value, holdVersion) }));
+  const rows = await backupHolds.scan(reader, backupHolds.range(), { limit: holdsMax });
+  return rows.map(({ id, value }) => ({ id, ...value }));
 }
 
 export async function listExpiredHolds(reader: Reader): Promise<Hold[]> {
@@ -116,7 +124,7 @@ export async function listExpiredHolds(reader: Reader): Promise<Hold[]> {
 export function deleteExpiredHolds(store: Store): Promise<Result<number, CommitFailure>> {
   return runTransaction<number, never>(store, async (transaction) => {
     const expired = await listExpiredHolds(transaction);
-    for (const { key } of expired) transaction.delete(key);
+    for (const { id } of expired) backupHolds.delete(transaction, id);
     return ok(expired.length);
   });
 }
@@ -128,7 +136,7 @@ export function deferDeletions(
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     for (const location of locations) {
-      transaction.put(deferredKey(transaction.startTs, location), new Uint8Array());
+      deferredDeletions.put(transaction, { startTs: transaction.startTs, location }, true);
     }
     return ok(null);
   });
@@ -149,12 +157,13 @@ export async function listDueDeletions(reader: Reader, limit: number): Promise<D
     const sinceTs = BigInt(hold.sinceTs);
     if (oldestTs === null || sinceTs < oldestTs) oldestTs = sinceTs;
   }
-  const entries = await reader.scan(deferredRange(oldestTs), { limit, keysOnly: true });
-  return entries.map(({ key }) => {
-    const segments = readFeatureKey(key);
-    segments.u64();
-    return { key, location: checkBlobLocation(segments.text()) };
-  });
+  const range = { ...deferredDeletions.range() };
+  if (oldestTs !== null) range.end = deferredDeletions.range({ startTs: oldestTs }).start;
+  const entries = await reader.scan(range, { limit, keysOnly: true });
+  return entries.map(({ key }) => ({
+    key,
+    location: checkBlobLocation(deferredDeletions.idOf(key).location),
+  }));
 }
 
 export function deleteKeys(

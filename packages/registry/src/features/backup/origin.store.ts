@@ -2,9 +2,8 @@
 
 import { IoError } from "@sampan/env";
 import type { Reader, Timestamp, Transaction } from "@sampan/kv/txn";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
-import { incarnationKey } from "./backup-keys.store.ts";
+import { single } from "../../meta/key-formats.ts";
+import { json, setting, table } from "../../meta/table.ts";
 
 export interface Ids {
   /** It is backed up, so a restored registry can go on adding to the same destination. */
@@ -17,29 +16,43 @@ interface IdRecord {
   readonly id: string;
 }
 
-const installationSetting = "installation-id";
-const incarnationVersion = 1;
+/** The next backup creates another, and needs a new destination. The old backups can still be restored. */
+export const installationId = setting<IdRecord>("installation-id", {
+  name: "the installation's ID in backups",
+  repair: "delete",
+});
+
+/** The next backup creates another, and never prunes the backups that have the old one. */
+export const incarnationId = table({
+  prefix: ["backup", 3],
+  key: single,
+  value: json<IdRecord>(),
+  name: "the ID of this copy of the installation in backups",
+  repair: "delete",
+});
+
+export const restoredFrom = setting<{ readonly backup: string }>("restored-from", {
+  name: "the backup that the installation was restored from",
+  repair: "delete",
+});
 
 export async function putMissingIds(transaction: Transaction, ids: Ids): Promise<void> {
-  if ((await findSetting(transaction, installationSetting)) === null) {
-    putSetting(transaction, installationSetting, { id: ids.installation });
+  if ((await installationId.get(transaction, null)) === null) {
+    installationId.put(transaction, null, { id: ids.installation });
   }
-  if ((await transaction.get(incarnationKey())) === null) {
-    transaction.put(incarnationKey(), encodeJson(incarnationVersion, { id: ids.incarnation }));
+  if ((await transaction.get(incarnationId.key(null))) === null) {
+    incarnationId.put(transaction, null, { id: ids.incarnation });
   }
 }
 
 /** Call it only after a hold was created. */
 export async function readIds(reader: Reader): Promise<Ids> {
-  const installation = await findSetting<IdRecord>(reader, installationSetting);
-  const incarnation = await reader.get(incarnationKey());
+  const installation = await installationId.get(reader, null);
+  const incarnation = await incarnationId.get(reader, null);
   if (installation === null || incarnation === null) {
     throw new IoError("corrupt", "the store has a backup hold but no installation id");
   }
-  return {
-    installation: installation.id,
-    incarnation: decodeJson<IdRecord>(incarnation, incarnationVersion).id,
-  };
+  return { installation: installation.id, incarnation: incarnation.id };
 }
 
 /** Returns the physical part of a timestamp, in milliseconds since the epoch. */

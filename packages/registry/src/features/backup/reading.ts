@@ -10,10 +10,11 @@ import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { parseBlobLocation } from "../../blobs/location.ts";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeContent } from "../../content/manifests/content-records.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
+import { referenceRows } from "../../content/references.ts";
 import { formatVersion } from "../../meta/format.ts";
-import { keyAfter, keyPrefixes, readKey, referencesRange, under } from "../../meta/keys.ts";
+import { keyAfter, under } from "../../meta/keys.ts";
 import { masterKeysOf } from "../../meta/master-keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
@@ -23,7 +24,7 @@ import { readConfiguration } from "../configuration/configuration.store.ts";
 import { readMasterId } from "../keys/rotation.ts";
 import { findStored } from "../storage/stored.store.ts";
 import { findDenial, reportSuspect } from "../storage/verification.ts";
-import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
+import { hasPrefix, isBackedUp } from "./backed-up.store.ts";
 import { hasHold, holdRenewMs, lapsedMessage } from "./holds.store.ts";
 import { millisecondsOf, readIds } from "./origin.store.ts";
 
@@ -135,6 +136,7 @@ async function awaitLastWrites(env: Env, store: Store): Promise<void> {
 }
 
 async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): AsyncGenerator<Item[]> {
+  // The size of each page depends on the last, so this is not `scanPages`.
   let range = under("S");
   for (let limit = pageRecordsFirst; ; ) {
     const entries = await snapshot.scan(range, { limit });
@@ -157,7 +159,7 @@ async function* readRecords(env: Env, snapshot: Reader, blobs: BlobStore): Async
 }
 
 function mayNameBlob({ key }: Entry): boolean {
-  return hasPrefix(key, keyPrefixes.blob) || hasPrefix(key, keyPrefixes.content);
+  return hasPrefix(key, blobRecords.prefix) || hasPrefix(key, manifestContents.prefix);
 }
 
 /** Condemned content is included, because a push can still revive it. */
@@ -166,13 +168,14 @@ async function blobOf(
   reader: Reader,
   blobs: BlobStore,
 ): Promise<BlobItem | null> {
-  const digest = readKey(key).digest();
-  if (hasPrefix(key, keyPrefixes.blob)) {
-    const blob = readable(value, decodeBlob);
+  const isBlob = hasPrefix(key, blobRecords.prefix);
+  const digest = (isBlob ? blobRecords : manifestContents).idOf(key);
+  if (isBlob) {
+    const blob = readable(value, blobRecords.decode);
     if (blob === null) return lostBlobOf(reader, digest, "blob");
     return { type: "blob", digest, bytes: blob.bytes, location: blob.location };
   }
-  const content = readable(value, decodeContent)?.content;
+  const content = readable(value, manifestContents.decode)?.content;
   if (content?.type !== "location") {
     const isIntact = content && computeDigest(content.bytes, digestAlgorithm(digest)) === digest;
     return isIntact ? null : lostBlobOf(reader, digest, "content");
@@ -188,7 +191,10 @@ async function lostBlobOf(
   digest: Digest,
   kind: "blob" | "content",
 ): Promise<BlobItem | null> {
-  const uses = await reader.scan(referencesRange(digest, kind, null), { limit: 1, keysOnly: true });
+  const uses = await reader.scan(referenceRows.range({ digest, kind }), {
+    limit: 1,
+    keysOnly: true,
+  });
   return uses.length === 0 ? null : { type: "blob", digest, bytes: 0, location: nowhere };
 }
 

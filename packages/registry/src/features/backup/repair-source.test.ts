@@ -4,8 +4,7 @@ import { createBackup, createLookup } from "@sampan/backup";
 import { createMemoryDestination, createMemorySource } from "@sampan/backup/testing";
 import { createNodeEnv } from "@sampan/env/node";
 import { computeDigest } from "@sampan/oci/model";
-import { encodeContent } from "../../content/manifests/content-records.ts";
-import { contentKey } from "../../meta/keys.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
 import { live } from "../../meta/record-state.ts";
 import { createBackupRepairSource } from "./repair-source.ts";
 
@@ -14,8 +13,8 @@ test("an older backup supplies a blob, and a manifest from its records", async (
   const { signal } = new AbortController();
   const older = createMemorySource({ blobs: ["layer"] });
   const bytes = Buffer.from("manifest");
-  const value = encodeContent({ state: live, content: { type: "inline", bytes } });
-  older.items.push({ type: "record", key: contentKey(computeDigest(bytes)), value });
+  const value = manifestContents.encode({ state: live, content: { type: "inline", bytes } });
+  older.items.push({ type: "record", key: manifestContents.key(computeDigest(bytes)), value });
   const destination = createMemoryDestination();
   for (const source of [older, createMemorySource()])
     await createBackup(env, { source, destination }, {}, signal);

@@ -1,7 +1,6 @@
 // Offers the destination of the scheduled backups as a source for repairs.
 
-import { decodeContent } from "../../content/manifests/content-records.ts";
-import { contentKey } from "../../meta/keys.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import type { RepairSource } from "../storage/repair-source.ts";
 import type { BackupHost } from "./reading.ts";
@@ -17,8 +16,11 @@ export function createBackupRepairSource(host: BackupHost | undefined): RepairSo
         yield { origin, open: () => backups.readBlob(digest) };
         if (kind !== "manifest") return;
         // A manifest of ordinary size is part of its record.
-        for await (const value of backups.readRecord({ key: contentKey(digest), digest }, signal)) {
-          const content = readable(value, decodeContent)?.content;
+        for await (const value of backups.readRecord(
+          { key: manifestContents.key(digest), digest },
+          signal,
+        )) {
+          const content = readable(value, manifestContents.decode)?.content;
           if (content?.type === "inline") yield { origin, open: async () => [content.bytes] };
         }
       } finally {

@@ -9,20 +9,22 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { putEpoch } from "../../meta/epoch.ts";
-import { formatKey, keyPrefixes, under } from "../../meta/keys.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { epochRecord } from "../../meta/epoch.ts";
+import { formatRecord } from "../../meta/format.ts";
+import { under } from "../../meta/keys.ts";
 import { type Attempt, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { json } from "../../meta/table.ts";
 import { replaceOriginalTokenKey } from "../keys/open-keys.store.ts";
 import { putSuspect, suspectAt } from "../storage/suspects.store.ts";
 import { restoringFormat } from "../system/installation.store.ts";
 import { listOlderRegistries } from "../system/releases.store.ts";
 import { restartTrashPeriods } from "../trash/period/period.store.ts";
-import { hasPrefix, isBackedUp } from "./backup-keys.store.ts";
+import { hasPrefix, isBackedUp } from "./backed-up.store.ts";
+import { restoredFrom } from "./origin.store.ts";
 
 export interface RestoreMarker {
   /** The ID of the backup. */
@@ -45,8 +47,7 @@ export type RestoreTarget =
   /** `restoredFrom` is the ID of the backup that the installation began as, if any. */
   | { readonly type: "occupied"; readonly restoredFrom: string | null };
 
-const markerVersion = 1;
-const restoredSetting = "restored-from";
+const markerFormat = json<RestoreMarker>();
 const scanRows = 16;
 
 export function inspectRestoreTarget(store: Store): Promise<RestoreTarget> {
@@ -79,7 +80,8 @@ export function putRestoredRecords(
     for (const { key, value } of entries) {
       transaction.put(key, value);
       // The backups of release 0.4.0 have marks, but no index of them.
-      const isMarked = hasPrefix(key, keyPrefixes.blob) && readable(value, decodeBlob)?.isDamaged;
+      const isMarked =
+        hasPrefix(key, blobRecords.prefix) && readable(value, blobRecords.decode)?.isDamaged;
       if (isMarked) await putSuspect(transaction, suspectAt(key));
     }
   });
@@ -97,12 +99,12 @@ export function finishRestore(
   env: Env,
   store: Store,
   marker: RestoreMarker,
-  formatRecord: Uint8Array,
+  format: Uint8Array,
 ): Promise<void> {
   return commit(store, async (transaction, { mayBeDone }) => {
     if (mayBeDone && (await readMarker(transaction)) === null) return;
     await holdMarker(transaction, marker);
-    putSetting(transaction, restoredSetting, { backup: marker.backup });
+    restoredFrom.put(transaction, null, { backup: marker.backup });
     const nowMs = env.clock.now();
     await restartTrashPeriods(transaction, nowMs);
     // The next epoch would keep a revoked key for the sake of the backup's registries, which do not run here.
@@ -111,8 +113,8 @@ export function finishRestore(
     const evidence = `the metadata was restored from the backup ${marker.backup}`;
     const loss = marker.keepsBlobs ? { noticedMs: nowMs, evidence } : null;
     // The first registry to start then runs the steps that begin an epoch.
-    putEpoch(transaction, { id: env.random.uuid(), loss, isOver: true });
-    transaction.put(formatKey(), formatRecord);
+    epochRecord.put(transaction, null, { id: env.random.uuid(), loss, isOver: true });
+    transaction.put(formatRecord.key(null), format);
   });
 }
 
@@ -126,21 +128,21 @@ async function readTarget(reader: Reader): Promise<RestoreTarget> {
   if (marker !== null) return { type: "restoring", marker };
   for await (const entries of scanPages(oneSnapshot(reader), under("S"), { limit: scanRows })) {
     if (!entries.some(isBackedUp)) continue;
-    const restored = await findSetting<{ readonly backup: string }>(reader, restoredSetting);
+    const restored = await restoredFrom.get(reader, null);
     return { type: "occupied", restoredFrom: restored?.backup ?? null };
   }
   return { type: "empty" };
 }
 
 async function readMarker(reader: Reader): Promise<RestoreMarker | null> {
-  const value = await reader.get(formatKey());
+  const value = await reader.get(formatRecord.key(null));
   if (value?.[0] !== restoringFormat) return null;
-  return decodeJson<RestoreMarker>(value.subarray(1), markerVersion);
+  return markerFormat.decode(value.subarray(1));
 }
 
 function putMarker(transaction: Transaction, marker: RestoreMarker): void {
-  const parts = [Uint8Array.of(restoringFormat), encodeJson(markerVersion, marker)];
-  transaction.put(formatKey(), Buffer.concat(parts));
+  const parts = [Uint8Array.of(restoringFormat), markerFormat.encode(marker)];
+  transaction.put(formatRecord.key(null), Buffer.concat(parts));
 }
 
 async function holdMarker(transaction: Transaction, marker: RestoreMarker): Promise<void> {
@@ -148,7 +150,7 @@ async function holdMarker(transaction: Transaction, marker: RestoreMarker): Prom
   if (found === null || !isSameRestore(found, marker)) {
     throw new IoError("refused", "another process has changed the store during the restore");
   }
-  await transaction.lock([formatKey()]);
+  await transaction.lock([formatRecord.key(null)]);
 }
 
 /** Throws `unavailable` if the commit is not confirmed. `body` must be idempotent. */

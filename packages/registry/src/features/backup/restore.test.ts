@@ -11,8 +11,10 @@ import { computeDigest } from "@sampan/oci/model";
 import { checkBlobLocation, newBlobLocation } from "../../blobs/location.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
+import { sequencerLease } from "../../events/sequencer-lease.ts";
 import { readEpoch } from "../../meta/epoch.ts";
-import { bytes, formatKey, sequencerLeaseKey } from "../../meta/keys.ts";
+import { formatRecord } from "../../meta/format.ts";
+import { bytes } from "../../meta/keys.ts";
 import { currentTimestamp, withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import { failure, overlapped, undeterminedOnce, value } from "../../meta/testing/meta-world.ts";
@@ -79,7 +81,10 @@ test("records beyond the limits of a transaction arrive despite undetermined com
     const records = Array.from({ length: transactionKeysMax + 10 }, (_, index) =>
       record(bytes(`St${1e6 + index}`), Buffer.alloc(index < 5 ? 1_200_000 : 3, index)),
     );
-    const others = [record(formatKey(), format), record(sequencerLeaseKey(), format)];
+    const others = [
+      record(formatRecord.key(null), format),
+      record(sequencerLease.key(null), format),
+    ];
     const store = createStrictStore(env, calm, { ...strictCalm, conflict: 0.2, undetermined: 0.2 });
     await beginRestore(store, marker);
     await copyBackup(depsOf(env, store, [...others, ...records]), marker, signal);
@@ -94,7 +99,7 @@ test("records beyond the limits of a transaction arrive despite undetermined com
       const isEqual = (index: number, { value }: RecordItem) =>
         Buffer.compare(found[index]?.value ?? format, value) === 0;
       assert.ok(records.every((each, index) => isEqual(index, each)));
-      assert.equal(await snapshot.get(sequencerLeaseKey()), null);
+      assert.equal(await snapshot.get(sequencerLease.key(null)), null);
     });
   }));
 

@@ -11,9 +11,9 @@ import { createDigester, type Digest, digestAlgorithm } from "@sampan/oci/model"
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { streamBlobBody } from "../../blobs/body-stream.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { formatRecord } from "../../meta/format.ts";
 import { currentTimestamp } from "../../meta/snapshot.ts";
-import { isBackedUp } from "./backup-keys.store.ts";
+import { isBackedUp } from "./backed-up.store.ts";
 import { putRestoredRecords, type RestoreMarker, saveRestoreProgress } from "./restore.store.ts";
 
 /** A fraction of the limits, so that a page also commits in time on a slow store. */
@@ -48,7 +48,7 @@ export interface RestoreDeps {
 }
 
 export function isFormatRecord(item: Item): item is RecordItem {
-  return item.type === "record" && Buffer.compare(item.key, formatKey()) === 0;
+  return item.type === "record" && Buffer.compare(item.key, formatRecord.key(null)) === 0;
 }
 
 /**

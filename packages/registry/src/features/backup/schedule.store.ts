@@ -1,15 +1,12 @@
 // The state of scheduled backups, which the registries of one store share.
-//
-//   SV backup 48 destination:text   the results of the backups to that destination, and the lease
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { text } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 
 /** Times are in milliseconds since the epoch. */
 export interface BackupScheduleState {
@@ -33,16 +30,22 @@ export interface BackupScheduleState {
   readonly lease: { readonly holder: string; readonly untilMs: number } | null;
 }
 
-const recordVersion = 1;
 /** Retries slow down to one an hour, so a lasting failure is announced about once a day. */
 const failuresPerEvent = 24;
-const prefix = featurePrefix("backup", 48);
 const listedMax = 1_000;
+
+export const backupSchedules = table({
+  prefix: ["backup", 48],
+  key: text,
+  value: json<BackupScheduleState>(),
+  name: "the state of the scheduled backups to",
+  repair: "delete",
+});
 
 /** Includes destinations that are no longer in use. */
 export async function listBackupSchedules(reader: Reader): Promise<BackupScheduleState[]> {
-  const entries = await reader.scan(under(prefix), { limit: listedMax });
-  return entries.map(({ value }) => decodeJson<BackupScheduleState>(value, recordVersion));
+  const rows = await backupSchedules.scan(reader, backupSchedules.range(), { limit: listedMax });
+  return rows.map(({ value }) => value);
 }
 
 /**
@@ -54,12 +57,10 @@ export async function changeBackupSchedule(
   destination: string,
   change: (state: BackupScheduleState | null) => BackupScheduleState,
 ): Promise<Result<BackupScheduleState, CommitFailure>> {
-  const key = bytes(prefix + textSegment(destination));
   return await runTransaction<BackupScheduleState, never>(store, async (transaction) => {
-    const stored = await transaction.get(key);
-    const before = stored === null ? null : decodeJson<BackupScheduleState>(stored, recordVersion);
+    const before = await backupSchedules.get(transaction, destination);
     const after = change(before);
-    if (after !== before) transaction.put(key, encodeJson(recordVersion, after));
+    if (after !== before) backupSchedules.put(transaction, destination, after);
     const { failures, failedMs, error = "the cause is unknown" } = after;
     if (
       failedMs !== null &&

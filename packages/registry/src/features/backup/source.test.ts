@@ -10,14 +10,18 @@ import { type Store, snapshotAgeMsMax } from "@sampan/kv/txn";
 import { type StrictRates, strictCalm, strictStorm } from "@sampan/kv/txn/strict";
 import { computeDigest, type Digest } from "@sampan/oci/model";
 import { createMemoryBlobs, type MemoryBlobs } from "../../blobs/memory.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
 import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
+import { manifestContents } from "../../content/manifests/content-records.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { manifestInlineBytesMax } from "../../content/manifests/manifests.ts";
-import { createUpload } from "../../content/uploads/uploads.ts";
+import { createUpload, uploadRecords } from "../../content/uploads/uploads.ts";
 import { manifestOf, ociManifest } from "../../distribution/testing/registry-world.ts";
 import type { UploadSessions } from "../../distribution/uploads/sessions.ts";
 import { createSweep, unnamedGraceMs } from "../../distribution/uploads/sweep.ts";
-import { blobKey, contentKey, keyPrefixes, outboxRange } from "../../meta/keys.ts";
-import { putSetting } from "../../meta/settings.ts";
+import { outboxRows } from "../../events/tables.ts";
+import { lastNumbers } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
@@ -32,6 +36,7 @@ import { createRegistry, type Registry } from "../../registry.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { catchUpEveryMs, deferringBlobs } from "./deferred-deletions.job.ts";
 import {
+  backupHolds,
   createHold,
   deleteHold,
   holdLifeMs,
@@ -176,7 +181,7 @@ for (const [name, rates] of Object.entries({ calm: strictCalm, faulty: strictSto
       const digests: Digest[] = [];
       for (const blob of blobsIn(items)) digests.push(await digestOf(session, blob));
       assert.deepEqual(digests.sort(), [...old].sort());
-      assert.equal(countKeys(items, keyPrefixes.tag), 1);
+      assert.equal(countKeys(items, tagRecords.prefix), 1);
       const copy = await copyOf(world, items);
       assert.deepEqual(await withSnapshot(copy, brokenInvariants), []);
       await copy.close();
@@ -261,8 +266,8 @@ test("a session whose hold is gone fails clearly and releases its snapshot", () 
   withMeta({}, async (meta) => {
     const { env, store, read } = meta;
     const session = await open(meta);
-    for (const { key } of await read(listHolds)) {
-      await store.transact(async (transaction) => transaction.delete(key));
+    for (const { id } of await read(listHolds)) {
+      await store.transact(async (transaction) => backupHolds.delete(transaction, id));
     }
     await env.clock.sleep(2 * holdRenewMs);
     const lapsed = { code: "lapsed", message: /run the backup again/ };
@@ -290,13 +295,16 @@ test("a restored copy keeps pending events and the installation id, but no uploa
     const { location } = await blobs.create();
     const upload = { id: env.random.uuid(), repository: app, location, startedMs: 0, actor: "" };
     value(await createUpload(store, upload));
-    const pending = await meta.read((reader) => reader.scan(outboxRange(0n), { limit: 100 }));
+    const pending = await meta.read((reader) => reader.scan(outboxRows.range(), { limit: 100 }));
     const session = await open(meta);
     const items = await itemsOf(session);
     await session.close();
     // One more event records the backup itself.
-    assert.equal(countKeys(items, keyPrefixes.outbox), pending.length + 1);
-    assert.equal(countKeys(items, keyPrefixes.upload) + countKeys(items, keyPrefixes.location), 0);
+    assert.equal(countKeys(items, outboxRows.prefix), pending.length + 1);
+    assert.equal(
+      countKeys(items, uploadRecords.prefix) + countKeys(items, locationOwners.prefix),
+      0,
+    );
 
     const copy = await copyOf(meta, items);
     assert.deepEqual(await withSnapshot(copy, listHolds), []);
@@ -314,11 +322,11 @@ test("a backup in read-only mode includes a write that was already under way", (
     const { env, store } = meta;
     const late = store.transact(async (transaction) => {
       await env.clock.sleep(8_000);
-      putSetting(transaction, "late", {});
+      lastNumbers.put(transaction, "late", { last: 1 });
     });
     value(await changeConfiguration(store, { change: { read_only: true }, actor: "", nowMs: 0 }));
     const session = await open(meta);
-    assert.equal(countKeys(await itemsOf(session), `${keyPrefixes.setting}late`), 1);
+    assert.equal(countKeys(await itemsOf(session), `${lastNumbers.prefix}late`), 1);
     assert.equal((await late).type, "committed");
     await session.close();
   }));
@@ -327,7 +335,7 @@ test("content whose record is unreadable is listed as lost, so that its last cop
   withRegistry(strictCalm, async (world) => {
     const [manifest, config = manifest] = await pushImage(world, "a");
     await world.store.transact(async (transaction) => {
-      for (const key of [contentKey(manifest), blobKey(config)])
+      for (const key of [manifestContents.key(manifest), blobRecords.key(config)])
         transaction.put(key, Uint8Array.of(1));
     });
     const session = await open(world);

@@ -4,18 +4,24 @@ import { isDeepStrictEqual } from "node:util";
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
+import { single } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 import type { ApiBackupOutcome, ApiBackupStatus } from "../../schema/index.ts";
-import { manualResultsKey } from "./backup-keys.store.ts";
 import { backupFailed } from "./schedule.store.ts";
 
 type Results = ApiBackupStatus["manual"];
-const recordVersion = 1;
+
+export const manualResults = table({
+  prefix: ["backup", 49],
+  key: single,
+  value: json<Results>(),
+  name: "the results of manual backups",
+  repair: "delete",
+});
 
 export async function readManualBackups(reader: Reader): Promise<Results> {
-  const value = await reader.get(manualResultsKey());
-  return value === null ? {} : decodeJson<Results>(value, recordVersion);
+  return (await manualResults.get(reader, null)) ?? {};
 }
 
 export function recordManualBackup(
@@ -29,8 +35,7 @@ export function recordManualBackup(
     const { time, destination = "", error } = outcome;
     const outbox = createOutbox(transaction, { actor: "system", occurredMs: Date.parse(time) });
     if (error !== undefined) outbox.add(backupFailed(destination, 1, error));
-    const results = { ...before, [field]: outcome };
-    transaction.put(manualResultsKey(), encodeJson(recordVersion, results));
+    manualResults.put(transaction, null, { ...before, [field]: outcome });
     return ok(null);
   });
 }

@@ -1,21 +1,29 @@
-// The entries of the import ledger. Key: `1 key:text`.
+// The entries of the import ledger.
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Timestamp } from "@sampan/kv/txn";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, outboxRange, underAfter } from "../../meta/keys.ts";
+import { outboxFrom } from "../../events/tables.ts";
+import { text } from "../../meta/key-formats.ts";
+import { underAfter } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 import { type ApiImportLedger, ledgerEntriesMax } from "../../schema/index.ts";
 
 type Entry = ApiImportLedger["entries"][number];
 
-const prefix = featurePrefix("importLedger", 1);
-const entryVersion = 1;
+/** An object without an entry counts as one that no import has made. */
+export const ledgerEntries = table({
+  prefix: ["importLedger", 1],
+  key: text,
+  value: json<Entry>(),
+  name: "the import ledger's entry",
+  repair: "delete",
+});
 
 export async function listEntries(reader: Reader, after: string | null): Promise<Entry[]> {
-  const rows = await reader.scan(underAfter(prefix, after), { limit: ledgerEntriesMax });
-  return rows.map(({ value }) => decodeJson<Entry>(value, entryVersion));
+  const range = underAfter(ledgerEntries.prefix, after);
+  const rows = await ledgerEntries.scan(reader, range, { limit: ledgerEntriesMax });
+  return rows.map(({ value }) => value);
 }
 
 export function writeEntries(
@@ -24,15 +32,14 @@ export function writeEntries(
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     for (const { key, value } of entries) {
-      const stored = bytes(prefix + textSegment(key));
-      if (value === null) transaction.delete(stored);
-      else transaction.put(stored, encodeJson(entryVersion, { key, value }));
+      if (value === null) ledgerEntries.delete(transaction, key);
+      else ledgerEntries.put(transaction, key, { key, value });
     }
     return ok(null);
   });
 }
 
 export async function hasUnloggedEvents(reader: Reader, before: Timestamp): Promise<boolean> {
-  const range = { start: outboxRange(0n as Timestamp).start, end: outboxRange(before).start };
+  const range = { start: outboxFrom(0n).start, end: outboxFrom(before).start };
   return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
 }

@@ -5,12 +5,15 @@ import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { isChild } from "../../content/manifests/artifact-visibility.ts";
-import { decodeTag, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  type ManifestOf,
+  manifestLinks,
+  tagRecords,
+} from "../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { findSubject, subjectOfTag } from "../../content/tags/accessory-tags.ts";
-import { manifestKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
@@ -20,7 +23,7 @@ import { planDeletion, tagsOf } from "../artifacts/deletion/dependants.store.ts"
 import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { hasTrash } from "../trash/entries/capture.store.ts";
-import { areCopies } from "./import-keys.store.ts";
+import { areCopies } from "./tables.store.ts";
 import type { Import } from "./updates.store.ts";
 
 export interface ImportedDeletion extends Import {
@@ -111,7 +114,8 @@ async function judgeArtifact(
   digest: Digest,
 ): Promise<ApiImportedDeletion> {
   const root = { repository, digest };
-  if ((await reader.get(manifestKey(repository, digest))) === null) return { state: "absent" };
+  if ((await reader.get(manifestLinks.key({ repository, digest }))) === null)
+    return { state: "absent" };
   if (await isChild(reader, root)) return { state: "listed" };
   const subject = detaches ? null : await findSubject(reader, root);
   if (subject !== null) return { state: "attached", subject };
@@ -129,12 +133,15 @@ async function judgeTag(
   { repository, detaches }: ImportedDeletion,
   tag: Tag,
 ): Promise<ApiImportedDeletion> {
-  const value = await reader.get(tagKey(repository, tag));
+  const value = await reader.get(tagRecords.key({ repository, tag }));
   if (value === null) return { state: "absent" };
   const subject = detaches ? null : subjectOfTag(tag);
-  if (subject !== null && (await reader.get(manifestKey(repository, subject))) !== null)
+  if (
+    subject !== null &&
+    (await reader.get(manifestLinks.key({ repository, digest: subject }))) !== null
+  )
     return { state: "attached", subject };
-  return judgeAll(reader, repository, { digests: [decodeTag(value).digest], tags: [tag] });
+  return judgeAll(reader, repository, { digests: [tagRecords.decode(value).digest], tags: [tag] });
 }
 
 async function judgeAll(
@@ -145,7 +152,7 @@ async function judgeAll(
   if (!(await areCopies(reader, repository, digests))) return { state: "local" };
   for (let at = 0; at < tags.length; at += pageSize) {
     const values = await reader.getMany(
-      tags.slice(at, at + pageSize).map((tag) => tagKey(repository, tag)),
+      tags.slice(at, at + pageSize).map((tag) => tagRecords.key({ repository, tag })),
     );
     if (values.some(isLocalTag)) return { state: "local" };
   }
@@ -154,7 +161,8 @@ async function judgeAll(
   return { state: (await hasTrash(reader, repository)) ? "deleted" : "no-bin" };
 }
 
-const isLocalTag = (value: Uint8Array | null) => value !== null && !decodeTag(value).isReplicated;
+const isLocalTag = (value: Uint8Array | null) =>
+  value !== null && !tagRecords.decode(value).isReplicated;
 
 async function judgeRepository(
   reader: Reader,
@@ -168,7 +176,7 @@ async function judgeRepository(
     after = digests[pageSize - 1] ?? null;
     if (after === null) break;
   }
-  const range = tagsRange(repository, null);
+  const range = tagRecords.range({ repository });
   for await (const tags of scanPages(oneSnapshot(reader), range, { limit: pageSize })) {
     if (tags.some(({ value }) => isLocalTag(value))) return { state: "local" };
   }

@@ -3,13 +3,12 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeTag } from "../../content/manifests/manifest-records.ts";
+import { tagRecords, tagsRange } from "../../content/manifests/manifest-records.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
 import { nextTagVersion, tagStateOf, tombstoneKey } from "../../content/tags/tag-versions.ts";
 import { getGroups } from "../../meta/groups.ts";
-import { readKey, tagKey, tagsRange } from "../../meta/keys.ts";
 import type { ApiImportedReferences, ApiImportedTagState } from "../../schema/index.ts";
-import { importedManifestKey } from "./import-keys.store.ts";
+import { importedManifests } from "./tables.store.ts";
 import { type Import, isUsablePushTime, type SourceArtifact } from "./updates.store.ts";
 
 const pageSize = 1_000;
@@ -21,10 +20,10 @@ export async function readTagStates(
 ): Promise<ApiImportedTagState[]> {
   if (tags.length === 0) return [];
   const { values, tombstones } = await getGroups(reader, {
-    values: tags.map(({ tag }) => tagKey(repository, tag)),
+    values: tags.map(({ tag }) => tagRecords.key({ repository, tag })),
     tombstones: tags.map(({ tag }) => tombstoneKey({ repository, tag })),
   });
-  const records = values.map((value) => value && decodeTag(value));
+  const records = values.map((value) => value && tagRecords.decode(value));
   const others = records.flatMap((each) => (each === null || each.digest === digest ? [] : each));
   const movable = new Set(await importedAmong(reader, repository, others));
   return tags.map(({ pushedMs }, index) => {
@@ -62,12 +61,8 @@ export async function listImportedTags(
   repository: RepositoryName,
   after: string | null,
 ): Promise<ApiImportedReferences> {
-  const entries = await reader.scan(tagsRange(repository, after), { limit: pageSize });
-  const tags = entries.map(({ key, value }) => {
-    const segments = readKey(key);
-    segments.text();
-    return { tag: segments.text(), ...decodeTag(value) };
-  });
+  const rows = await tagRecords.scan(reader, tagsRange(repository, after), { limit: pageSize });
+  const tags = rows.map(({ id, value }) => ({ tag: id.tag, ...value }));
   const copies = tags.filter(({ isReplicated }) => isReplicated);
   const references = (await importedAmong(reader, repository, copies)).map(({ tag }) => tag);
   const next = tags[pageSize - 1]?.tag;
@@ -81,7 +76,7 @@ async function importedAmong<Item extends { readonly digest: Digest }>(
 ): Promise<Item[]> {
   if (items.length === 0) return [];
   const values = await reader.getMany(
-    items.map(({ digest }) => importedManifestKey(repository, digest)),
+    items.map(({ digest }) => importedManifests.key({ repository, digest })),
   );
   return items.filter((_, index) => values[index] !== null);
 }

@@ -9,14 +9,12 @@ import {
   type Tag,
   tagVersionAheadMsMax,
 } from "@sampan/oci/model";
-import { repushKey } from "../../content/gc/gc-keys.ts";
-import { decodeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import { repushes } from "../../content/gc/tables.ts";
+import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { movePushTime } from "../../content/manifests/push-times.ts";
-import { encodeRepository, findRepository } from "../../content/repositories/repositories.ts";
-import { decodeTagTimes, putTagPulls } from "../../content/tags/tag-times.ts";
-import { manifestKey, manifestTagKey, repositoryKey } from "../../meta/keys.ts";
+import { findRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
+import { manifestTags, putTagPulls } from "../../content/tags/tag-times.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiImportState } from "../../schema/index.ts";
@@ -24,7 +22,6 @@ import {
   putDescription,
   readDescriptions,
 } from "../artifacts/repositories/repository-descriptions.store.ts";
-import { hasSuspectsKey } from "../backup/backup-keys.store.ts";
 import {
   artifactLabelsMax,
   labelIdsOf,
@@ -32,18 +29,11 @@ import {
   writeArtifactLabel,
 } from "../labels/artifact-labels.store.ts";
 import { findLabels } from "../labels/labels.store.ts";
-import { manifestPullKey, repositoryPullsKey } from "../pulls/pull-keys.store.ts";
-import { decodeNumber, putNumber } from "../pulls/pull-records.store.ts";
 import { putPullTime } from "../pulls/pulls.store.ts";
+import { decodeNumber, pullCounts, pullTimes } from "../pulls/tables.store.ts";
 import { hasDamagedPart } from "../storage/affected-images.store.ts";
-import {
-  decodeImported,
-  encodeImported,
-  importedManifestKey,
-  importedRepositoryKey,
-} from "./import-keys.store.ts";
-
-const version = 1;
+import { hasSuspects } from "../storage/suspects.store.ts";
+import { importedManifests, importedRepositories, type RepositoryValues } from "./tables.store.ts";
 
 export interface Import {
   readonly repository: RepositoryName;
@@ -60,11 +50,6 @@ export interface SourceArtifact extends Times {
   readonly digest: Digest;
   readonly labelIds: readonly number[];
   readonly tags: readonly (Times & { readonly tag: Tag })[];
-}
-
-interface RepositoryValues {
-  readonly description: string;
-  readonly pullCount: number;
 }
 
 interface Update {
@@ -104,35 +89,36 @@ export async function planArtifact(
 ): Promise<Update | null> {
   const { repository } = run;
   const { digest, pushedMs, pulledMs } = source;
-  const [hasSuspects, link = null, arrival = null, pull = null, ...rows] = await reader.getMany([
-    hasSuspectsKey(),
-    manifestKey(repository, digest),
-    repushKey(repository, digest),
-    manifestPullKey(repository, digest),
-    ...source.tags.map(({ tag }) => manifestTagKey(repository, digest, tag)),
+  const [flag, link = null, arrival = null, pull = null, ...rows] = await reader.getMany([
+    hasSuspects.key(null),
+    manifestLinks.key({ repository, digest }),
+    repushes.key({ repository, digest }),
+    pullTimes.key({ repository, digest }),
+    ...source.tags.map(({ tag }) => manifestTags.key({ repository, digest, tag })),
   ]);
   if (link === null) return null;
   // The import then copies a damaged artifact again.
-  if (hasSuspects && (await hasDamagedPart(reader, digest))) return null;
+  if (flag && (await hasDamagedPart(reader, digest))) return null;
   const update = await planLabels(reader, { ...run, digest }, source.labelIds);
   const { writes } = update;
-  const record = decodeManifest(link);
+  const record = manifestLinks.decode(link);
   if (isUsablePushTime(pushedMs, run.nowMs) && pushedMs !== record.pushedMs) {
     writes.push((to) => movePushTime(to, { repository, digest, pushedMs }, record));
   }
   // Retention would otherwise count the artifact's days from its arrival, as for a replica.
-  if (arrival !== null) writes.push((to) => to.delete(repushKey(repository, digest)));
+  if (arrival !== null) writes.push((to) => repushes.delete(to, { repository, digest }));
   if (pulledMs > decodeNumber(pull)) {
     writes.push((to) => putPullTime(to, { repository, digest }, pulledMs));
   }
   const pulled = source.tags.filter((each, index) => {
     const row = rows[index] ?? null;
-    return row !== null && each.pulledMs > (decodeTagTimes(row).pulledMs ?? 0);
+    return row !== null && each.pulledMs > (manifestTags.decode(row).pulledMs ?? 0);
   });
   const tags = new Map(pulled.map((each) => [each.tag, { digest, pulledMs: each.pulledMs }]));
   if (tags.size > 0) writes.push((to) => putTagPulls(to, [{ repository, tags }]));
   // The lock conflicts with a deletion of the manifest.
-  if (writes.length > 0) writes.unshift((to) => to.lock([manifestKey(repository, digest)]));
+  if (writes.length > 0)
+    writes.unshift((to) => to.lock([manifestLinks.key({ repository, digest })]));
   return update;
 }
 
@@ -142,10 +128,9 @@ async function planLabels(
   of: Import & ManifestOf,
   wanted: readonly number[],
 ): Promise<Update> {
-  const key = importedManifestKey(of.repository, of.digest);
-  const value = await reader.get(key);
+  const stored = await importedManifests.get(reader, of);
   // An import's own push writes the record, so a manifest without one is a user's.
-  const record = value === null ? { labelIds: [], isLocal: true } : decodeImported(value);
+  const record = stored ?? { labelIds: [], isLocal: true };
   const imported = new Set(record.labelIds);
   const removed = [...imported].filter((id) => !wanted.includes(id));
   const changed = [...removed, ...wanted.filter((id) => !imported.has(id))];
@@ -169,8 +154,10 @@ async function planLabels(
       } else update.hasConflict = true;
     }
   }
-  if (value === null || changed.length > 0) {
-    update.writes.push((to) => to.put(key, encodeImported({ ...record, labelIds: [...imported] })));
+  if (stored === null || changed.length > 0) {
+    update.writes.push((to) =>
+      importedManifests.put(to, of, { ...record, labelIds: [...imported] }),
+    );
   }
   return update;
 }
@@ -184,12 +171,10 @@ export async function planRepository(
   const { repository } = run;
   const found = await findRepository(reader, repository);
   if (found === null) return null;
-  const key = importedRepositoryKey(repository);
-  const [value = null, pulls = null] = await reader.getMany([key, repositoryPullsKey(repository)]);
+  const key = importedRepositories.key(repository);
+  const [value = null, pulls = null] = await reader.getMany([key, pullCounts.key(repository)]);
   const last =
-    value === null
-      ? { description: "", pullCount: 0 }
-      : decodeJson<RepositoryValues>(value, version);
+    value === null ? { description: "", pullCount: 0 } : importedRepositories.decode(value);
   const [current] = await readDescriptions(reader, [repository]);
   const isNewText = source.description !== last.description;
   const hasConflict = isNewText && current !== last.description && current !== source.description;
@@ -201,15 +186,13 @@ export async function planRepository(
   if (pullCount !== last.pullCount) {
     // The source's count falls if its repository is deleted and created again.
     const count = decodeNumber(pulls) + Math.max(0, pullCount - last.pullCount);
-    writes.push((to) => putNumber(to, repositoryPullsKey(repository), count));
+    writes.push((to) => pullCounts.put(to, repository, count));
   }
   if (createdMs > 0 && createdMs < found.createdMs) {
-    writes.push((to) =>
-      to.put(repositoryKey(repository), encodeRepository({ state: live, createdMs })),
-    );
+    writes.push((to) => repositoryRecords.put(to, repository, { state: live, createdMs }));
   }
   // A deletion of the repository deletes this key, and so conflicts with the write.
   if (writes.length > 0)
-    writes.push((to) => to.put(key, encodeJson(version, { description, pullCount })));
+    writes.push((to) => importedRepositories.put(to, repository, { description, pullCount }));
   return { writes, hasConflict };
 }

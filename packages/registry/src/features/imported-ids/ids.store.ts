@@ -1,21 +1,14 @@
 // Gives out the IDs of the objects that an import can create. An import moves each sequence past all
 // that its source has used or may still use, and reserves single IDs of that range by name. No ID is
 // given out twice, so an object never inherits what refers to a deleted one.
-//
-// The keys follow `featurePrefix("importedIds", kind)`:
-//
-//   1  kind:text source:text   JSON { first, last }: the range of a source
-//   2  kind:text hash:text     JSON { id, actor }: a reservation, by the hash of the object's name
-//   3  kind:text id:text       (empty) the ID has been given out
 
 import { createHash } from "node:crypto";
 import { ok, type Result } from "@sampan/env";
-import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { fields, text } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { lastNumber, lineUpForNumber, nextNumber, reserveNumber } from "../../meta/settings.ts";
+import { empty, json, table } from "../../meta/table.ts";
 import type {
   ApiImportedIdState,
   ApiImportedIdStates,
@@ -41,7 +34,6 @@ export const idSequences = {
   webhook: "webhook-policy-id",
 } as const satisfies Record<ImportedIdKind, string>;
 
-const version = 1;
 /** A source can create at least this many more objects of a kind before the cut-over. */
 const headroom = 1_000_000;
 /** No range goes beyond this, which leaves room in 31 bits for the IDs that members derive. */
@@ -62,16 +54,37 @@ interface Reservation {
 
 type Range = Pick<ApiImportedIdStates, "first" | "last">;
 
-function keyOf(part: number, kind: ImportedIdKind, text: string): Key {
-  return bytes(featurePrefix("importedIds", part) + textSegment(kind) + textSegment(text));
+/** Without its range, a source gets a new one above all IDs that were given out. */
+export const sourceRanges = table({
+  prefix: ["importedIds", 1],
+  key: fields({ kind: text, source: text }),
+  value: json<Range>(),
+  name: ({ kind, source }) => `the ${kind} IDs that are reserved for imports from ${source}`,
+  repair: "delete",
+});
+
+/** `hash` is that of the object's name. */
+export const idReservations = table({
+  prefix: ["importedIds", 2],
+  key: fields({ kind: text, hash: text }),
+  value: json<Reservation>(),
+  name: ({ kind }) => `a ${kind} ID that an import has reserved`,
+  repair: "delete",
+});
+
+export const usedIds = table({
+  prefix: ["importedIds", 3],
+  key: fields({ kind: text, id: text }),
+  value: empty,
+  name: ({ kind, id }) => `the use of the reserved ${kind} ID ${id}`,
+  repair: "delete",
+});
+
+function reservationOf(kind: ImportedIdKind, { project, name }: Omit<NewObject, "actor">) {
+  const named = JSON.stringify([project ?? "", name]);
+  return { kind, hash: createHash("sha256").update(named).digest("base64url") };
 }
 
-function reservationKey(kind: ImportedIdKind, { project, name }: Omit<NewObject, "actor">): Key {
-  const text = JSON.stringify([project ?? "", name]);
-  return keyOf(2, kind, createHash("sha256").update(text).digest("base64url"));
-}
-
-const usedKey = (kind: ImportedIdKind, id: string) => keyOf(3, kind, id);
 /** The built-in preheat instance has the first ID. */
 const offsetOf = (kind: ImportedIdKind) => (kind === "preheat instance" ? 1 : 0);
 
@@ -81,10 +94,10 @@ export async function findReservedId(
   kind: ImportedIdKind,
   object: NewObject,
 ): Promise<string | null> {
-  const value = await reader.get(reservationKey(kind, object));
-  if (value === null) return null;
-  const { id, actor } = decodeJson<Reservation>(value, version);
-  return actor === object.actor && (await reader.get(usedKey(kind, id))) === null ? id : null;
+  const reservation = await idReservations.get(reader, reservationOf(kind, object));
+  if (reservation === null) return null;
+  const { id, actor } = reservation;
+  return actor === object.actor && (await usedIds.get(reader, { kind, id })) === null ? id : null;
 }
 
 /** Like `findReservedId`, but no other object can get the ID afterwards. */
@@ -94,7 +107,7 @@ export async function takeReservedId(
   object: NewObject,
 ): Promise<string | null> {
   const id = await findReservedId(transaction, kind, object);
-  if (id !== null) transaction.put(usedKey(kind, id), Buffer.alloc(0));
+  if (id !== null) usedIds.put(transaction, { kind, id }, true);
   return id;
 }
 
@@ -117,14 +130,15 @@ export function reserveIds(
   return runTransaction<ApiImportedIdStates, never>(store, async (transaction, attempt) => {
     await lineUpForNumber(transaction, idSequences[kind], attempt);
     const range = await rangeOf(transaction, request);
-    const keys = objects.map(({ id }) => usedKey(kind, id));
-    const used = keys.length === 0 ? [] : await transaction.getMany(keys);
+    const used = await usedIds.getMany(
+      transaction,
+      objects.map(({ id }) => ({ kind, id })),
+    );
     const states = objects.map((object, index): ApiImportedIdState => {
       const { id } = object;
       if (!(kind === "scanner" ? uuidPattern.test(id) : isInRange(id, range))) return "taken";
       if (used[index] !== null) return "used";
-      if (!isDryRun)
-        transaction.put(reservationKey(kind, object), encodeJson(version, { id, actor }));
+      if (!isDryRun) idReservations.put(transaction, reservationOf(kind, object), { id, actor });
       return "reserved";
     });
     return ok({ ...range, states });
@@ -140,16 +154,15 @@ async function rangeOf(
   transaction: Transaction,
   { source, kind, highest, dry_run: isDryRun }: ApiImportedIds,
 ): Promise<Range> {
-  const key = keyOf(1, kind, source);
-  const stored = await transaction.get(key);
-  if (stored !== null) return decodeJson<Range>(stored, version);
+  const stored = await sourceRanges.get(transaction, { kind, source });
+  if (stored !== null) return stored;
   const first = offsetOf(kind) + (await lastNumber(transaction, idSequences[kind])) + 1;
   const range = {
     first,
     last: Math.min((Math.ceil(highest / headroom) + 1) * headroom, reservedIdMax),
   };
   if (isDryRun) return range;
-  transaction.put(key, encodeJson(version, range));
+  sourceRanges.put(transaction, { kind, source }, range);
   await reserveNumber(transaction, idSequences[kind], range.last - offsetOf(kind));
   return range;
 }

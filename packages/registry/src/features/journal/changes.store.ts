@@ -2,23 +2,22 @@
 // current records, so handling an event twice or out of order does no harm.
 
 import type { Key } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import { copyChangeIn } from "../../content/manifests/copy-events.ts";
+import { referenceRows } from "../../content/references.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { findCursor } from "../../events/cursors.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import { readEntry, readHead } from "../../events/log.ts";
-import { decodeEvent } from "../../events/outbox.ts";
-import { eventKey, outboxRange, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { loggedEvents, outboxRows } from "../../events/tables.ts";
 import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
 import { listPublicProjects } from "../projects/projects.store.ts";
 import { keyOf, type StoredEntry, type Subject } from "./entries.core.ts";
-import { decodeNote, notesRange } from "./notes.store.ts";
 import { pageSubjects, readEntries } from "./records.store.ts";
 import { journalCursor } from "./state.store.ts";
+import { journalNotes } from "./tables.store.ts";
 
 /** The limits of one run. The rest follows at once in another. */
 const eventsMax = 5_000;
@@ -59,7 +58,7 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
     Promise.all([
       findCursor(reader, journalCursor),
       readHead(reader),
-      reader.scan(notesRange, { limit: notesMax }),
+      reader.scan(journalNotes.range(), { limit: notesMax }),
     ]),
   );
   const after = Math.min(cursor ?? head.seq, head.seq);
@@ -67,7 +66,7 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
   let events = 0;
   let deletions = 0;
   let hasPurge = false;
-  const range = { start: eventKey(after + 1), end: eventKey(seq + 1) };
+  const range = { start: loggedEvents.key(after + 1), end: loggedEvents.key(seq + 1) };
   for await (const page of seq > after ? scanPages(read, range, paged) : []) {
     for (const { key, value } of page) {
       const event = unlessUnreadable(() => readEntry(key, value));
@@ -84,7 +83,7 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
     for (const project of await read(listPublicProjects))
       subjects.push({ type: "project", project });
   }
-  const noted = notes.flatMap(({ value }) => readable(value, decodeNote) ?? []);
+  const noted = notes.flatMap(({ value }) => readable(value, journalNotes.decode) ?? []);
   for (const note of noted) {
     for await (const subject of withManifests(read, note)) subjects.push(subject);
   }
@@ -115,8 +114,8 @@ function isPurgeByUser(event: OutboxEvent): boolean {
 
 async function readOutbox(read: Read): Promise<OutboxEvent[]> {
   const events: OutboxEvent[] = [];
-  for await (const page of scanPages(read, outboxRange(0n), { ...paged, mayBeSlow: true })) {
-    events.push(...page.flatMap(({ value }) => readable(value, decodeEvent) ?? []));
+  for await (const page of scanPages(read, outboxRows.range(), { ...paged, mayBeSlow: true })) {
+    events.push(...page.flatMap(({ value }) => readable(value, outboxRows.decode) ?? []));
     if (events.length >= eventsMax) break;
   }
   return events;
@@ -150,12 +149,14 @@ function subjectsOf(event: OutboxEvent): Subject[] {
 async function* withManifests(read: Read, note: Subject): AsyncGenerator<Subject> {
   yield note;
   if (note.type !== "blob") return;
-  for await (const page of scanPages(read, referencesRange(note.digest, "content", null), paged)) {
+  for await (const page of scanPages(
+    read,
+    referenceRows.range({ digest: note.digest, kind: "content" }),
+    paged,
+  )) {
     for (const { key } of page) {
-      const segments = readKey(key);
-      const digest = segments.digest();
-      segments.u8();
-      yield { type: "manifest", repository: segments.text() as RepositoryName, digest };
+      const { repository, digest } = referenceRows.idOf(key);
+      yield { type: "manifest", repository, digest };
     }
   }
 }
@@ -196,10 +197,10 @@ export async function* describeChanges(
   const named = new Set(found.keys());
   while (manifests.length > 0) {
     const page = manifests.splice(-pageSubjects);
-    const keys = page.map(({ digest }) => outlineKey(digest));
+    const keys = page.map(({ digest }) => manifestOutlines.key(digest));
     const outlines = await read((reader) => reader.getMany(keys));
     for (const [index, { repository }] of page.entries()) {
-      const outline = readable(outlines[index], decodeOutline);
+      const outline = readable(outlines[index], manifestOutlines.decode);
       const { blobs = [], optionalBlobs = [], children = [] } = outline ?? {};
       for (const digest of [...blobs, ...optionalBlobs]) add({ type: "blob", digest });
       for (const digest of children) add({ type: "manifest", repository, digest });

@@ -1,32 +1,21 @@
 // Turns the current records of the metadata store into entries of the journal.
 
 import type { Key, Reader } from "@sampan/kv/txn";
-import { computeDigest, digestAlgorithm, type RepositoryName, type Tag } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { computeDigest, digestAlgorithm } from "@sampan/oci/model";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { availableBlobs } from "../../content/blobs/optional-blobs.ts";
-import { decodeContent, decodeOutline } from "../../content/manifests/content-records.ts";
-import { originIn, originKey } from "../../content/manifests/lazy-copies.ts";
-import { decodeManifest, decodeTag } from "../../content/manifests/manifest-records.ts";
-import { decodeRepository } from "../../content/repositories/repositories.ts";
+import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
+import { copyOrigins, originIn } from "../../content/manifests/lazy-copies.ts";
+import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
+import { decodeRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
 import { tagStateOf, tombstoneKey } from "../../content/tags/tag-versions.ts";
-import type { ProjectName } from "../../core/project-name.ts";
-import {
-  blobKey,
-  contentKey,
-  keyPrefixes,
-  manifestKey,
-  outlineKey,
-  readKey,
-  repositoryKey,
-  tagKey,
-  under,
-} from "../../meta/keys.ts";
-import { ignoreUnreadable, readable, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
+import type { Table } from "../../meta/table.ts";
 import { allowsAnonymous } from "../configuration/configuration.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
-import { decodeProject, effectiveVisibility } from "../projects/projects.store.ts";
+import { effectiveVisibility } from "../projects/projects.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { findLocalName } from "../routing/local-names.store.ts";
 import type { ManifestEntry, StoredEntry, Subject } from "./entries.core.ts";
 
@@ -49,24 +38,23 @@ export async function* readEntries(
 
 /** Yields an entry for every object, in key order. */
 export async function* scanEntries(read: Read, nowMs: number): AsyncGenerator<StoredEntry> {
-  const options = { limit: 1_000, keysOnly: true };
-  for (const type of ["project", "blob", "repository", "manifest", "tag"] as const) {
-    for await (const page of scanPages(read, under(keyPrefixes[type]), options)) {
-      const subjects = page.flatMap(
-        ({ key }) => unlessUnreadable(() => subjectAt(type, key)) ?? [],
+  async function* entriesOf<Id>(
+    { range, idOf }: Pick<Table<Id, unknown>, "range" | "idOf">,
+    subjectOf: (id: Id) => Subject,
+  ): AsyncGenerator<StoredEntry> {
+    for await (const page of scanPages(read, range(), { limit: 1_000, keysOnly: true })) {
+      yield* readEntries(
+        read,
+        page.map(({ key }) => subjectOf(idOf(key))),
+        nowMs,
       );
-      yield* readEntries(read, subjects, nowMs);
     }
   }
-}
-
-function subjectAt(type: Subject["type"], key: Key): Subject {
-  const segments = readKey(key);
-  if (type === "project") return { type, project: segments.text() as ProjectName };
-  if (type === "blob") return { type, digest: segments.digest() };
-  const repository = segments.text() as RepositoryName;
-  if (type === "manifest") return { type, repository, digest: segments.digest() };
-  return type === "tag" ? { type, repository, tag: segments.text() as Tag } : { type, repository };
+  yield* entriesOf(projectRecords, (project) => ({ type: "project", project }));
+  yield* entriesOf(blobRecords, (digest) => ({ type: "blob", digest }));
+  yield* entriesOf(repositoryRecords, (repository) => ({ type: "repository", repository }));
+  yield* entriesOf(manifestLinks, (id) => ({ type: "manifest", ...id }));
+  yield* entriesOf(tagRecords, (id) => ({ type: "tag", ...id }));
 }
 
 async function readPage(reader: Reader, page: readonly Subject[], nowMs: number) {
@@ -82,20 +70,20 @@ async function readPage(reader: Reader, page: readonly Subject[], nowMs: number)
 function keysOf(of: Subject): Key[] {
   switch (of.type) {
     case "project":
-      return [projectKey(of.project)];
+      return [projectRecords.key(of.project)];
     case "blob":
-      return [blobKey(of.digest)];
+      return [blobRecords.key(of.digest)];
     case "repository":
-      return [repositoryKey(of.repository)];
+      return [repositoryRecords.key(of.repository)];
     case "manifest":
       return [
-        manifestKey(of.repository, of.digest),
-        contentKey(of.digest),
-        originKey(of),
-        outlineKey(of.digest),
+        manifestLinks.key(of),
+        manifestContents.key(of.digest),
+        copyOrigins.key(of),
+        manifestOutlines.key(of.digest),
       ];
     case "tag":
-      return [tagKey(of.repository, of.tag), tombstoneKey(of)];
+      return [tagRecords.key(of), tombstoneKey(of)];
   }
 }
 
@@ -111,7 +99,7 @@ async function entryOf(
   }
   switch (of.type) {
     case "project": {
-      const project = decodeProject(value);
+      const project = projectRecords.decode(value);
       const { registryId, virtualOf, createdMs } = project;
       const visibility = effectiveVisibility(
         project,
@@ -128,7 +116,7 @@ async function entryOf(
       };
     }
     case "blob": {
-      const { location, bytes } = decodeBlob(value);
+      const { location, bytes } = blobRecords.decode(value);
       return { ...of, location, bytes };
     }
     case "repository": {
@@ -138,7 +126,7 @@ async function entryOf(
     case "manifest":
       return manifestEntryOf(reader, of, value, others);
     case "tag": {
-      const { digest, pushedMs, tagVersion, isReplicated } = decodeTag(value);
+      const { digest, pushedMs, tagVersion, isReplicated } = tagRecords.decode(value);
       return { ...of, digest, pushedMs, tagVersion, ...(isReplicated && { isReplicated }) };
     }
   }
@@ -152,12 +140,12 @@ async function manifestEntryOf(
   [stored, origin, outline]: Values,
 ): Promise<ManifestEntry | null> {
   if (stored == null) return null;
-  const { mediaType, bytes, pushedMs } = decodeManifest(link);
+  const { mediaType, bytes, pushedMs } = manifestLinks.decode(link);
   const copyOf = originIn(origin);
-  const optional = readable(outline, decodeOutline)?.optionalBlobs;
+  const optional = readable(outline, manifestOutlines.decode)?.optionalBlobs;
   const held = optional && { optionalBlobs: await availableBlobs(reader, of.repository, optional) };
   const entry = { ...of, mediaType, bytes, pushedMs, ...held, ...(copyOf && { copyOf }) };
-  const { content } = decodeContent(stored);
+  const { content } = manifestContents.decode(stored);
   if (content.type === "location") return { ...entry, content: { location: content.location } };
   if (computeDigest(content.bytes, digestAlgorithm(of.digest)) !== of.digest) return null;
   return { ...entry, content: { latin1: Buffer.from(content.bytes).toString("latin1") } };

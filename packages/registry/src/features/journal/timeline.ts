@@ -8,7 +8,7 @@ import { type Env, IoError, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import { computeDigest, digestHex } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
-import { deleteCursor, findCursor, putCursor } from "../../events/cursors.ts";
+import { cursors, findCursor, putCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -30,7 +30,8 @@ import {
 } from "./format.ts";
 import { type JournalFault, listJournal } from "./reader.ts";
 import { type JournalState, needsFill, type Run, withFillRequest } from "./state.core.ts";
-import { findState, journalCursor, putState } from "./state.store.ts";
+import { findState, journalCursor } from "./state.store.ts";
+import { journalState } from "./tables.store.ts";
 
 export interface JournalDeps {
   readonly env: Env;
@@ -75,7 +76,7 @@ export async function openTimeline(deps: JournalDeps): Promise<Timeline> {
   const isCopy =
     last === undefined ? claim?.inherited != null : installationOf(last) !== installation;
   if (isCopy && (await isShared())) {
-    await commit(store, async (transaction) => deleteCursor(transaction, journalCursor));
+    await commit(store, async (transaction) => cursors.delete(transaction, journalCursor));
     throw new IoError("io", "the journal belongs to another installation that claims the blobs");
   }
   const name = timelineName(last, installation, deps.env.random.uuid());
@@ -93,7 +94,14 @@ function beginTimeline(
     if (state !== null && state.timeline !== ended?.timeline) return state.timeline;
     const epoch = (await readEpoch(transaction)).id;
     const counts = { revision: 0, lastRun: 0, fillAfter: 0, deletions: 0 };
-    putState(transaction, { timeline, epoch, owner: null, runs: [], fill: null, ...counts });
+    journalState.put(transaction, null, {
+      timeline,
+      epoch,
+      owner: null,
+      runs: [],
+      fill: null,
+      ...counts,
+    });
     // Events that are still unread are kept, because a fill cannot see what they deleted.
     const [cursor, { seq }] = await Promise.all([
       findCursor(transaction, journalCursor),
@@ -121,7 +129,7 @@ export function changeState(
   return commit(store, async (transaction) => {
     const state = stateOf(name, await findState(transaction));
     const changed = { ...(await change(state, transaction)), revision: state.revision + 1 };
-    putState(transaction, changed);
+    journalState.put(transaction, null, changed);
     return changed;
   });
 }

@@ -3,9 +3,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { IoError, trustedTime } from "@sampan/env";
 import { parseBlobLocation } from "../../blobs/location.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
 import { cutoffMs } from "../../meta/ages/ages.ts";
 import { readEpoch } from "../../meta/epoch.ts";
-import { locationKey } from "../../meta/keys.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { afterFill, type Fill, newerRow, type Row, type Subject } from "./entries.core.ts";
 import { indexName, partsIn, partsOf, runOf, timelineOf } from "./format.ts";
@@ -169,7 +169,9 @@ async function namesUnknownBlob({ store, blobs }: Timeline, file: string): Promi
   );
   while (locations.length > 0) {
     const page = locations.splice(0, 500);
-    const owners = await withSnapshot(store, (reader) => reader.getMany(page.map(locationKey)));
+    const owners = await withSnapshot(store, (reader) =>
+      reader.getMany(page.map(locationOwners.key)),
+    );
     for (const [index, location] of page.entries()) {
       if (owners[index] === null && (await blobs.stat(location)) !== null) return true;
     }

@@ -2,14 +2,14 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { type Loss, putEpoch, readEpoch } from "../../meta/epoch.ts";
+import { epochRecord, type Loss, readEpoch } from "../../meta/epoch.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import type { Stores } from "./evidence.ts";
 import { readWitnesses, restoreMarks } from "./marks.ts";
 
 /** Keeps all blobs, and makes the next registry begin a new epoch. */
 export async function recordLoss(transaction: Transaction, loss: Loss): Promise<void> {
-  putEpoch(transaction, { ...(await readEpoch(transaction)), loss, isOver: true });
+  epochRecord.put(transaction, null, { ...(await readEpoch(transaction)), loss, isOver: true });
 }
 
 /** Lets blobs be deleted again. It also settles a loss that no registry has noticed yet. */
@@ -18,7 +18,7 @@ export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<vo
   const settled = await runTransaction(store, async (transaction) => {
     const epoch = await readEpoch(transaction);
     const isOver = (await restoreMarks(transaction, witnesses)) || epoch.isOver === true;
-    putEpoch(transaction, {
+    epochRecord.put(transaction, null, {
       ...epoch,
       isOver,
       loss: null,

@@ -13,12 +13,15 @@ import {
   type Timestamp,
   type Transaction,
 } from "@sampan/kv/txn";
-import { keyPrefixes, settingKey } from "../../meta/keys.ts";
-import { sequences } from "../../meta/settings.ts";
-import { hasPrefix } from "../backup/backup-keys.store.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
+import { outboxRows } from "../../events/tables.ts";
+import { lastNumbers, sequences } from "../../meta/settings.ts";
+import { hasPrefix } from "../backup/backed-up.store.ts";
 import { fastCounters } from "../numbers/numbers.core.ts";
 
-const idKeys = sequences.filter((name) => !fastCounters.has(name)).map((name) => settingKey(name));
+const idKeys = sequences
+  .filter((name) => !fastCounters.has(name))
+  .map((name) => lastNumbers.key(name));
 
 /** One write of a commit, by which the commit can be looked up later. */
 export interface Receipt {
@@ -191,7 +194,7 @@ class ObservedTransaction implements Transaction {
     );
     this.takesId ||= isId;
     const isChange =
-      isId || hasPrefix(key, keyPrefixes.outbox) || hasPrefix(key, keyPrefixes.location);
+      isId || hasPrefix(key, outboxRows.prefix) || hasPrefix(key, locationOwners.prefix);
     if (isChange || this.write?.isChange !== true) this.write = { key, value, isChange };
   }
 

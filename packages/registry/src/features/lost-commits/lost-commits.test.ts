@@ -8,9 +8,9 @@ import { ServerChangedError, type Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
-import { epochKey, readEpoch } from "../../meta/epoch.ts";
-import { featurePrefix, outboxKey, settingKey, under } from "../../meta/keys.ts";
-import { nextNumber } from "../../meta/settings.ts";
+import { outboxRows } from "../../events/tables.ts";
+import { epochRecord, readEpoch } from "../../meta/epoch.ts";
+import { lastNumbers, nextNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
 import { settleLoss } from "./decision.ts";
@@ -18,10 +18,13 @@ import { watchStores } from "./index.ts";
 import { predatesLoss } from "./kept-blobs.ts";
 import { lostCommits } from "./lost-commits.health.ts";
 import { marksMax } from "./marks.ts";
+import { storedMarks } from "./tables.store.ts";
 import { epochLimit } from "./watch-state.core.ts";
 
 const change = (store: Store) =>
-  store.transact(async (it) => it.put(outboxKey(it.startTs, 0), Buffer.from("event")));
+  store.transact(async (it) =>
+    it.put(outboxRows.key({ startTs: it.startTs, n: 0 }), Buffer.from("event")),
+  );
 
 async function addBlob(blobs: BlobStore) {
   const upload = await blobs.create();
@@ -136,7 +139,7 @@ check(
     await first.runFor(2_000);
     const orphan = await addBlob(scene.disk);
     const promote = await scene.copy();
-    await first.store.transact(async (it) => it.put(settingKey("lease"), Buffer.from("1")));
+    await first.store.transact(async (it) => it.put(lastNumbers.key("lease"), Buffer.from("1")));
     promote("2");
     const next = scene.start();
     assert.equal(await next.blobs.mayDelete?.(), true);
@@ -202,7 +205,7 @@ check("the witnesses of earlier processes do not pile up", async ({ start, disk 
 });
 
 check("an unreadable epoch counts as a loss", async ({ start, server, findings }) => {
-  await server.store.transact(async (it) => it.put(epochKey(), Buffer.from("?")));
+  await server.store.transact(async (it) => it.put(epochRecord.key(null), Buffer.from("?")));
   const { store, steps } = start();
   assert.deepEqual(
     [(await change(store)).type, steps, await findings()],
@@ -217,8 +220,7 @@ check(
     await change(first.store);
     await first.runFor(0);
     await server.store.transact(async (it) => {
-      for (const { key } of await it.scan(under(featurePrefix("epoch", 2)), { limit: 9 }))
-        it.delete(key);
+      for (const { key } of await it.scan(storedMarks.range(), { limit: 9 })) it.delete(key);
     });
     const { read, steps, view, runFor } = start();
     view.failsLookUps = true;
@@ -241,7 +243,7 @@ check("old marks are deleted without a false alarm, and hide no later loss", asy
   for (let starts = 0; starts < marksMax; starts += 1) await work(scene.start());
   await lasting.runFor(6_000);
   const marks = await withSnapshot(lasting.store, (it) =>
-    it.scan(under(featurePrefix("epoch", 2)), { limit: 99 }),
+    it.scan(storedMarks.range(), { limit: 99 }),
   );
   assert.deepEqual([marks.length, lasting.steps, await scene.findings()], [3, [], 0]);
 
@@ -256,7 +258,7 @@ check("a transaction that meets an outage runs again after the check", async ({ 
   const { store, watch } = start();
   let hasFailed = false;
   const outcome = await store.transact(async (transaction) => {
-    transaction.put(settingKey("example"), Buffer.from("value"));
+    transaction.put(lastNumbers.key("example"), Buffer.from("value"));
     if (hasFailed) return "again";
     hasFailed = true;
     watch.onFailure(new IoError("unavailable", "another request failed"));

@@ -2,13 +2,11 @@
 // mark in the store, and then copies it to a side file, the witness. A store whose mark is lower than
 // a witness has lost commits. Each process has its own mark, so the writes of others hide nothing.
 //
-//   SV epoch 2 PROCESS              the mark, in decimal
-//   SV epoch 2 "floor"              the highest of the deleted marks, which counts for every process
 //   sampan.epochs/witness-PROCESS   the mark, then the last change: COMMIT_TS KEY_IN_HEX VALUE_SHA256
 
 import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { SideFiles } from "../../blobs/side-files.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { markIn, storedMarks } from "./tables.store.ts";
 
 export interface Mark {
   readonly process: string;
@@ -29,40 +27,38 @@ const witnessesMax = 256;
 const prefix = "witness-";
 /** Each start adds a mark. This many are replaced by the floor. */
 export const marksMax = 64;
-const floor = { process: "floor" };
-
-const keyOf = ({ process }: Pick<Mark, "process">) => bytes(featurePrefix("epoch", 2) + process);
-const encode = ({ count }: Mark) => Buffer.from(String(count));
-
-/** A missing or damaged mark counts as 0. */
-function decode(value: Uint8Array | null = null): number {
-  const text = Buffer.from(value?.subarray(0, 16) ?? []).toString();
-  return Number(/^(\d{1,15})(?: |$)/.exec(text)?.[1] ?? 0);
-}
+/** The name of the highest of the deleted marks, which counts for every process. */
+const floor = "floor";
 
 export function putMark(transaction: Transaction, mark: Mark): void {
-  transaction.put(keyOf(mark), encode(mark));
+  storedMarks.put(transaction, mark.process, mark.count);
 }
 
 /** Only a mark above the floor can be missed. */
 export async function readFloor(reader: Reader): Promise<number> {
-  return decode(await reader.get(keyOf(floor)));
+  return (await storedMarks.get(reader, floor)) ?? 0;
 }
 
 /** Compare the witnesses with the store first, because the floor can hide a lost mark. */
 export async function pruneMarks(transaction: Transaction): Promise<void> {
-  const marks = await transaction.scan(under(featurePrefix("epoch", 2)), { limit: marksMax });
+  const marks = await transaction.scan(storedMarks.range(), { limit: marksMax });
   if (marks.length < marksMax) return;
-  const count = Math.max(await readFloor(transaction), ...marks.map(({ value }) => decode(value)));
+  const count = Math.max(
+    await readFloor(transaction),
+    ...marks.map(({ value }) => markIn(value) ?? 0),
+  );
   for (const { key } of marks) transaction.delete(key);
-  putMark(transaction, { ...floor, count });
+  storedMarks.put(transaction, floor, count);
 }
 
 /** The reader must have been opened after the marks were read or committed. */
 export async function findLostMarks(reader: Reader, marks: readonly Mark[]): Promise<Mark[]> {
   if (marks.length === 0) return [];
-  const [lowest, ...stored] = await reader.getMany([floor, ...marks].map(keyOf));
-  return marks.filter(({ count }, at) => Math.max(decode(lowest), decode(stored[at])) < count);
+  const [lowest, ...stored] = await storedMarks.getMany(reader, [
+    floor,
+    ...marks.map(({ process }) => process),
+  ]);
+  return marks.filter(({ count }, at) => Math.max(lowest ?? 0, stored[at] ?? 0) < count);
 }
 
 /** Writes the lost marks again, so that one loss is reported once. Returns true if there were any. */
@@ -90,7 +86,7 @@ export async function readWitnesses(files: SideFiles): Promise<Mark[]> {
 
 async function readWitness(files: SideFiles, name: string): Promise<Mark> {
   const content = await files.read("epochs", name);
-  const mark = { process: name.slice(prefix.length), count: decode(content) };
+  const mark = { process: name.slice(prefix.length), count: markIn(content) ?? 0 };
   const text = Buffer.from(content?.subarray(0, 512) ?? []).toString();
   const [, commitTs, key = "", hash = ""] =
     /^\d+ (\d{1,19}) ([0-9a-f]{2,}) (\w+)$/.exec(text) ?? [];

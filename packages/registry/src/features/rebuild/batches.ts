@@ -11,11 +11,10 @@ import {
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { parseBlobLocation } from "../../blobs/location.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { type ManifestContent, outlineOf } from "../../content/manifests/content-records.ts";
 import { pushTagsMax } from "../../content/manifests/manifest-push.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { blobKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
 import type { BlobTable } from "./blob-table.ts";
@@ -154,10 +153,10 @@ async function locateBlobs(
   items: readonly Item[],
 ): Promise<Map<Digest, Located>> {
   const digests = blobsOf(items);
-  const records = await target.read((reader) => reader.getMany(digests.map(blobKey)));
+  const records = await target.read((reader) => reader.getMany(digests.map(blobRecords.key)));
 
   async function locate(digest: Digest, index: number): Promise<Located> {
-    const replaces = readable(records[index], decodeBlob)?.location;
+    const replaces = readable(records[index], blobRecords.decode)?.location;
     const { bytes, locations } = table.find(digest);
     const others = locations.filter((location) => location !== replaces);
     // Since older metadata recorded it, the blob may have been collected and pushed again.

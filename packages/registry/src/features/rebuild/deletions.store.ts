@@ -4,8 +4,7 @@
 import { findCursor, lowestCursor } from "../../events/cursors.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import { readEntry } from "../../events/log.ts";
-import { decodeEvent } from "../../events/outbox.ts";
-import { eventsRange, outboxRange } from "../../meta/keys.ts";
+import { eventsAfter, outboxRows } from "../../events/tables.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
 import { isDeletedAfter, keyOf, type Subject } from "../journal/entries.core.ts";
@@ -47,12 +46,12 @@ export async function readRecentDeletions(read: Read, futureMs: number): Promise
     (await read((reader) => findCursor(reader, journalCursor))) ?? (await read(lowestCursor));
   const page = { limit: 1_000 };
   // Events move from the outbox to the log, so this order misses none.
-  for await (const rows of scanPages(read, outboxRange(0n), page)) {
-    for (const { value } of rows) note(decodeEvent(value));
+  for await (const rows of scanPages(read, outboxRows.range(), page)) {
+    for (const { value } of rows) note(outboxRows.decode(value));
   }
   for await (const rows of scanPages(
     read,
-    eventsRange(Number.isFinite(cursor) ? cursor : 0),
+    eventsAfter(Number.isFinite(cursor) ? cursor : 0),
     page,
   )) {
     for (const { key, value } of rows) note(readEntry(key, value));

@@ -5,25 +5,19 @@ import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, Manifest, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { putLink } from "../../content/blobs/blob-links.ts";
-import { decodeBlob, decodeBlobLink, encodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeLocation, encodeLocation } from "../../content/blobs/locations.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
 import {
-  decodeContent,
-  encodeContent,
   type ManifestContent,
+  manifestContents,
   type Outline,
 } from "../../content/manifests/content-records.ts";
 import { keysOfPush, putManifestIn } from "../../content/manifests/manifest-push.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { blobLinks } from "../../content/references.ts";
 import { readTagState } from "../../content/tags/tag-versions.ts";
+import { uploadRecords } from "../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import {
-  blobKey,
-  blobLinkKey,
-  contentKey,
-  locationKey,
-  manifestKey,
-  uploadKey,
-} from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
@@ -63,17 +57,20 @@ export async function recordBlobs(
   found: readonly Found[],
 ): Promise<void> {
   const values = await transaction.getMany(
-    found.flatMap(({ digest, location }) => [blobKey(digest), locationKey(location)]),
+    found.flatMap(({ digest, location }) => [
+      blobRecords.key(digest),
+      locationOwners.key(location),
+    ]),
   );
   for (const [index, { digest, location, bytes, replaces }] of found.entries()) {
-    const stored = readable(values[2 * index], decodeBlob);
+    const stored = readable(values[2 * index], blobRecords.decode);
     if (stored !== null && stored.location !== replaces) continue;
     // Older metadata may still have the upload, whose expiry would delete the bytes.
-    const owner = readable(values[2 * index + 1], decodeLocation);
-    if (owner?.type === "upload") transaction.delete(uploadKey(owner.id));
-    if (stored !== null) transaction.delete(locationKey(stored.location));
-    transaction.put(blobKey(digest), encodeBlob({ state: live, bytes, location }));
-    transaction.put(locationKey(location), encodeLocation({ type: "blob", digest }));
+    const owner = readable(values[2 * index + 1], locationOwners.decode);
+    if (owner?.type === "upload") uploadRecords.delete(transaction, owner.id);
+    if (stored !== null) locationOwners.delete(transaction, stored.location);
+    blobRecords.put(transaction, digest, { state: live, bytes, location });
+    locationOwners.put(transaction, location, { type: "blob", digest });
   }
 }
 
@@ -82,9 +79,11 @@ export async function linkBlobs(
   repository: RepositoryName,
   digests: readonly Digest[],
 ): Promise<void> {
-  const links = await transaction.getMany(digests.map((digest) => blobLinkKey(repository, digest)));
+  const links = await transaction.getMany(
+    digests.map((digest) => blobLinks.key({ repository, digest })),
+  );
   for (const [index, digest] of digests.entries()) {
-    const link = readable(links[index], decodeBlobLink);
+    const link = readable(links[index], blobLinks.decode);
     if (link?.state.type === "live") continue;
     putLink(transaction, { repository, digest }, { state: live, linkedMs: link?.linkedMs ?? 0 });
   }
@@ -113,7 +112,8 @@ async function writeItem(
   { added, omitted }: Outcome,
 ): Promise<void> {
   const { repository, digest, copyOf } = item.entry;
-  const isNew = !item.isRepeat && (await transaction.get(manifestKey(repository, digest))) === null;
+  const isNew =
+    !item.isRepeat && (await transaction.get(manifestLinks.key({ repository, digest }))) === null;
   let tags: TagEntry[] = [];
   for (const entry of item.tags) {
     const stored = await readTagState(transaction, entry);
@@ -173,12 +173,9 @@ async function push(
 
 /** Points the record of a large manifest at verified bytes. Its old ones may have been collected. */
 async function relocate(transaction: Transaction, digest: Digest, location: BlobLocation) {
-  const stored = readable(await transaction.get(contentKey(digest)), decodeContent);
+  const stored = await manifestContents.readable.get(transaction, digest);
   if (stored?.content.type !== "location" || stored.content.location === location) return;
-  transaction.delete(locationKey(stored.content.location));
-  transaction.put(
-    contentKey(digest),
-    encodeContent({ ...stored, content: { type: "location", location } }),
-  );
-  transaction.put(locationKey(location), encodeLocation({ type: "manifest", digest }));
+  locationOwners.delete(transaction, stored.content.location);
+  manifestContents.put(transaction, digest, { ...stored, content: { type: "location", location } });
+  locationOwners.put(transaction, location, { type: "manifest", digest });
 }

@@ -1,23 +1,22 @@
 // Marks a store that a rebuild is filling from nothing. No registry starts on it until that has finished.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { formatKey, settingKey } from "../../meta/keys.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
+import { formatRecord } from "../../meta/format.ts";
+import { setting } from "../../meta/table.ts";
 
-const setting = "rebuilding";
+export const rebuildMarker = setting<object>("rebuilding", {
+  name: "the marker of an unfinished rebuild",
+  repair: () => ({}),
+});
 
 export async function isRebuilding(reader: Reader): Promise<boolean> {
-  return (await findSetting(reader, setting)) !== null;
+  return (await rebuildMarker.get(reader, null)) !== null;
 }
 
 /** Returns true if the store is empty, or was when an interrupted rebuild began. */
 export async function markIfEmpty(transaction: Transaction): Promise<boolean> {
-  if ((await transaction.get(formatKey())) !== null) return isRebuilding(transaction);
-  await transaction.lock([formatKey()]);
-  putSetting(transaction, setting, {});
+  if ((await transaction.get(formatRecord.key(null))) !== null) return isRebuilding(transaction);
+  await transaction.lock([formatRecord.key(null)]);
+  rebuildMarker.put(transaction, null, {});
   return true;
-}
-
-export function removeMarker(transaction: Transaction): void {
-  transaction.delete(settingKey(setting));
 }

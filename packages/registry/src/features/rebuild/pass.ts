@@ -2,8 +2,8 @@
 // second reader supplies them. One repository's tags and indexes are in memory at a time.
 
 import { type Digest, parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
+import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import { manifestKey, tagKey } from "../../meta/keys.ts";
 import type {
   DeletionEntry,
   JournalEntry,
@@ -14,7 +14,7 @@ import type {
   TagEntry,
 } from "../journal/entries.core.ts";
 import type { Journal } from "../journal/reader.ts";
-import { noteCount } from "../quotas/usage-count.store.ts";
+import { noteCount } from "../quotas/tables.store.ts";
 import { type BatchDeps, Batches, loadItem, pagesOf } from "./batches.ts";
 import type { Deletions } from "./deletions.store.ts";
 import { displacedInfix, type Owners, projectIn } from "./owners.core.ts";
@@ -241,9 +241,7 @@ export class Pass {
   /** A rebuild only adds, so it names what older metadata has too much. */
   async #reportDeleted(): Promise<void> {
     const page = this.#deleted.splice(0);
-    const keys = page.map((of) =>
-      of.type === "tag" ? tagKey(of.repository, of.tag) : manifestKey(of.repository, of.digest),
-    );
+    const keys = page.map((of) => (of.type === "tag" ? tagRecords.key(of) : manifestLinks.key(of)));
     const values = await this.#deps.target.read((reader) => reader.getMany(keys));
     for (const [index, of] of page.entries()) {
       if (values[index]) omit(this.#deps.report, "not-deleted", nameOf(of));

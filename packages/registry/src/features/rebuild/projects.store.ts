@@ -2,15 +2,13 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import { admissionKeys, refusalIn } from "../../content/project-admission.ts";
-import { encodeRepository } from "../../content/repositories/repositories.ts";
+import { repositoriesRange, repositoryRecords } from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { repositoriesRange, repositoryKey } from "../../meta/keys.ts";
 import { live } from "../../meta/record-state.ts";
 import { type Visibility, visibilities } from "../../schema/project-visibility.ts";
 import { allowsAnonymous } from "../configuration/configuration.store.ts";
 import type { ProjectEntry, RepositoryEntry } from "../journal/entries.core.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
 import {
   addProject,
   effectiveVisibility,
@@ -19,6 +17,7 @@ import {
   putIsPublic,
   restrictProject,
 } from "../projects/projects.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { setLocalName, sharedProject } from "../routing/local-names.store.ts";
 
 export const rebuildActor = "sampan-rebuild";
@@ -97,14 +96,14 @@ export async function rebuildRepositories(
   entries: readonly RepositoryEntry[],
 ): Promise<number> {
   const stored = await transaction.getMany(
-    entries.map(({ repository }) => repositoryKey(repository)),
+    entries.map(({ repository }) => repositoryRecords.key(repository)),
   );
   const missing = entries.filter((_, index) => stored[index] === null);
   for (const { repository, createdMs } of missing) {
     const project = projectOf(repository);
     if (project === null || refusalIn(await transaction.getMany(admissionKeys(project)))) continue;
-    await transaction.lock([projectKey(project)]);
-    transaction.put(repositoryKey(repository), encodeRepository({ state: live, createdMs }));
+    await transaction.lock([projectRecords.key(project)]);
+    repositoryRecords.put(transaction, repository, { state: live, createdMs });
   }
   return missing.length;
 }

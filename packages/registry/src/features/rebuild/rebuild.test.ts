@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { computeDigest, mediaTypes } from "@sampan/oci/model";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { findBlob } from "../../content/blobs/blob-links.ts";
-import { encodeLocation } from "../../content/blobs/locations.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
 import { findCopy } from "../../content/manifests/lazy-copies.ts";
-import { decodeManifest } from "../../content/manifests/manifest-records.ts";
+import { manifestLinks, referrerRecords } from "../../content/manifests/manifest-records.ts";
 import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
 import { readTagState } from "../../content/tags/tag-versions.ts";
+import { uploadRecords } from "../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { locationKey, manifestKey, referrerKey, uploadKey } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
   blobBytes,
@@ -30,7 +30,7 @@ import { type JournalEntry, keyOf, type ManifestEntry } from "../journal/entries
 import { encodeFile, indexName, partName, runName, timelineName } from "../journal/format.ts";
 import { createProject, effectiveVisibility, findProject } from "../projects/projects.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
-import { findQuota } from "../quotas/quotas.store.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
 import { findLocalName } from "../routing/local-names.store.ts";
 import { previewRebuild, rebuild } from "./rebuild.ts";
 
@@ -137,8 +137,14 @@ scenario("indexes, referrers and copies come back once, as the dry run predicts"
   assert.deepEqual(await s.rebuild(), preview);
   assert.deepEqual((await s.rebuild()).added, nothing);
   assert.equal(await s.tagged("v1"), outer.digest);
-  assert.ok(await s.get(referrerKey(app, one.digest, signature.digest)));
-  const link = decodeManifest((await s.get(manifestKey(app, outer.digest))) ?? assert.fail());
+  assert.ok(
+    await s.get(
+      referrerRecords.key({ repository: app, subject: one.digest, digest: signature.digest }),
+    ),
+  );
+  const link = manifestLinks.decode(
+    (await s.get(manifestLinks.key({ repository: app, digest: outer.digest }))) ?? assert.fail(),
+  );
   assert.equal(link.pushedMs, nowMs + 10);
   assert.equal(
     link.totalBytes,
@@ -206,7 +212,7 @@ scenario("a full quota is charged, and refuses nothing", async (s) => {
   await s.addImage(one, ["v1"]);
   await s.save();
   await s.rebuild();
-  const quota = await s.read((reader) => findQuota(reader, team));
+  const quota = await s.read((reader) => quotaRecords.get(reader, team));
   assert.deepEqual([quota?.hardBytes, quota?.usedBytes], [1, one.bytes.length + 2 * blobBytes]);
 });
 
@@ -223,7 +229,7 @@ for (const isTorn of [false, true]) {
       await s.save();
       const name = `team-lost-${isTorn ? "0" : "rs"}`;
       assert.deepEqual((await s.rebuild()).omissions.renamed?.names, [`team is now ${name}`]);
-      assert.equal(await s.get(manifestKey(app, one.digest)), null);
+      assert.equal(await s.get(manifestLinks.key({ repository: app, digest: one.digest })), null);
       assert.equal(await s.tagged("v1"), two.digest);
       assert.equal(await s.tagged("v1", repository(`${name}/app`)), one.digest);
       assert.deepEqual((await s.rebuild()).added, nothing);
@@ -267,12 +273,12 @@ scenario("a blob that was uploaded again replaces its old location and its uploa
   const moved = await s.addBlob(digest);
   await s.save();
   await s.calm.transact(async (transaction) => {
-    transaction.put(locationKey(moved), encodeLocation({ type: "upload", id: "u" }));
-    transaction.put(uploadKey("u"), Buffer.of(1));
+    locationOwners.put(transaction, moved, { type: "upload", id: "u" });
+    transaction.put(uploadRecords.key("u"), Buffer.of(1));
   });
   await s.rebuild();
   assert.equal((await s.read((reader) => findBlob(reader, app, digest)))?.location, moved);
-  assert.equal(await s.get(uploadKey("u")), null);
+  assert.equal(await s.get(uploadRecords.key("u")), null);
 });
 
 scenario("a repository gets only the optional blobs that it had", async (s) => {

@@ -13,12 +13,11 @@ import { scanPages } from "../../meta/scan-pages.ts";
 import { type EntryFilter, type Journal, openJournal } from "../journal/reader.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
 import { enterEpoch } from "../lost-commits/entry.ts";
-import { projectsRange } from "../projects/project-keys.store.ts";
-import { decodeProject } from "../projects/projects.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { putLoss as putPullLoss } from "../pulls/counters.store.ts";
 import { BlobTable } from "./blob-table.ts";
 import { readRecentDeletions } from "./deletions.store.ts";
-import { isRebuilding, markIfEmpty, removeMarker } from "./marker.store.ts";
+import { isRebuilding, markIfEmpty, rebuildMarker } from "./marker.store.ts";
 import { Owners, unknownMs } from "./owners.core.ts";
 import { Pass, type PassDeps } from "./pass.ts";
 import { adoptLibrary, library } from "./projects.store.ts";
@@ -58,7 +57,7 @@ export async function rebuild(
   });
   await enterEpoch(env, stores);
   const rebuilt = await addJournal(env, { target, blobs: stores.blobs, wasEmpty }, options);
-  await target.write(async (transaction) => removeMarker(transaction));
+  await target.write(async (transaction) => rebuildMarker.delete(transaction, null));
   return rebuilt;
 }
 
@@ -116,9 +115,9 @@ async function readOwners(journal: Journal, target: Target): Promise<Owners> {
   };
   // Projects come first, so each timeline has shown all of them when another entry arrives.
   await journal.entries(takeProjects).next();
-  for await (const page of scanPages(target.read, projectsRange(null), { limit: 1_000 })) {
+  for await (const page of scanPages(target.read, projectRecords.range(), { limit: 1_000 })) {
     for (const { value } of page) {
-      const project = readable(value, decodeProject);
+      const project = readable(value, projectRecords.decode);
       if (project !== null) owners.addStored(project.name, project.createdMs);
     }
   }

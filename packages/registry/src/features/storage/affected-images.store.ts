@@ -1,15 +1,21 @@
 // Follows references between damaged content and the images that it breaks.
 
-import type { Range, Reader } from "@sampan/kv/txn";
+import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../content/blobs/blob-links.ts";
 import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { manifestTagsRange, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
-import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import { referenceRows } from "../../content/references.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { findProjectById } from "../projects/projects.store.ts";
-import { type EntryOf, entryTagsRange, holderOf } from "../trash/entries/keys.store.ts";
-import { findEntry, repositoryOf } from "../trash/entries/records.store.ts";
+import { type EntryOf, holderOf } from "../trash/entries/keys.store.ts";
+import {
+  entryTags,
+  entryTagsRange,
+  findEntry,
+  repositoryOf,
+} from "../trash/entries/records.store.ts";
 import { listDamagedManifests, type StoredCopy } from "./damage.store.ts";
 
 /** Each name may cost this many manifests, because the platforms of an index all lead to its tags. */
@@ -42,10 +48,10 @@ export async function describeUses(
       continue;
     }
     const [tags, parents] = await Promise.all([
-      tagsIn(reader, manifestTagsRange(use.repository, use.digest), limit),
+      manifestTags.scanIds(reader, manifestTags.range(use), { limit }),
       listUses(reader, use, "child", limit),
     ]);
-    for (const tag of tags) names.add(`${use.repository}:${tag}`);
+    for (const { tag } of tags) names.add(`${use.repository}:${tag}`);
     if (tags.length + parents.length === 0) names.add(`${use.repository}@${use.digest}`);
     queue.unshift(...parents);
   }
@@ -63,7 +69,7 @@ export async function hasDamagedPart(reader: Reader, root: Digest): Promise<bool
   const manifests = new Set([root]);
   for (const digest of manifests) {
     if (damaged.includes(digest)) return true;
-    const outline = readable(await reader.get(outlineKey(digest)), decodeOutline);
+    const outline = await manifestOutlines.readable.get(reader, digest);
     if (outline === null) continue;
     if ((await locateBlobs(reader, outline.blobs)).some((blob) => blob?.isDamaged)) return true;
     for (const child of outline.children.slice(0, partsMax - manifests.size)) manifests.add(child);
@@ -74,23 +80,13 @@ export async function hasDamagedPart(reader: Reader, root: Digest): Promise<bool
 async function listUses(
   reader: Reader,
   of: { readonly digest: Digest; readonly repository: RepositoryName | null },
-  how: "blob" | "content" | "child",
+  kind: "blob" | "content" | "child",
   limit: number,
 ): Promise<Use[]> {
-  const range = referencesRange(of.digest, how, of.repository);
-  return (await reader.scan(range, { limit, keysOnly: true })).map(({ key }) => {
-    const segments = readKey(key);
-    segments.digest();
-    segments.u8();
-    const repository = segments.text() as RepositoryName;
-    return { repository, digest: how === "content" ? of.digest : segments.digest() };
-  });
-}
-
-/** Each key of the range is its prefix, a tag and a zero byte. */
-async function tagsIn(reader: Reader, range: Range, limit: number): Promise<string[]> {
-  const rows = await reader.scan(range, { limit, keysOnly: true });
-  return rows.map(({ key }) => Buffer.from(key.subarray(range.start.length, -1)).toString());
+  const { digest, repository } = of;
+  const range = referenceRows.range({ digest, kind, ...(repository && { repository }) });
+  const rows = await referenceRows.scanIds(reader, range, { limit });
+  return rows.map((row) => ({ repository: row.repository, digest: row.manifest ?? digest }));
 }
 
 async function namesInBin(reader: Reader, holder: EntryOf, limit: number): Promise<string[]> {
@@ -99,7 +95,7 @@ async function namesInBin(reader: Reader, holder: EntryOf, limit: number): Promi
   const project = await findProjectById(reader, entry.projectId);
   if (project === null) return [`${entry.path} of the deleted project ${entry.projectId}`];
   const repository = repositoryOf(project, entry);
-  const tags = await tagsIn(reader, entryTagsRange(holder, entry.digest), limit);
+  const tags = await entryTags.scanIds(reader, entryTagsRange(holder, entry.digest), { limit });
   if (tags.length === 0) return [`${repository}@${entry.digest}`];
-  return tags.map((tag) => `${repository}:${tag}`);
+  return tags.map(({ tag }) => `${repository}:${tag}`);
 }

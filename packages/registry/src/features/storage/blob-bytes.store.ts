@@ -1,8 +1,8 @@
 // Sums the sizes of all blob records, a page at a time.
 
 import type { Snapshot } from "@sampan/kv/txn";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { keyAfter, storedBlobsRange } from "../../meta/keys.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { keyAfter } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 
 export interface BlobBytes {
@@ -14,11 +14,11 @@ export interface BlobBytes {
 const pageRows = 1_000;
 
 export async function sumBlobBytes(reader: Snapshot, from: Uint8Array | null): Promise<BlobBytes> {
-  const all = storedBlobsRange();
+  const all = blobRecords.range();
   const range = { start: from ?? all.start, end: all.end };
   const entries = await reader.scan(range, { limit: pageRows });
   const bytes = entries.reduce(
-    (sum, { value }) => sum + (readable(value, decodeBlob)?.bytes ?? 0),
+    (sum, { value }) => sum + (readable(value, blobRecords.decode)?.bytes ?? 0),
     0,
   );
   const last = entries.at(-1);

@@ -1,20 +1,15 @@
 // The record of where an installation's blobs are, and of the claims that it has made on them. It
 // describes one installation, so its key is among those that backups leave out.
-//
-//   SV backup 16   JSON: BlobOwnership
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
-import { decodeLocation } from "../../content/blobs/locations.ts";
-import { bytes, featurePrefix, keyPrefixes, prefixBytes, under } from "../../meta/keys.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
+import { single } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-
-const version = 1;
-const key = () => bytes(featurePrefix("backup", 16));
+import { json, table } from "../../meta/table.ts";
 
 export interface BlobOwnership {
   /** The claims that this store has written or was about to write, newest first. */
@@ -39,6 +34,15 @@ export interface CurrentClaim {
   readonly inherited: { readonly id: string; readonly fingerprint: string } | null;
 }
 
+/** Without it, the claims in a shared blob store count as foreign, so no blob is deleted there. */
+export const blobOwnership = table({
+  prefix: ["backup", 16],
+  key: single,
+  value: json<BlobOwnership>(),
+  name: "the installation's claim on its blob store",
+  repair: "delete",
+});
+
 export function readBlobOwnership(store: Store): Promise<BlobOwnership> {
   return withSnapshot(store, read);
 }
@@ -52,7 +56,7 @@ export function changeBlobOwnership(
   return runTransaction(store, async (transaction) => {
     const found = await read(transaction);
     if ((found.current?.id ?? null) !== expected) return err({ code: "changed" } as const);
-    transaction.put(key(), encodeJson(version, change(found)));
+    blobOwnership.put(transaction, null, change(found));
     return ok(null);
   });
 }
@@ -62,14 +66,12 @@ export function changeBlobOwnership(
  * so these are a fair sample.
  */
 export async function sampleLocations(store: Store, limit: number): Promise<BlobLocation[]> {
-  const range = under(keyPrefixes.location);
-  const entries = await withSnapshot(store, (reader) => reader.scan(range, { limit }));
-  return entries
-    .filter(({ value }) => (readable(value, decodeLocation)?.type ?? "upload") !== "upload")
-    .map((entry) => checkBlobLocation(Buffer.from(entry.key.subarray(prefixBytes, -1)).toString()));
+  const rows = await withSnapshot(store, (reader) =>
+    locationOwners.readable.scan(reader, locationOwners.range(), { limit }),
+  );
+  return rows.filter(({ value }) => value.type !== "upload").map(({ id }) => checkBlobLocation(id));
 }
 
 async function read(reader: Reader): Promise<BlobOwnership> {
-  const value = await reader.get(key());
-  return value === null ? { claims: [], current: null } : decodeJson<BlobOwnership>(value, version);
+  return (await blobOwnership.get(reader, null)) ?? { claims: [], current: null };
 }

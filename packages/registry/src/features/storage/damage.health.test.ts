@@ -9,6 +9,8 @@ import { computeDigest } from "@sampan/oci/model";
 import { copyArtifact } from "@sampan/oci/remote";
 import { overriding } from "../../blobs/overriding.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
 import {
   manifestOf,
@@ -16,7 +18,6 @@ import {
   type RegistryWorld,
   worldTest,
 } from "../../distribution/testing/registry-world.ts";
-import { blobKey, tagKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, tag, value } from "../../meta/testing/meta-world.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.ts";
@@ -123,7 +124,7 @@ const cases: readonly [name: string, damage: Step, find: Step, message: RegExp][
   ],
   [
     "an unreadable record in a store check",
-    ({ store }) => store.transact(async (it) => it.put(blobKey(digest), Uint8Array.of(1))),
+    ({ store }) => store.transact(async (it) => it.put(blobRecords.key(digest), Uint8Array.of(1))),
     storeCheck,
     /cannot read the record/,
   ],
@@ -155,7 +156,7 @@ worldTest(
   {},
   async (world) => {
     await push(world);
-    const key = tagKey(repository("library/app"), tag("v1"));
+    const key = tagRecords.key({ repository: repository("library/app"), tag: tag("v1") });
     await world.store.transact(async (transaction) => transaction.put(key, Uint8Array.of(1)));
     await world.expect(500, "GET", tagPath);
     assert.match(await shown(world), /cannot read the record of .*library\/app:v1/);

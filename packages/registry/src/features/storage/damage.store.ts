@@ -2,53 +2,46 @@
 // content is not served and counts as absent, so that clients and upstreams send it again.
 //
 // A blob's mark is part of its record, which every request for the blob reads anyway. HEAD of a manifest
-// reads no record that all repositories share, so damaged manifests are listed under one key:
-//
-//   storage 1   the digests of damaged manifests
+// reads no record that all repositories share, so damaged manifests are listed under one key.
 
 import type { Result } from "@sampan/env";
 import { assert, ok } from "@sampan/env";
-import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, Reference, RepositoryName } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { type BlobRecord, decodeBlob, encodeBlob } from "../../content/blobs/blob-records.ts";
-import { encodeLocation } from "../../content/blobs/locations.ts";
+import { type BlobRecord, blobRecords } from "../../content/blobs/blob-records.ts";
+import { locationOwners } from "../../content/blobs/locations.ts";
 import {
-  decodeContent,
-  encodeContent,
   type ManifestContent,
+  manifestContents,
+  manifestOutlines,
 } from "../../content/manifests/content-records.ts";
 import { decodeStat, type ManifestStat, statKeys } from "../../content/manifests/manifests.ts";
-import {
-  blobKey,
-  bytes,
-  contentKey,
-  featurePrefix,
-  locationKey,
-  outlineKey,
-} from "../../meta/keys.ts";
+import { single } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-import { hasSuspectsKey } from "../backup/backup-keys.store.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 import { noteForJournal } from "../journal/notes.store.ts";
-import { putSuspect, suspectAt } from "./suspects.store.ts";
+import { hasSuspects, putSuspect, suspectAt } from "./suspects.store.ts";
 
-const damagedManifestsVersion = 1;
 /** Further damaged manifests are reported, and a push repairs them, but HEAD still returns 200. */
 const damagedManifestsMax = 1_024;
 
-function damagedManifestsKey(): Key {
-  return bytes(featurePrefix("storage", 1));
-}
+export const damagedManifests = table({
+  prefix: ["storage", 1],
+  key: single,
+  value: json<{ readonly digests: readonly Digest[] }>(),
+  name: "the list of damaged manifests",
+  ifDamaged: "absent",
+  repair: "delete",
+});
 
 function decodeDamagedManifests(value: Uint8Array | null): readonly Digest[] {
-  const decode = (bytes: Uint8Array) =>
-    decodeJson<{ readonly digests: Digest[] }>(bytes, damagedManifestsVersion);
-  return readable(value, decode)?.digests ?? [];
+  return readable(value, damagedManifests.decode)?.digests ?? [];
 }
 
 export async function listDamagedManifests(reader: Reader): Promise<readonly Digest[]> {
-  return decodeDamagedManifests(await reader.get(damagedManifestsKey()));
+  return (await damagedManifests.get(reader, null))?.digests ?? [];
 }
 
 export interface CheckedStat extends ManifestStat {
@@ -56,7 +49,7 @@ export interface CheckedStat extends ManifestStat {
   readonly mayLackParts?: boolean;
 }
 
-const markKeys = [damagedManifestsKey(), hasSuspectsKey()];
+const markKeys = [damagedManifests.key(null), hasSuspects.key(null)];
 
 /** As `statManifest`, and also in one read, but returns null for a damaged manifest. Hot path. */
 export async function statUndamagedManifest(
@@ -72,9 +65,8 @@ export async function statUndamagedManifest(
 }
 
 /** Returns the blob's record in any state, whichever repositories link it. */
-export async function readBlobRecord(reader: Reader, digest: Digest): Promise<BlobRecord | null> {
-  const value = await reader.get(blobKey(digest));
-  return readable(value, decodeBlob);
+export function readBlobRecord(reader: Reader, digest: Digest): Promise<BlobRecord | null> {
+  return blobRecords.readable.get(reader, digest);
 }
 
 export interface StoredManifest {
@@ -86,11 +78,11 @@ export async function readStoredManifest(
   reader: Reader,
   digest: Digest,
 ): Promise<StoredManifest | null> {
-  const keys = [contentKey(digest), damagedManifestsKey()];
+  const keys = [manifestContents.key(digest), damagedManifests.key(null)];
   const [value = null, damaged = null] = await reader.getMany(keys);
   if (value === null) return null;
   const isDamaged = decodeDamagedManifests(damaged).includes(digest);
-  return { content: decodeContent(value).content, isDamaged };
+  return { content: manifestContents.decode(value).content, isDamaged };
 }
 
 /** One stored copy of a blob or manifest. */
@@ -112,16 +104,18 @@ export function markDamage(
     if (copy.kind === "blob") {
       const blob = await readBlobRecord(transaction, digest);
       if (blob === null || blob.location !== locationOf(content)) return ok(null);
-      transaction.put(blobKey(digest), encodeBlob({ ...blob, isDamaged }));
-      if (isDamaged) await putSuspect(transaction, { ...suspectAt(blobKey(digest)), modifiedMs });
+      blobRecords.put(transaction, digest, { ...blob, isDamaged });
+      if (isDamaged)
+        await putSuspect(transaction, { ...suspectAt(blobRecords.key(digest)), modifiedMs });
       return ok(null);
     }
     const stored = await readStoredManifest(transaction, digest);
     if (stored === null || !isSameCopy(stored.content, content)) return ok(null);
     // Conflicts with a repair, which must not be followed by a mark for the copy that it replaced.
-    await transaction.lock([contentKey(digest)]);
+    await transaction.lock([manifestContents.key(digest)]);
     await markManifest(transaction, digest, isDamaged);
-    if (isDamaged) await putSuspect(transaction, { ...suspectAt(contentKey(digest)), modifiedMs });
+    if (isDamaged)
+      await putSuspect(transaction, { ...suspectAt(manifestContents.key(digest)), modifiedMs });
     return ok(null);
   });
 }
@@ -138,13 +132,13 @@ async function markManifest(
   const digests =
     others.length < damagedManifestsMax ? others : await stillStored(transaction, others);
   if (isDamaged && digests.length < damagedManifestsMax) digests.push(digest);
-  if (digests.length === 0) transaction.delete(damagedManifestsKey());
-  else transaction.put(damagedManifestsKey(), encodeJson(damagedManifestsVersion, { digests }));
+  if (digests.length === 0) damagedManifests.delete(transaction, null);
+  else damagedManifests.put(transaction, null, { digests });
 }
 
 async function stillStored(reader: Reader, digests: readonly Digest[]): Promise<Digest[]> {
   // An outline is deleted together with the content, and is much smaller.
-  const outlines = await reader.getMany(digests.map(outlineKey));
+  const outlines = await reader.getMany(digests.map(manifestOutlines.key));
   return digests.filter((_, index) => outlines[index] !== null);
 }
 
@@ -167,16 +161,15 @@ export function replaceManifestContent(
   const before = locationOf(damaged);
   const after = locationOf(content);
   return runTransaction<BlobLocation | null, never>(store, async (transaction) => {
-    const value = await transaction.get(contentKey(digest));
-    const record = value === null ? null : decodeContent(value);
+    const record = await manifestContents.get(transaction, digest);
     if (record === null || !isSameCopy(record.content, damaged)) {
       const isDone = record !== null && isSameCopy(record.content, content);
       return ok(isDone ? before : after);
     }
-    transaction.put(contentKey(digest), encodeContent({ ...record, content }));
-    if (before !== null) transaction.delete(locationKey(before));
+    manifestContents.put(transaction, digest, { ...record, content });
+    if (before !== null) locationOwners.delete(transaction, before);
     if (after !== null) {
-      transaction.put(locationKey(after), encodeLocation({ type: "manifest", digest }));
+      locationOwners.put(transaction, after, { type: "manifest", digest });
     }
     await markManifest(transaction, digest, false);
     noteForJournal(transaction, { type: "blob", digest });
@@ -195,9 +188,9 @@ export function replaceBlobContent(
   return runTransaction<BlobLocation | null, never>(store, async (transaction) => {
     const blob = await readBlobRecord(transaction, digest);
     if (blob?.location !== before) return ok(blob?.location === location ? before : location);
-    transaction.put(blobKey(digest), encodeBlob({ ...blob, location, isDamaged: false }));
-    transaction.delete(locationKey(before));
-    transaction.put(locationKey(location), encodeLocation({ type: "blob", digest }));
+    blobRecords.put(transaction, digest, { ...blob, location, isDamaged: false });
+    locationOwners.delete(transaction, before);
+    locationOwners.put(transaction, location, { type: "blob", digest });
     noteForJournal(transaction, { type: "blob", digest });
     return ok(before);
   });

@@ -1,23 +1,26 @@
 // A sample of the content that the blob store refuses to read. Such content gets no mark of damage,
 // because a repair would delete bytes that are probably intact.
-//
-//   storage 2   the positions of its records
 
 import { ok } from "@sampan/env";
-import type { Key, Reader, Store } from "@sampan/kv/txn";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
+import type { Reader, Store } from "@sampan/kv/txn";
+import { single } from "../../meta/key-formats.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 
-const version = 1;
 /** One lifecycle rule can archive millions of objects. The store check lists them all. */
 const sampleMax = 16;
 
-const deniedKey = (): Key => bytes(featurePrefix("storage", 2));
+export const deniedSample = table({
+  prefix: ["storage", 2],
+  key: single,
+  value: json<{ readonly positions: readonly string[] }>(),
+  name: "the list of content that the blob store refuses to read",
+  ifDamaged: "absent",
+  repair: "delete",
+});
 
 export async function listDenied(reader: Reader): Promise<readonly string[]> {
-  const decode = (value: Uint8Array) => decodeJson<{ positions: string[] }>(value, version);
-  return readable(await reader.get(deniedKey()), decode)?.positions ?? [];
+  return (await deniedSample.get(reader, null))?.positions ?? [];
 }
 
 export function noteDenied(store: Store, position: string): Promise<void> {
@@ -37,8 +40,8 @@ async function changeDenied(
     const listed = await listDenied(transaction);
     const positions = change(listed);
     if (positions.length === listed.length) return ok(null);
-    if (positions.length === 0) transaction.delete(deniedKey());
-    else transaction.put(deniedKey(), encodeJson(version, { positions }));
+    if (positions.length === 0) deniedSample.delete(transaction, null);
+    else deniedSample.put(transaction, null, { positions });
     return ok(null);
   });
 }

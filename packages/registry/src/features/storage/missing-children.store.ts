@@ -3,9 +3,11 @@
 
 import type { Key, Reader, Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { referenceRows } from "../../content/references.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { keyAfter, manifestKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { keyAfter } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findProject } from "../projects/projects.store.ts";
@@ -28,7 +30,7 @@ export async function findIncompleteIndexes(
 ): Promise<IncompleteIndex[]> {
   const children = await withSnapshot(store, (reader) => childManifestsOf(reader, index));
   if (children.length === 0) return [];
-  const { start, end } = referencesRange(index, "content", null);
+  const { start, end } = referenceRows.range({ digest: index, kind: "content" });
   const found: IncompleteIndex[] = [];
   for (let from: Key | null = start; from !== null; ) {
     const range = { start: from, end };
@@ -36,7 +38,7 @@ export async function findIncompleteIndexes(
     from = await withSnapshot(store, async (reader): Promise<Key | null> => {
       const [reference] = await reader.scan(range, { limit: 1, keysOnly: true });
       if (reference === undefined) return null;
-      const repository = repositoryIn(reference.key);
+      const { repository } = referenceRows.idOf(reference.key);
       // The references of the recycle bin come last.
       if (holderOf(repository) !== null) return null;
       const absent = await absentFrom(reader, repository, children);
@@ -58,17 +60,14 @@ async function isInProxyCache(reader: Reader, repository: RepositoryName): Promi
 
 /** An index may also list blobs, as BuildKit's cache does. Those are left out. */
 async function childManifestsOf(reader: Reader, digest: Digest): Promise<Digest[]> {
-  const value = await reader.get(outlineKey(digest));
-  const { children = [], blobs = [], optionalBlobs = [] } = readable(value, decodeOutline) ?? {};
+  const value = await reader.get(manifestOutlines.key(digest));
+  const {
+    children = [],
+    blobs = [],
+    optionalBlobs = [],
+  } = readable(value, manifestOutlines.decode) ?? {};
   const listedBlobs = new Set([...blobs, ...optionalBlobs]);
   return children.filter((child) => !listedBlobs.has(child));
-}
-
-function repositoryIn(referenceKey: Key): RepositoryName {
-  const segments = readKey(referenceKey);
-  segments.digest();
-  segments.u8();
-  return segments.text() as RepositoryName;
 }
 
 async function absentFrom(
@@ -79,7 +78,9 @@ async function absentFrom(
   const absent: Digest[] = [];
   for (let at = 0; at < children.length; at += childrenPage) {
     const page = children.slice(at, at + childrenPage);
-    const links = await reader.getMany(page.map((child) => manifestKey(repository, child)));
+    const links = await reader.getMany(
+      page.map((child) => manifestLinks.key({ repository, digest: child })),
+    );
     absent.push(...page.filter((_, position) => links[position] === null));
   }
   return absent;

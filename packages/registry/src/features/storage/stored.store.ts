@@ -4,26 +4,18 @@ import { ok } from "@sampan/env";
 import type { Entry, Key, Range, Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import type { BlobLocation } from "../../blobs/blobs.ts";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeContent, type ManifestContent } from "../../content/manifests/content-records.ts";
-import {
-  blobKey,
-  contentKey,
-  contentsRange,
-  keyAfter,
-  keyPrefixes,
-  readKey,
-  storedBlobsRange,
-} from "../../meta/keys.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { type ManifestContent, manifestContents } from "../../content/manifests/content-records.ts";
+import { keyAfter } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { listDamagedManifests } from "./damage.store.ts";
 import {
-  deleteSuspect,
   listSuspects,
   type Suspect,
   type SuspectsPage,
   suspectAt,
+  suspectRows,
 } from "./suspects.store.ts";
 
 export interface StoredRecord {
@@ -54,7 +46,7 @@ export async function listStored(reader: Reader, page: StoredPage): Promise<Stor
     "at" in page ? keyAt(page.at) : page.after === null ? null : keyAfter(keyAt(page.after));
   const damaged = new Set(await listDamagedManifests(reader));
   const records: StoredRecord[] = [];
-  for (const range of [storedBlobsRange(), contentsRange()]) {
+  for (const range of [blobRecords.range(), manifestContents.range()]) {
     const from = startingAt(range, start);
     if (from === null) continue;
     // unreadable-records.store.ts reports the records that are skipped here.
@@ -77,7 +69,7 @@ export async function readStored(
   reader: Reader,
   positions: readonly string[],
 ): Promise<StoredRecord[]> {
-  const prefixes: readonly string[] = [keyPrefixes.blob, keyPrefixes.content];
+  const prefixes: readonly string[] = [blobRecords.prefix, manifestContents.prefix];
   const keys = positions
     .map(keyAt)
     .filter((key) => prefixes.includes(Buffer.from(key).toString("latin1", 0, 2)));
@@ -92,7 +84,9 @@ export async function readStored(
 
 /** A digest can be stored both as a blob and as a manifest. */
 export function findStored(reader: Reader, digest: Digest): Promise<StoredRecord[]> {
-  const positions = [blobKey(digest), contentKey(digest)].map((key) => suspectAt(key).position);
+  const positions = [blobRecords.key(digest), manifestContents.key(digest)].map(
+    (key) => suspectAt(key).position,
+  );
   return readStored(reader, positions);
 }
 
@@ -116,7 +110,7 @@ export async function dismissSuspects(store: Store, suspects: readonly Suspect[]
     await transaction.lock(records.map(({ position }) => keyAt(position)));
     const marked = new Set(records.filter((it) => it.isDamaged).map((it) => it.position));
     for (const position of positions) {
-      if (!marked.has(position)) deleteSuspect(transaction, position);
+      if (!marked.has(position)) suspectRows.delete(transaction, position);
     }
     return ok(null);
   });
@@ -128,12 +122,12 @@ export async function listNeighbours(
   { digest }: StoredRecord,
   limit: number,
 ): Promise<BlobLocation[]> {
-  const [all, key] = [storedBlobsRange(), blobKey(digest)];
+  const [all, key] = [blobRecords.range(), blobRecords.key(digest)];
   const pages = await Promise.all([
     reader.scan({ ...all, start: keyAfter(key) }, { limit }),
     reader.scan({ ...all, end: key }, { limit }),
   ]);
-  const blobs = pages.flat().map(({ value }) => readable(value, decodeBlob));
+  const blobs = pages.flat().map(({ value }) => readable(value, blobRecords.decode));
   return blobs.flatMap((blob) => (blob && !blob.isDamaged ? [blob.location] : [])).slice(0, limit);
 }
 
@@ -151,14 +145,14 @@ function keyAt(position: string): Key {
 
 function storedRecord({ key, value }: Entry, damagedManifests: ReadonlySet<Digest>): StoredRecord {
   const position = Buffer.from(key).toString("base64url");
-  const digest = readKey(key).digest();
-  const isBlob = Buffer.from(key).toString("latin1").startsWith(keyPrefixes.blob);
+  const isBlob = Buffer.from(key).toString("latin1").startsWith(blobRecords.prefix);
+  const digest = (isBlob ? blobRecords : manifestContents).idOf(key);
   if (isBlob) {
-    const { location, bytes, isDamaged = false } = decodeBlob(value);
+    const { location, bytes, isDamaged = false } = blobRecords.decode(value);
     const content = { type: "location", location } as const;
     return { kind: "blob", digest, content, bytes, isDamaged, position };
   }
-  const { content } = decodeContent(value);
+  const { content } = manifestContents.decode(value);
   const bytes = content.type === "inline" ? content.bytes.length : 0;
   return {
     kind: "manifest",

@@ -1,20 +1,15 @@
 // The index of damage: one row for each record that is unreadable, or whose bytes a reader has found
 // damaged. Repair and the health check read it instead of all content. A row may outlive the damage, as
 // after a push or a deletion, until the health check removes it.
-//
-//   backup 50 ‖ the record's key   what was found
-//   backup 50                      a list of such rows, which release 0.4.0 writes
-//   backup 60                      (empty) there are rows; a request reads this instead of scanning
 
 import { type Env, errorMessage, ok } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
-import { keyAfter, under } from "../../meta/keys.ts";
+import { single } from "../../meta/key-formats.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { hasSuspectsKey, suspectsKey } from "../backup/backup-keys.store.ts";
+import { empty, json, table } from "../../meta/table.ts";
 
-const version = 1;
 const changedTogetherMax = 500;
 
 export interface Suspect {
@@ -32,12 +27,33 @@ export const suspectAt = (key: Key): Suspect => ({
   position: Buffer.from(key).toString("base64url"),
 });
 
-const rowKey = (position: string): Key =>
-  Buffer.concat([suspectsKey(), Buffer.from(position, "base64url")]);
+/** A row's ID is its position. The empty one has the list of all rows that release 0.4.0 writes. */
+export const suspectRows = table<
+  string,
+  Partial<Suspect> & { readonly suspects?: readonly Suspect[] }
+>({
+  prefix: ["backup", 50],
+  key: {
+    encode: (position) => Buffer.from(position, "base64url").toString("latin1"),
+    decode: (key) => Buffer.from(key.rest(), "latin1").toString("base64url"),
+  },
+  value: json(),
+  name: "a row of the index of damage",
+  repair: (_, position) => (position === "" ? null : { position }),
+});
 
+/** There are rows. A request reads this instead of scanning. */
+export const hasSuspects = table({
+  prefix: ["backup", 60],
+  key: single,
+  value: empty,
+  name: "the flag of the index of damage",
+  repair: "delete",
+});
+
+/** An unreadable row still names its record. */
 function decodeRow(key: Key, value: Uint8Array): Suspect {
-  const fields = readable(value, (bytes) => decodeJson<Suspect>(bytes, version));
-  return { ...fields, ...suspectAt(key.subarray(suspectsKey().length)) };
+  return { ...readable(value, suspectRows.decode), position: suspectRows.idOf(key) };
 }
 
 export interface SuspectsPage {
@@ -46,14 +62,12 @@ export interface SuspectsPage {
 }
 
 export async function listSuspects(reader: Reader, page: SuspectsPage): Promise<Suspect[]> {
-  const { end } = under(Buffer.from(suspectsKey()).toString("latin1"));
-  const start = keyAfter(rowKey(page.after ?? ""));
-  const rows = await reader.scan({ start, end }, { limit: page.limit });
+  const rows = await reader.scan(suspectRows.range(null, page.after ?? ""), { limit: page.limit });
   return rows.map(({ key, value }) => decodeRow(key, value));
 }
 
 export async function findSuspect(reader: Reader, position: string): Promise<Suspect | null> {
-  const key = rowKey(position);
+  const key = suspectRows.key(position);
   const value = await reader.get(key);
   return value && decodeRow(key, value);
 }
@@ -61,15 +75,11 @@ export async function findSuspect(reader: Reader, position: string): Promise<Sus
 /** Keeps the other fields of an existing row, and writes nothing if there is no change. */
 export async function putSuspect(transaction: Transaction, suspect: Suspect): Promise<void> {
   const before = await findSuspect(transaction, suspect.position);
-  if ((await transaction.get(hasSuspectsKey())) === null)
-    transaction.put(hasSuspectsKey(), new Uint8Array());
+  if ((await transaction.get(hasSuspects.key(null))) === null)
+    hasSuspects.put(transaction, null, true);
   const after = { ...before, ...suspect };
   if (JSON.stringify(after) === JSON.stringify(before)) return;
-  transaction.put(rowKey(suspect.position), encodeJson(version, after));
-}
-
-export function deleteSuspect(transaction: Transaction, position: string): void {
-  transaction.delete(rowKey(position));
+  suspectRows.put(transaction, suspect.position, after);
 }
 
 /** Never rejects, so that the caller can report the damage itself. */
@@ -93,19 +103,18 @@ export async function addSuspects(
 export async function tidySuspects(store: Store): Promise<void> {
   const [[list = null, flag = null], [row]] = await withSnapshot(store, (reader) =>
     Promise.all([
-      reader.getMany([suspectsKey(), hasSuspectsKey()]),
+      reader.getMany([suspectRows.key(""), hasSuspects.key(null)]),
       listSuspects(reader, { after: null, limit: 1 }),
     ]),
   );
   if (list === null && (row === undefined) === (flag === null)) return;
   await runTransaction<null, never>(store, async (transaction) => {
-    const decode = (value: Uint8Array) => decodeJson<{ suspects: Suspect[] }>(value, version);
-    const listed = readable(await transaction.get(suspectsKey()), decode)?.suspects ?? [];
+    const listed = (await suspectRows.readable.get(transaction, ""))?.suspects ?? [];
     await Promise.all(listed.map((each) => putSuspect(transaction, each)));
-    transaction.delete(suspectsKey());
+    suspectRows.delete(transaction, "");
     const rows = await listSuspects(transaction, { after: null, limit: 1 });
-    if (rows.length === 0) transaction.delete(hasSuspectsKey());
-    else transaction.put(hasSuspectsKey(), new Uint8Array());
+    if (rows.length === 0) hasSuspects.delete(transaction, null);
+    else hasSuspects.put(transaction, null, true);
     return ok(null);
   });
 }

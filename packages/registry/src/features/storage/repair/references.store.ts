@@ -4,8 +4,7 @@ import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { KeyReader } from "../../../meta/key-segments.ts";
-import { referencesRange } from "../../../meta/keys.ts";
+import { referenceRows } from "../../../content/references.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import { holderOf } from "../../trash/entries/keys.store.ts";
 import { findEntry, repositoryOf } from "../../trash/entries/records.store.ts";
@@ -21,13 +20,9 @@ export async function listReferringManifests(
   reader: Reader,
   { kind, digest }: Content,
 ): Promise<ManifestOf[]> {
-  const range = referencesRange(digest, kind === "blob" ? "blob" : "content", null);
-  const rows = await reader.scan(range, { limit: referencesMax, keysOnly: true });
-  return rows.map(({ key }) => {
-    const segments = new KeyReader(key, range.start.length);
-    const repository = segments.text() as RepositoryName;
-    return { repository, digest: kind === "blob" ? segments.digest() : digest };
-  });
+  const range = referenceRows.range({ digest, kind: kind === "blob" ? "blob" : "content" });
+  const rows = await referenceRows.scanIds(reader, range, { limit: referencesMax });
+  return rows.map(({ repository, manifest }) => ({ repository, digest: manifest ?? digest }));
 }
 
 /** An entry of the recycle bin counts for the repository from which it was deleted. */

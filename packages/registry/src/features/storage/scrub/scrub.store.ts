@@ -1,21 +1,25 @@
 // The record of the scrub. It describes one blob store, so its key is among those that backups leave out.
-//
-//   SV backup 64   JSON: ScrubState
 
 import { assert, type Env, IoError, ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../../blobs/blobs.ts";
 import { firstEpoch, readEpoch } from "../../../meta/epoch.ts";
-import { bytes, featurePrefix } from "../../../meta/keys.ts";
+import { single } from "../../../meta/key-formats.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { json, table } from "../../../meta/table.ts";
 import { readFullConfiguration } from "../../configuration/configuration.store.ts";
 import type { ScrubState, Situation } from "./scrub.core.ts";
 import { initialState, newPass, parseScrubInterval, parseScrubRate } from "./scrub.core.ts";
 
-const version = 1;
-const key = () => bytes(featurePrefix("backup", 64));
+export const scrubState = table({
+  prefix: ["backup", 64],
+  key: single,
+  value: json<ScrubState>(),
+  name: "the progress of the scrub",
+  ifDamaged: "absent",
+  repair: "delete",
+});
 
 export interface ScrubRecordDeps {
   readonly env: Env;
@@ -35,7 +39,7 @@ export async function changeScrub(
   const changed = await runTransaction<Situation | null, never>(deps.store, async (transaction) => {
     const found = await read(deps, transaction);
     const state = change(found);
-    if (state !== null) transaction.put(key(), encodeJson(version, state));
+    if (state !== null) scrubState.put(transaction, null, state);
     return ok(state && { ...found, state });
   });
   if (changed.ok) return changed.value;
@@ -50,8 +54,8 @@ export async function requestScrub(deps: ScrubRecordDeps): Promise<void> {
 }
 
 async function read({ env, blobs }: ScrubRecordDeps, reader: Reader): Promise<Situation> {
-  const [value, epoch, { scrub_interval, scrub_rate, scrub_depth }] = await Promise.all([
-    reader.get(key()),
+  const [state, epoch, { scrub_interval, scrub_rate, scrub_depth }] = await Promise.all([
+    scrubState.get(reader, null),
     readEpoch(reader),
     readFullConfiguration(reader),
   ]);
@@ -60,7 +64,6 @@ async function read({ env, blobs }: ScrubRecordDeps, reader: Reader): Promise<Si
   assert(intervalMs !== null && bytesPerSecond !== null, "settings are checked when they are set");
   const isFull = scrub_depth === "auto" ? blobs.isRemote !== true : scrub_depth === "full";
   const nowMs = env.clock.now();
-  const state = readable(value, (record) => decodeJson<ScrubState>(record, version));
   return {
     state: state ?? initialState(firstEpoch.id, nowMs),
     settings: { intervalMs, bytesPerSecond, depth: isFull ? "full" : "size" },

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Digest } from "@sampan/oci/model";
-import { decodeContent, encodeContent } from "../../../content/manifests/content-records.ts";
-import { contentKey } from "../../../meta/keys.ts";
+import { manifestContents } from "../../../content/manifests/content-records.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { findStored, listDamaged } from "../stored.store.ts";
 import type { VerificationDeps } from "../verification.ts";
@@ -19,9 +18,11 @@ export async function damage(
   const bytes = Buffer.alloc(record.bytes);
   if (record.content.type === "inline") {
     await store.transact(async (transaction) => {
-      const before = decodeContent((await transaction.get(contentKey(digest))) ?? assert.fail());
+      const before = manifestContents.decode(
+        (await transaction.get(manifestContents.key(digest))) ?? assert.fail(),
+      );
       const content = { type: "inline", bytes } as const;
-      transaction.put(contentKey(digest), encodeContent({ ...before, content }));
+      manifestContents.put(transaction, digest, { ...before, content });
     });
     return;
   }

@@ -1,0 +1,37 @@
+// The records that a backup leaves out. Every table of the feature `backup` describes one installation, so
+// none of them is backed up, except the index of damage: a restore needs it to find the marks that its
+// copies make void.
+
+import type { Entry, Key } from "@sampan/kv/txn";
+import { locationOwners } from "../../content/blobs/locations.ts";
+import { uploadRecords } from "../../content/uploads/uploads.ts";
+import { sequencerLease } from "../../events/sequencer-lease.ts";
+import { featurePrefix } from "../../meta/keys.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { earlierLosses } from "../pulls/tables.store.ts";
+import { suspectRows } from "../storage/suspects.store.ts";
+
+/**
+ * The leases of jobs, replication and advisory updates are backed up: their expiry is what makes a
+ * registry take over the interrupted work.
+ */
+const omittedPrefixes: readonly string[] = [
+  ...(["backup", "epoch", "journal"] as const).map((name) => featurePrefix(name, 0).slice(0, -1)),
+  uploadRecords.prefix,
+  sequencerLease.prefix,
+  earlierLosses.prefix,
+];
+
+/** Returns false for a record that is meaningful only in the installation that wrote it. */
+export function isBackedUp({ key, value }: Entry): boolean {
+  if (hasPrefix(key, locationOwners.prefix))
+    return readable(value, locationOwners.decode)?.type !== "upload";
+  if (hasPrefix(key, suspectRows.prefix)) return key.length > suspectRows.prefix.length;
+  return !omittedPrefixes.some((prefix) => hasPrefix(key, prefix));
+}
+
+/** It allocates nothing, because a backup calls it several times for every record. */
+export function hasPrefix(key: Key, prefix: string): boolean {
+  for (let at = 0; at < prefix.length; at += 1) if (key[at] !== prefix.charCodeAt(at)) return false;
+  return true;
+}

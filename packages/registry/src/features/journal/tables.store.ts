@@ -1,0 +1,30 @@
+// What the metadata store has of the journal.
+
+import { fields, single, text, u64 } from "../../meta/key-formats.ts";
+import { json, table } from "../../meta/table.ts";
+import type { Subject } from "./entries.core.ts";
+import { type JournalState, withFillRequest } from "./state.core.ts";
+
+/** Without it, a new timeline begins. */
+export const journalState = table({
+  prefix: ["journal", 1],
+  key: single,
+  value: json<JournalState>(),
+  name: "the state of the journal",
+  ifDamaged: "absent",
+  repair: "delete",
+});
+
+/** `key` is the `keyOf` of the object that changed. */
+export const journalNotes = table({
+  prefix: ["journal", 2],
+  key: fields({ startTs: u64, key: text }),
+  value: json<Subject>(),
+  name: "a note for the journal",
+  // A fill finds the change that the note was about.
+  async repair({ transaction }) {
+    const state = await journalState.get(transaction, null);
+    if (state !== null) journalState.put(transaction, null, withFillRequest(state));
+    return null;
+  },
+});
