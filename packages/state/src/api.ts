@@ -1,6 +1,17 @@
 // The management API of a Sampan or a Harbor, as this package calls it.
+//
+// The types are those of this release's routes. Harbor and earlier releases can omit a field or add one, so
+// a reader must not count on a field only because its type has it.
 
 import { forEachConcurrently } from "@sampan/env/async";
+import {
+  type Endpoint,
+  type ItemOf,
+  type ReplyOf,
+  type RequestOf,
+  requestLine,
+} from "@sampan/registry/api";
+import { apiBase } from "@sampan/registry/schema";
 
 export type Method = "DELETE" | "GET" | "HEAD" | "PATCH" | "POST" | "PUT";
 
@@ -21,7 +32,7 @@ export interface Api {
 }
 
 /** Harbor's maximum. */
-const pageSize = 100;
+export const pageSize = 100;
 const pagesMax = 100_000;
 const reasonCharsMax = 500;
 
@@ -41,8 +52,61 @@ export class ApiError extends Error {
   }
 }
 
-/** Throws `ApiError` unless the status is 2xx. */
-export async function call(
+/** The arguments after the endpoint: one object, which can be omitted if it has no required field. */
+export type Parts<E extends Endpoint> =
+  Record<never, never> extends RequestOf<E> ? [request?: RequestOf<E>] : [request: RequestOf<E>];
+
+interface AnyParts {
+  readonly params?: object | undefined;
+  readonly query?: unknown;
+  readonly body?: unknown;
+}
+
+type ResponseWith<Body> = Omit<ApiResponse, "body"> & { readonly body: Body };
+
+/** Returns the method and the path as `Api.send` takes them. */
+export function lineOf(endpoint: Endpoint, parts: AnyParts = {}): { method: Method; path: string } {
+  const { method, path } = requestLine(endpoint, parts);
+  return { method, path: path.slice(apiBase.length) };
+}
+
+/** Returns a response of any status. The body of an error has none of the reply's fields. */
+export function trySend<E extends Endpoint>(
+  api: Api,
+  endpoint: E,
+  ...parts: Parts<E>
+): Promise<ResponseWith<Partial<ReplyOf<E>> | null>>;
+export async function trySend(
+  api: Api,
+  endpoint: Endpoint,
+  parts?: AnyParts,
+): Promise<ApiResponse> {
+  const { method, path } = lineOf(endpoint, parts);
+  return api.send(method, path, parts?.body);
+}
+
+/** Like `send`, but returns the whole response. */
+export function call<E extends Endpoint>(
+  api: Api,
+  endpoint: E,
+  ...parts: Parts<E>
+): Promise<ResponseWith<ReplyOf<E>>>;
+export async function call(api: Api, endpoint: Endpoint, parts?: AnyParts): Promise<ApiResponse> {
+  const { method, path } = lineOf(endpoint, parts);
+  return callPath(api, method, path, parts?.body);
+}
+
+/** Returns the reply. Throws `ApiError` unless the status is 2xx. */
+export async function send<E extends Endpoint>(
+  api: Api,
+  endpoint: E,
+  ...parts: Parts<E>
+): Promise<ReplyOf<E>> {
+  return (await call(api, endpoint, ...parts)).body;
+}
+
+/** Like `call`, without the types of a route. */
+export async function callPath(
   api: Api,
   method: Method,
   path: string,
@@ -53,14 +117,10 @@ export async function call(
   throw new ApiError(`${method} ${api.url}/api/v2.0${path}`, response);
 }
 
-export async function get<Body>(api: Api, path: string): Promise<Body> {
-  return (await call(api, "GET", path)).body as Body;
-}
-
 /** Returns null if the object does not exist. */
-export async function find<Body>(api: Api, path: string): Promise<Body | null> {
+export async function orNull<Reply>(reply: Promise<Reply>): Promise<Reply | null> {
   try {
-    return await get<Body>(api, path);
+    return await reply;
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return null;
     throw error;
@@ -74,29 +134,47 @@ export function itemsIn<Item>({ body, text }: ApiResponse, api: Api, path: strin
   throw new Error(`${api.url}/api/v2.0${path} is not a list`);
 }
 
-/** Yields the items of a paged list. `path` may have a query, also with a page size. */
-export async function* items<Item>(api: Api, path: string): AsyncGenerator<Item> {
+/** Yields the items of a paged list. The query may have a page size. */
+export function items<E extends Endpoint>(
+  api: Api,
+  endpoint: E,
+  ...parts: Parts<E>
+): AsyncGenerator<ItemOf<E>>;
+export async function* items(
+  api: Api,
+  endpoint: Endpoint,
+  parts?: AnyParts,
+): AsyncGenerator<unknown> {
+  const { path } = lineOf(endpoint, parts);
   const first = /[?&]page_size=/.test(path)
     ? path
     : `${path}${path.includes("?") ? "&" : "?"}page_size=${pageSize}`;
   for (let page = 1; page <= pagesMax; page += 1) {
-    const response = await call(api, "GET", `${first}&page=${page}`);
-    yield* itemsIn<Item>(response, api, path);
+    const response = await callPath(api, "GET", `${first}&page=${page}`);
+    yield* itemsIn(response, api, path);
     if (!response.headers.get("link")?.includes('rel="next"')) return;
   }
   throw new Error(`the list ${api.url}/api/v2.0${path} has more than ${pagesMax} pages`);
 }
 
-export async function list<Item>(api: Api, path: string): Promise<Item[]> {
-  const all: Item[] = [];
-  for await (const item of items<Item>(api, path)) all.push(item);
+export async function list<E extends Endpoint>(
+  api: Api,
+  endpoint: E,
+  ...parts: Parts<E>
+): Promise<ItemOf<E>[]> {
+  const all: ItemOf<E>[] = [];
+  for await (const item of items(api, endpoint, ...parts)) all.push(item);
   return all;
 }
 
 /** Returns no items if the server lacks the route, as Harbor lacks Sampan's extensions. */
-export async function listIfSupported<Item>(api: Api, path: string): Promise<Item[]> {
+export async function listIfSupported<E extends Endpoint>(
+  api: Api,
+  endpoint: E,
+  ...parts: Parts<E>
+): Promise<ItemOf<E>[]> {
   try {
-    return await list<Item>(api, path);
+    return await list(api, endpoint, ...parts);
   } catch (error) {
     // An earlier release answers 405 if it has the path only for other methods.
     if (error instanceof ApiError && [404, 405].includes(error.status)) return [];

@@ -1,6 +1,7 @@
 // The objects on a server, read on demand. It translates the document's names to the server's ids.
 
-import { type Api, get } from "./api.ts";
+import type { Endpoint, ReplyOf } from "@sampan/registry/api";
+import { type Api, type Parts, send } from "./api.ts";
 import { type Note, subjectOf } from "./entries.ts";
 import { type Kind, Refusal, type Scope, type Stored } from "./kinds/kind.ts";
 import { project } from "./kinds/projects.ts";
@@ -39,9 +40,14 @@ export function createInventory(
       ownerId: kind.parent === undefined ? 0 : await idOf(kind.parent, owner),
       all,
       idOf: (other, key) => idOf(other, [key]),
-      cached: <Body>(path: string) => once(bodies, path, () => get(api, path)) as Promise<Body>,
+      cached,
       note: (key, message) => notes.push({ subject: subjectOf(kind, [...owner, key]), message }),
     };
+  }
+
+  function cached<E extends Endpoint>(endpoint: E, ...parts: Parts<E>): Promise<ReplyOf<E>> {
+    const key = JSON.stringify([endpoint, ...parts]);
+    return once(bodies, key, () => send(api, endpoint, ...parts)) as Promise<ReplyOf<E>>;
   }
 
   async function all<T>(kind: Kind<T>): Promise<Stored<T>[]> {

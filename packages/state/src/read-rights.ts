@@ -2,7 +2,7 @@
 
 import { permissionsOfRole, publicPermissions } from "@sampan/registry/checks";
 import { type ApiPermission, type ApiProject, visibilityOf } from "@sampan/registry/schema";
-import { type Api, get, mapConcurrently } from "./api.ts";
+import { type Api, mapConcurrently, send, trySend } from "./api.ts";
 import type { Document } from "./document/document.ts";
 import { subjectOf } from "./entries.ts";
 import type { Rights } from "./kinds/kind.ts";
@@ -37,7 +37,7 @@ export async function readRights(
   const byProject = new Map(held);
   const unseen = (wanted?.projects ?? []).filter(({ name }) => !byProject.has(name));
   const hidden = await mapConcurrently(unseen, async ({ name }) => {
-    const { status } = await api.send("HEAD", `/projects?project_name=${name}`);
+    const { status } = await trySend(api, "HEAD /projects", { query: { project_name: name } });
     return status === 404 ? [] : [name];
   });
   const inAll = isRobot ? await permissionsIn(api, "/project/*") : [];
@@ -58,6 +58,6 @@ export async function readRights(
 const nameOf = ({ resource, action }: ApiPermission) => `${resource}:${action}`;
 
 async function permissionsIn(api: Api, scope: string): Promise<ApiPermission[]> {
-  const path = `/users/current/permissions?relative=true&scope=${scope}`;
-  return (await get<ApiPermission[] | null>(api, path)) ?? [];
+  const query = { relative: true, scope };
+  return (await send(api, "GET /users/current/permissions", { query })) ?? [];
 }

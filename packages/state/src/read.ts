@@ -1,7 +1,6 @@
 // Reads the configuration of a Sampan or a Harbor as a document.
 
-import type { ApiProject, ApiUser } from "@sampan/registry/schema";
-import { type Api, ApiError, get, isForbidden, list, mapConcurrently } from "./api.ts";
+import { type Api, ApiError, isForbidden, list, mapConcurrently, send } from "./api.ts";
 import { type Document, documentField } from "./document/document.ts";
 import { isMapping } from "./document/field.ts";
 import { type Note, subjectOf } from "./entries.ts";
@@ -49,7 +48,7 @@ export async function readDocument(
 ): Promise<Reading> {
   const inventory = createInventory(api, isRestricted, readKind);
   const caller = await readCaller(api);
-  const projects = await list<ApiProject>(api, "/projects");
+  const projects = await list(api, "GET /projects");
   const rights = isRestricted
     ? await readRights(api, { isRobot: caller === null, projects, wanted })
     : undefined;
@@ -73,7 +72,7 @@ export async function readDocument(
 
 async function readCaller(api: Api): Promise<string | null> {
   try {
-    return (await get<ApiUser>(api, "/users/current")).username;
+    return (await send(api, "GET /users/current")).username;
   } catch (error) {
     // The caller is not a user if it is a robot, or if authentication is off.
     if (error instanceof ApiError && error.status < 500) return null;

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import test, { type TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { type RepositoryName, type Tag, uncountedHeader } from "@sampan/oci/model";
-import { get } from "../api.ts";
+import { send } from "../api.ts";
 import { connectHarbor, connectSampan } from "./connections.ts";
 
 /** Like Harbor, the server answers an unknown session as an anonymous one, with a new cookie. */
@@ -33,7 +33,7 @@ async function start(t: TestContext) {
     { ...env, clock },
     { url, credentials: { username: "admin", password: "secret" } },
   );
-  return { env, url, state, api, read: () => get(api, "/projects") };
+  return { env, url, state, api, read: () => send(api, "GET /projects") };
 }
 
 test("requests share one login, and a lost session never yields an anonymous reply", async (t) => {

@@ -3,14 +3,15 @@
 
 import { IoError } from "@sampan/env";
 import { parseDigest, parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import type { ApiArtifact, ApiPolicyViolation, ApiRepository } from "@sampan/registry/schema";
-import { find, items } from "../api.ts";
+import type { ApiArtifact } from "@sampan/registry/schema";
+import { items, orNull, send } from "../api.ts";
 import type { Document } from "../document/document.ts";
-import { repositoryPath, subjectOf } from "./content/listing.ts";
+import { repositoryParams, subjectOf } from "./content/listing.ts";
 import { type ContentOptions, type ContentSides, Run } from "./content/run.ts";
 import type { Finding } from "./finding.ts";
 import { hasPullPolicy } from "./pull-policies.ts";
 
+const artifactsPath = "/projects/:project/repositories/:repository/artifacts";
 const artifactsAtOnce = 100;
 const tagsShownMax = 5;
 
@@ -27,8 +28,10 @@ export async function findDenials(
     // A request could make Harbor's cache fetch from its upstream.
     if (!imported.has(project) || proxy_cache !== undefined) continue;
     if (!hasMinimum && !hasPullPolicy(metadata)) continue;
-    const path = `/projects/${project}/repositories`;
-    for await (const { name } of items<ApiRepository>(sides.sampan.api, path)) {
+    const repositories = items(sides.sampan.api, "GET /projects/:project/repositories", {
+      params: { project },
+    });
+    for await (const { name } of repositories) {
       const repository = parseRepositoryName(name);
       run.count("repositoriesTotal");
       if (repository.ok)
@@ -42,8 +45,8 @@ export async function findDenials(
 async function checkRepository(run: Run, repository: RepositoryName): Promise<void> {
   const batch: ApiArtifact[] = [];
   const check = () => run.each(batch.splice(0), (each) => checkArtifact(run, repository, each));
-  const path = `${repositoryPath(repository)}/artifacts`;
-  for await (const artifact of items<ApiArtifact>(run.sampan.api, path)) {
+  const params = repositoryParams(repository);
+  for await (const artifact of items(run.sampan.api, `GET ${artifactsPath}`, { params })) {
     if (batch.push(artifact) === artifactsAtOnce) await check();
   }
   await check();
@@ -54,8 +57,10 @@ async function checkArtifact(run: Run, repository: RepositoryName, artifact: Api
   const digest = parseDigest(artifact.digest);
   run.count("artifacts");
   await run.attempt(subject, async () => {
-    const path = `${repositoryPath(repository)}/artifacts/${artifact.digest}/policy-violations`;
-    const violations = await find<ApiPolicyViolation[]>(run.sampan.api, path);
+    const params = { ...repositoryParams(repository), reference: artifact.digest };
+    const violations = await orNull(
+      send(run.sampan.api, `GET ${artifactsPath}/:reference/policy-violations`, { params }),
+    );
     const reasons = violations?.filter((each) => each.enforced).map((each) => each.reason) ?? [];
     if (reasons.length === 0 || !digest.ok) return;
     const served = await run.harbor.remote

@@ -25,7 +25,7 @@ test("a page with a broken item is read item by item", async () => {
     const gaps = createGaps(harborWith(broken), (_, __, message) => messages.push(message));
     const read = await gaps.read(
       [projectRobot, "shop"],
-      (api) => list<number>(api, "/robots"),
+      async (api) => (await list(api, "GET /robots")).map(Number),
       String,
     );
     if (broken.length < 4)

@@ -2,13 +2,14 @@
 // Sampan reserves each ID by name, and gives it out when the import creates that object.
 
 import { IoError } from "@sampan/env";
+import type { BodyOf } from "@sampan/registry/api";
 import {
   type ApiImportedIdState,
   type ApiImportedIdStates,
   type ImportedIdKind,
   importedIdsMax,
 } from "@sampan/registry/schema";
-import { type Api, ApiError } from "../api.ts";
+import { type Api, orNull, send } from "../api.ts";
 import type { ImmutabilityRule } from "../document/document.ts";
 import { entriesOf, subjectOf } from "../entries.ts";
 import { isInProject, type StoredObject } from "../inventory.ts";
@@ -133,7 +134,8 @@ export async function reserveIds(
   const { sampan, source } = sides;
   const wanted = wantedObjects(sides);
   const reservations: Reservation[] = [];
-  for (const [kind, kinds] of Object.entries(sequences)) {
+  for (const kind of Object.keys(sequences) as ImportedIdKind[]) {
+    const kinds = sequences[kind];
     const highest = source.objects
       .filter((each) => kinds.includes(each.kind))
       .reduce((most, { id }) => Math.max(most, Number(id) || 0), 0);
@@ -142,7 +144,7 @@ export async function reserveIds(
       const page = all.slice(at, at + importedIdsMax);
       const objects = page.map(({ kind, keys, id }) => ({
         id: String(id),
-        name: keys.at(-1),
+        name: keys.at(-1) ?? "",
         ...(isInProject(kind.parent) && { project: keys[0] }),
       }));
       const body = { source: source.accounts.source, kind, highest, objects, dry_run: dryRun };
@@ -155,11 +157,9 @@ export async function reserveIds(
   return reservations;
 }
 
-async function sendReservations(sampan: Api, body: object): Promise<ApiImportedIdStates> {
-  const response = await sampan.send("PUT", "/imports/ids", body);
-  if (response.status === 200) return response.body as ApiImportedIdStates;
-  if (response.status !== 404)
-    throw new ApiError(`PUT ${sampan.url}/api/v2.0/imports/ids`, response);
+async function sendReservations(sampan: Api, body: BodyOf<"PUT /imports/ids">) {
+  const states = await orNull(send(sampan, "PUT /imports/ids", { body }));
+  if (states !== null) return states;
   throw new IoError(
     "refused",
     `cannot import: the Sampan at ${sampan.url} is older than this command; ` +

@@ -2,7 +2,6 @@
 // interruption and a run that catches up are the same as the first.
 
 import type { Env } from "@sampan/env";
-import type { ApiQuota } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { Document } from "../document/document.ts";
 import { subjectOf } from "../entries.ts";
@@ -355,7 +354,7 @@ async function compareConfiguration(run: Run, projects: readonly string[]): Prom
     differences.report("missing", subject, "it still differs from Harbor's; import again");
   }
   run.findings.addUnexplained(differences.sorted());
-  for (const { ref, hard, used } of await list<ApiQuota>(run.sampan, "/quotas")) {
+  for (const { ref, hard, used } of await list(run.sampan, "GET /quotas")) {
     if (!projects.includes(ref.name) || hard.storage <= 0 || used.storage <= hard.storage) continue;
     run.findings.report(
       "changed",

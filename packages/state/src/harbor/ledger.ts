@@ -2,8 +2,8 @@
 // restored backup has the ledger that matches its data.
 
 import { type Clock, IoError } from "@sampan/env";
-import { type ApiImportBacklog, ledgerEntriesMax } from "@sampan/registry/schema";
-import { type Api, call, get } from "../api.ts";
+import { ledgerEntriesMax } from "@sampan/registry/schema";
+import { type Api, send } from "../api.ts";
 
 export interface Ledger {
   get(key: string): string | undefined;
@@ -14,11 +14,6 @@ export interface Ledger {
   write(entries: Readonly<Record<string, string | null>>): Promise<void>;
 }
 
-interface Page {
-  readonly entries: readonly { readonly key: string; readonly value: string }[];
-}
-
-export const ledgerPath = "/system/import-ledger";
 const backlogPollMs = 100;
 const backlogWaitMsMax = 300_000;
 
@@ -31,9 +26,10 @@ export async function openLedger(
   const known = new Map<string, string>();
   const others = new Set<string>();
   for (let after: string | undefined = ""; after !== undefined; ) {
-    const page: Page = await get(sampan, `${ledgerPath}?after=${encodeURIComponent(after)}`);
+    const query: { after: string } = { after };
+    const page = await send(sampan, "GET /system/import-ledger", { query });
     for (const { key, value } of page.entries) {
-      if (key.startsWith(source)) known.set(key.slice(source.length), value);
+      if (key.startsWith(source)) known.set(key.slice(source.length), value ?? "");
       else others.add(key.replace(/^harbor\/[^/]*\//, ""));
     }
     after = page.entries.at(-1)?.key;
@@ -49,7 +45,7 @@ export async function openLedger(
       for (let at = 0; at < changed.length; at += ledgerEntriesMax) {
         const entries = changed.slice(at, at + ledgerEntriesMax);
         const stored = entries.map(({ key, value }) => ({ key: source + key, value }));
-        if (!dryRun) await call(sampan, "PUT", ledgerPath, { entries: stored });
+        if (!dryRun) await send(sampan, "PUT /system/import-ledger", { body: { entries: stored } });
         for (const { key, value } of entries) {
           if (value === null) known.delete(key);
           else known.set(key, value);
@@ -61,10 +57,10 @@ export async function openLedger(
 
 /** A rule that is switched on gets every event that reaches the log later, even an older push. */
 export async function untilEventsLogged(clock: Clock, sampan: Api): Promise<void> {
-  const path = `${ledgerPath}/backlog`;
-  const { before } = await get<ApiImportBacklog>(sampan, path);
+  const backlog = "GET /system/import-ledger/backlog";
+  const { before } = await send(sampan, backlog);
   for (let waitedMs = 0; waitedMs < backlogWaitMsMax; waitedMs += backlogPollMs) {
-    if (!(await get<ApiImportBacklog>(sampan, `${path}?before=${before}`)).pending) return;
+    if (!(await send(sampan, backlog, { query: { before } })).pending) return;
     await clock.sleep(backlogPollMs);
   }
   throw new IoError("stalled", "cannot switch the rules on: Sampan's event log is behind");

@@ -1,8 +1,7 @@
 // Decides which of Sampan's projects an import may write to. The ledger pairs the ids of both sides,
 // because a project that was deleted and created again may belong to other people.
 
-import type { ApiProject } from "@sampan/registry/schema";
-import { type Api, call, list } from "../api.ts";
+import { type Api, list, send } from "../api.ts";
 import type { Document, Project } from "../document/document.ts";
 import type { Reading } from "../read.ts";
 import type { Report } from "./finding.ts";
@@ -42,7 +41,7 @@ export async function claimProjects(
   { harbor, merged }: { readonly harbor: Document; readonly merged: readonly string[] },
   report: Report,
 ): Promise<Claims> {
-  const existing = await list<ApiProject>(sampan, "/projects");
+  const existing = await list(sampan, "GET /projects");
   const claims = new Map([...harborIds.keys()].map((name) => [name, pending]));
   const otherProjects: string[] = [];
   const library = document.projects?.find(isDefaultProject);
@@ -94,7 +93,7 @@ export async function confirmProjects(
   created: ReadonlySet<string>,
 ): Promise<string[]> {
   const ready: string[] = [];
-  for (const { name, project_id: id, metadata } of await list<ApiProject>(sampan, "/projects")) {
+  for (const { name, project_id: id, metadata } of await list(sampan, "GET /projects")) {
     const harborId = String(harborIds.get(name));
     const pair = `${harborId}:${id}`;
     if (created.has(name)) await ledger.write({ [keyOf(name)]: pair });
@@ -102,7 +101,10 @@ export async function confirmProjects(
     ready.push(name);
     // The URLs of Harbor's portal contain this id, and Sampan redirects them.
     if ((metadata as Record<string, string>)["harbor_project_id"] !== harborId) {
-      await call(sampan, "PUT", `/projects/${name}`, { metadata: { harbor_project_id: harborId } });
+      await send(sampan, "PUT /projects/:project", {
+        params: { project: name },
+        body: { metadata: { harbor_project_id: harborId } },
+      });
     }
   }
   const refused = ledger.keys("project/").filter((key) => ledger.get(key) === pending);

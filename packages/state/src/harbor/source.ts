@@ -1,8 +1,7 @@
 // Checks both registries, and reads all that an import needs from Harbor other than its content.
 
 import { IoError } from "@sampan/env";
-import type { ApiProject, ApiUser } from "@sampan/registry/schema";
-import { type Api, ApiError, get, list } from "../api.ts";
+import { type Api, ApiError, send, trySend } from "../api.ts";
 import type { Change } from "../change.ts";
 import type { Document, Robot } from "../document/document.ts";
 import type { Note } from "../entries.ts";
@@ -19,13 +18,13 @@ import {
   type Accounts,
   checkImporter,
   type HarborDatabase,
+  listHarborProjects,
   readAccounts,
   withSecrets,
 } from "./accounts/index.ts";
 import { readConfiguration } from "./configuration.ts";
 import type { Report } from "./finding.ts";
 import { createGaps, type Gaps } from "./gaps.ts";
-import { ledgerPath } from "./ledger.ts";
 import { withSharedNames } from "./shared-names.ts";
 import { translate } from "./translate.ts";
 
@@ -41,10 +40,10 @@ export interface Source {
   readonly urls: readonly string[];
 }
 
-interface SystemInfo {
+/** The server is Harbor, so this is not the type of Sampan's route. */
+interface HarborInfo {
   readonly harbor_version?: string;
   readonly external_url?: string;
-  readonly read_only?: boolean;
 }
 
 const minorVersionMin = 8;
@@ -58,21 +57,20 @@ export async function checkSides(harbor: Api, sampan: Api): Promise<void> {
       `${harbor.url} is both the source and the destination; give Sampan's address with --url`,
     );
   await checkAdministrator(sampan, "Sampan");
-  if ((await sampan.send("GET", ledgerPath)).status === 404)
+  if ((await trySend(sampan, "GET /system/import-ledger")).status === 404)
     throw refusal(`the destination ${sampan.url} is not Sampan 0.3 or later; check --url`);
-  if ((await get<SystemInfo>(sampan, "/systeminfo")).read_only)
+  if ((await send(sampan, "GET /systeminfo")).read_only)
     throw refusal("Sampan is in read-only mode");
   await checkImporter(sampan);
   // Harbor shows other users only a part of its lists, without an error.
   await checkAdministrator(harbor, "Harbor");
-  if ((await harbor.send("GET", ledgerPath)).status === 200)
+  if ((await trySend(harbor, "GET /system/import-ledger")).status === 200)
     throw refusal(`the source ${harbor.url} is a Sampan; give an address that reaches Harbor`);
 }
 
 async function checkAdministrator(api: Api, product: string): Promise<void> {
-  const response = await api.send("GET", "/users/current");
-  const { status } = response;
-  const user = response.body as (ApiUser & { admin_role_in_auth?: boolean }) | null;
+  const response = await trySend(api, "GET /users/current");
+  const { status, body: user } = response;
   if (user?.sysadmin_flag || user?.admin_role_in_auth) return;
   if (status >= 500) throw new ApiError(`${product} at ${api.url}`, response);
   if (status === 401) throw refusal(`${product} at ${api.url} rejects the user name or password`);
@@ -89,9 +87,9 @@ export async function readSource(
   database: HarborDatabase | null,
   report: Report,
 ): Promise<Source> {
-  const { harbor_version: version = "", external_url: publicUrl } = await get<SystemInfo>(
+  const { harbor_version: version = "", external_url: publicUrl }: HarborInfo = await send(
     harbor,
-    "/systeminfo",
+    "GET /systeminfo",
   );
   if (Number(/^v?2\.(\d+)/.exec(version)?.[1]) < minorVersionMin) {
     throw refusal(`Harbor ${version} is too old; upgrade it to 2.${minorVersionMin} or later`);
@@ -99,11 +97,7 @@ export async function readSource(
   const gaps = createGaps(harbor, report);
   const { document: read, notes, objects } = await readConfiguration(harbor, gaps, report);
   // These come second, so that they include all that the document refers to.
-  const projects = await gaps.read(
-    [project],
-    (api) => list<ApiProject>(api, "/projects?with_detail=false"),
-    byName,
-  );
+  const projects = await gaps.read([project], listHarborProjects, byName);
   const accounts = await readAccounts(harbor, database, { gaps, projects });
   for (const { subject, message } of notes)
     report(message.startsWith("left out") ? "missing" : "changed", subject, message);

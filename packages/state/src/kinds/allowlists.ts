@@ -1,11 +1,11 @@
 // The CVE allowlists of the system and of a project.
 
 import { vulnerabilityKey } from "@sampan/registry/checks";
-import type { ApiCveAllowlist, ApiProject } from "@sampan/registry/schema";
-import { call, get, listIfSupported } from "../api.ts";
+import type { ApiCveAllowlist } from "@sampan/registry/schema";
+import { listIfSupported, send } from "../api.ts";
 import type { Allowlist } from "../document/document.ts";
 import { dateText } from "../document/scalars.ts";
-import { type Kind, projectPath } from "./kind.ts";
+import { type Kind, projectParams } from "./kind.ts";
 import { project } from "./projects.ts";
 
 function decode(stored: ApiCveAllowlist | undefined): Allowlist {
@@ -58,8 +58,8 @@ export const systemAllowlist: Kind<Allowlist> = {
     const repeated = keys.sort().find((key, index) => key === keys[index + 1]);
     return repeated === undefined ? null : `${repeated} is listed twice`;
   },
-  read: async ({ api }) => [{ id: 0, value: decode(await get(api, "/system/CVEAllowlist")) }],
-  create: ({ api }, value) => call(api, "PUT", "/system/CVEAllowlist", encode(value)),
+  read: async ({ api }) => [{ id: 0, value: decode(await send(api, "GET /system/CVEAllowlist")) }],
+  create: ({ api }, value) => send(api, "PUT /system/CVEAllowlist", { body: encode(value) }),
 };
 
 export const projectAllowlist: Kind<Allowlist> = {
@@ -67,16 +67,19 @@ export const projectAllowlist: Kind<Allowlist> = {
   name: "project CVE allowlist",
   parent: project,
   async read(scope) {
-    const vex = await listIfSupported(scope.api, projectPath(scope, "/vex"));
+    const params = projectParams(scope);
+    const vex = await listIfSupported(scope.api, "GET /projects/:project/vex", { params });
     if (vex.length > 0)
       scope.note(
         "",
         "the project's VEX documents are left out, because the server does not keep their text",
       );
-    return [
-      { id: 0, value: decode((await scope.cached<ApiProject>(projectPath(scope))).cve_allowlist) },
-    ];
+    const { cve_allowlist } = await scope.cached("GET /projects/:project", { params });
+    return [{ id: 0, value: decode(cve_allowlist) }];
   },
   create: (scope, value) =>
-    call(scope.api, "PUT", projectPath(scope), { cve_allowlist: encode(value) }),
+    send(scope.api, "PUT /projects/:project", {
+      params: projectParams(scope),
+      body: { cve_allowlist: encode(value) },
+    }),
 };

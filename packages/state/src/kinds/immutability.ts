@@ -7,7 +7,7 @@ import {
 } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { ImmutabilityRule } from "../document/document.ts";
-import { collection, type Kind, projectPath, type Scope, type Stored } from "./kind.ts";
+import { collection, type Kind, projectParams, type Scope, type Stored } from "./kind.ts";
 import { project } from "./projects.ts";
 import {
   hasOnlyPatterns,
@@ -16,8 +16,6 @@ import {
   selectionText,
   selectorsOf,
 } from "./selection.ts";
-
-const pathOf = (scope: Scope) => projectPath(scope, "/immutabletagrules");
 
 export const immutabilityRule: Kind<ImmutabilityRule> = {
   name: "immutability rule",
@@ -34,10 +32,12 @@ export const immutabilityRule: Kind<ImmutabilityRule> = {
       ? null
       : "its tags can then be overwritten, and deleted by users or by retention",
   async read(scope) {
-    const rules = await list<ApiImmutableRule>(scope.api, pathOf(scope));
+    const rules = await list(scope.api, "GET /projects/:project/immutabletagrules", {
+      params: projectParams(scope),
+    });
     return decodeImmutability(scope, rules);
   },
-  ...collection<ImmutabilityRule>(pathOf, encodeImmutability),
+  ...collection("POST /projects/:project/immutabletagrules", encodeImmutability),
 };
 
 export function decodeImmutability(
@@ -67,7 +67,7 @@ export function decodeImmutability(
     });
 }
 
-export function encodeImmutability(value: ImmutabilityRule): object {
+export function encodeImmutability(value: ImmutabilityRule) {
   // Both kinds of rule have the same selectors.
   const { tag_selectors, scope_selectors } = encodeRetentionRule({
     ...selectorsOf(value),

@@ -1,7 +1,8 @@
 // What export, plan and apply need to know about one kind of object.
 
 import type { Result } from "@sampan/env";
-import { type Api, call, isForbidden } from "../api.ts";
+import type { BodyOf, Endpoint, ReplyOf } from "@sampan/registry/api";
+import { type Api, callPath, isForbidden, lineOf, type Parts } from "../api.ts";
 import type { Document, Project, Settings } from "../document/document.ts";
 import type { Path } from "../document/field.ts";
 
@@ -50,7 +51,7 @@ export interface Scope {
   /** Throws `Refusal` if the top-level object does not exist. */
   idOf(kind: Kind, key: string): Promise<number | string>;
   /** Sends a GET once for all kinds. */
-  cached<Body>(path: string): Promise<Body>;
+  cached<E extends Endpoint>(endpoint: E, ...parts: Parts<E>): Promise<ReplyOf<E>>;
   /** Reports what the document cannot express. */
   note(key: string, message: string): void;
 }
@@ -167,22 +168,46 @@ export const byName = ({ name }: { readonly name: string }) => name;
 
 export const errorOf = (result: Result<unknown, string>) => (result.ok ? null : result.error);
 
-export const projectPath = ({ project }: Scope, rest = "") =>
-  `/projects/${encodeURIComponent(project ?? "")}${rest}`;
+/** The parameter of the enclosing project's routes. */
+export const projectParams = ({ project }: Scope) => ({ project: project ?? "" });
+
+/** The start of the routes that both the system and a project have. */
+export const baseOf = ({ project }: Scope) => (project === null ? "/system" : "/projects/:project");
+
+type Creation = Extract<Endpoint, `POST ${string}`>;
+/** The route that replaces an item of the collection. */
+type Replacement<E> = E extends `POST ${infer Path}`
+  ? Extract<Endpoint, `PUT ${Path}/:${string}`>
+  : never;
+type ItemBody<E extends Creation> = BodyOf<E> & BodyOf<Replacement<E>>;
 
 /** The writes of a collection that takes the same body in POST and PUT. */
+export function collection<T, E extends Creation>(
+  creation: E | ((scope: Scope) => E),
+  bodyOf: (value: T, scope: Scope) => NoInfer<ItemBody<E> | Promise<ItemBody<E>>>,
+  addressedBy?: "id" | "key",
+): Required<Pick<Kind<T>, "create" | "update" | "remove">>;
 export function collection<T>(
-  pathOf: (scope: Scope) => string,
-  bodyOf: (value: T, scope: Scope) => object | Promise<object>,
+  creation: Creation | ((scope: Scope) => Creation),
+  bodyOf: (value: T, scope: Scope) => unknown,
   addressedBy: "id" | "key" = "id",
 ): Required<Pick<Kind<T>, "create" | "update" | "remove">> {
+  const pathOf = (scope: Scope) =>
+    lineOf(typeof creation === "string" ? creation : creation(scope), {
+      params: projectParams(scope),
+    }).path;
   const itemPath = (scope: Scope, id: number | string, key: string) =>
     `${pathOf(scope)}/${encodeURIComponent(addressedBy === "id" ? id : key)}`;
   return {
     create: async (scope, value) =>
-      call(scope.api, "POST", pathOf(scope), await bodyOf(value, scope)),
+      callPath(scope.api, "POST", pathOf(scope), await bodyOf(value, scope)),
     update: async (scope, { id, key, after }) =>
-      call(scope.api, "PUT", itemPath(scope, id, key), { id, ...(await bodyOf(after, scope)) }),
-    remove: (scope, id, key) => call(scope.api, "DELETE", itemPath(scope, id, key)),
+      callPath(
+        scope.api,
+        "PUT",
+        itemPath(scope, id, key),
+        Object.assign({ id }, await bodyOf(after, scope)),
+      ),
+    remove: (scope, id, key) => callPath(scope.api, "DELETE", itemPath(scope, id, key)),
   };
 }

@@ -1,6 +1,5 @@
 // The labels of the system and of a project.
 
-import type { ApiLabel } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { Label } from "../document/document.ts";
 import { byName, collection, type Kind } from "./kind.ts";
@@ -11,21 +10,21 @@ export const label: Kind<Label> = {
   at: ["labels"],
   key: byName,
   async read(scope) {
-    const query = scope.project === null ? "scope=g" : `scope=p&project_id=${scope.ownerId}`;
-    const labels = await list<ApiLabel>(scope.api, `/labels?${query}`);
+    const query =
+      scope.project === null
+        ? ({ scope: "g" } as const)
+        : ({ scope: "p", project_id: Number(scope.ownerId) } as const);
+    const labels = await list(scope.api, "GET /labels", { query });
     return labels.map(({ id, name, description, color }) => ({
       id,
       value: { name, description, color },
     }));
   },
-  ...collection<Label>(
-    () => "/labels",
-    (value, scope) => ({
-      ...value,
-      scope: scope.project === null ? "g" : "p",
-      project_id: scope.ownerId,
-    }),
-  ),
+  ...collection("POST /labels", (value: Label, scope) => ({
+    ...value,
+    scope: scope.project === null ? "g" : "p",
+    project_id: Number(scope.ownerId),
+  })),
 };
 
 export const projectLabel: Kind<Label> = {

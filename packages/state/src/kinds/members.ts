@@ -2,13 +2,12 @@
 
 import { normalizeDn, parseRepositoryLimit } from "@sampan/registry/checks";
 import {
-  type ApiMember,
   builtInRoleIds,
   builtInRoleNamed,
   builtInRoleOf,
   builtInRoles,
 } from "@sampan/registry/schema";
-import { call, list } from "../api.ts";
+import { list, send } from "../api.ts";
 import type { Group, Member } from "../document/document.ts";
 import { suggest } from "../document/field.ts";
 import {
@@ -17,7 +16,7 @@ import {
   errorOf,
   type Kind,
   limitsIgnored,
-  projectPath,
+  projectParams,
   type Scope,
 } from "./kind.ts";
 import { project } from "./projects.ts";
@@ -39,12 +38,10 @@ function dnsOf(groups: readonly Group[]): Map<string, string | undefined> {
   return dns;
 }
 
-const pathOf = (scope: Scope) => projectPath(scope, "/members");
-
 async function assignmentOf({ role, repositories = [] }: Member, scope: Scope) {
   const builtIn = builtInRoleNamed(role);
   return {
-    role_id: builtIn ? builtInRoleIds[builtIn] : await scope.idOf(customRole, role),
+    role_id: builtIn ? builtInRoleIds[builtIn] : Number(await scope.idOf(customRole, role)),
     repositories,
   };
 }
@@ -93,7 +90,8 @@ export const member: Kind<Member> = {
   async read(scope) {
     const groups = await allIfAllowed(scope, group);
     const custom = await scope.all(customRole);
-    return (await list<ApiMember>(scope.api, pathOf(scope))).flatMap((each) => {
+    const params = projectParams(scope);
+    return (await list(scope.api, "GET /projects/:project/members", { params })).flatMap((each) => {
       const { id, entity_name: name, repositories } = each;
       const role =
         builtInRoleOf(each.role_id) ??
@@ -110,25 +108,25 @@ export const member: Kind<Member> = {
       return [];
     });
   },
-  ...collection(pathOf, assignmentOf),
+  ...collection("POST /projects/:project/members", assignmentOf),
   async create(scope, value, key) {
     const entity =
       value.group === undefined
         ? { member_user: { username: value.user } }
         : { member_group: await groupOf(scope, value.group, key.slice(groupPrefix.length)) };
-    await call(scope.api, "POST", pathOf(scope), {
-      ...entity,
-      ...(await assignmentOf(value, scope)),
+    await send(scope.api, "POST /projects/:project/members", {
+      params: projectParams(scope),
+      body: { ...entity, ...(await assignmentOf(value, scope)) },
     });
   },
 };
 
 /** The server finds the group for a caller who cannot list the groups. */
-async function groupOf(scope: Scope, name: string, key: string): Promise<object> {
+async function groupOf(scope: Scope, name: string, key: string) {
   if ((await allIfAllowed(scope, group)) !== null) {
     const id = await scope.idOf(group, key);
     const issuer = (await scope.all(group)).find((each) => each.id === id)?.value.issuer;
-    return { id, ...(issuer && { sampan_issuer: issuer }) };
+    return { id: Number(id), ...(issuer && { sampan_issuer: issuer }) };
   }
   return normalizeDn(name) === null
     ? { group_name: name, group_type: groupTypes.oidc }

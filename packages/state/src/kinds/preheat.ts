@@ -2,7 +2,6 @@
 
 import { parsePreheatAuth, parsePreheatSettings } from "@sampan/registry/checks";
 import {
-  type ApiPreheatInstance,
   type ApiPreheatPolicy,
   decodePreheatSettings,
   encodePreheatSettings,
@@ -15,7 +14,7 @@ import {
   collection,
   errorOf,
   type Kind,
-  projectPath,
+  projectParams,
   Refusal,
   type Scope,
 } from "./kind.ts";
@@ -24,8 +23,6 @@ import { selectionProblem } from "./selection.ts";
 import { decodeTrigger, encodeTrigger, triggerProblem } from "./trigger.ts";
 
 const builtIn = "sampan";
-const instancesPath = "/p2p/preheat/instances";
-const policiesPath = (scope: Scope) => projectPath(scope, "/preheat/policies");
 
 /** An empty result keeps the stored credential. */
 function authInfoOf({ auth, credential }: PreheatInstance): Record<string, string> {
@@ -50,7 +47,7 @@ export const preheatInstance: Kind<PreheatInstance> = {
       : errorOf(parsePreheatAuth(auth.toUpperCase(), authInfoOf(value)));
   },
   async read({ api }) {
-    return (await list<ApiPreheatInstance>(api, instancesPath)).map((each) => {
+    return (await list(api, "GET /p2p/preheat/instances")).map((each) => {
       const { id, name, description, vendor, endpoint: url, insecure, enabled = false } = each;
       const auth = (each.auth_mode || "none").toLowerCase();
       const credential =
@@ -59,9 +56,9 @@ export const preheatInstance: Kind<PreheatInstance> = {
       return { id, value: { ...value, default: each.default } as PreheatInstance };
     });
   },
-  ...collection<PreheatInstance>(
-    () => instancesPath,
-    (value) => {
+  ...collection(
+    "POST /p2p/preheat/instances",
+    (value: PreheatInstance) => {
       const { url: endpoint, auth = "none", credential: _, enabled = true, ...same } = value;
       return {
         ...same,
@@ -79,10 +76,9 @@ export const preheatInstance: Kind<PreheatInstance> = {
 async function instancesOf(scope: Scope): Promise<{ id: number | string; name: string }[]> {
   if (!scope.isRestricted)
     return (await scope.all(preheatInstance)).map(({ id, value }) => ({ id, name: value.name }));
-  const providers = await list<{ id: number; provider: string }>(
-    scope.api,
-    projectPath(scope, "/preheat/providers"),
-  );
+  const providers = await list(scope.api, "GET /projects/:project/preheat/providers", {
+    params: projectParams(scope),
+  });
   return providers.map(({ id, provider }) => ({ id, name: provider.replace(/^\S+ /, "") }));
 }
 
@@ -120,41 +116,43 @@ export const preheatPolicy: Kind<PreheatPolicy> = {
   async read(scope) {
     const instances = await instancesOf(scope);
     // Harbor 2.12 has the scope in a field of its own.
-    return (await list<ApiPreheatPolicy & { scope?: string }>(scope.api, policiesPath(scope))).map(
-      (each) => {
-        const { id, name, description, provider_id, enabled = false } = each;
-        const settings = decodePreheatSettings(each);
-        const extras = Object.keys(JSON.parse(each.extra_attrs || "{}") ?? {});
-        const unknown = extras.filter(
-          (key) => !["scope", "zone", "cluster_ids", "models"].includes(key),
-        );
-        if (unknown.length > 0)
-          scope.note(name, `its extra attributes ${unknown.join(", ")} are left out`);
-        const value = {
-          name,
-          description,
-          enabled,
-          instance:
-            instances.find((stored) => stored.id === provider_id)?.name ?? `#${provider_id}`,
-          repositories: settings.repository,
-          tags: settings.tag,
-          labels: String(settings.label)
-            .split(",")
-            .map((label) => label.trim())
-            .filter(Boolean),
-          models: settings.models,
-          ...decodeTrigger(settings.trigger, settings.cron),
-          scope: settings.scope || each.scope || undefined,
-          zone: settings.zone,
-          cluster_ids: [settings.clusterIds].flat(),
-        };
-        return { id, value };
-      },
+    const policies: (ApiPreheatPolicy & { scope?: string })[] = await list(
+      scope.api,
+      "GET /projects/:project/preheat/policies",
+      { params: projectParams(scope) },
     );
+    return policies.map((each) => {
+      const { id, name, description, provider_id, enabled = false } = each;
+      const settings = decodePreheatSettings(each);
+      const extras = Object.keys(JSON.parse(each.extra_attrs || "{}") ?? {});
+      const unknown = extras.filter(
+        (key) => !["scope", "zone", "cluster_ids", "models"].includes(key),
+      );
+      if (unknown.length > 0)
+        scope.note(name, `its extra attributes ${unknown.join(", ")} are left out`);
+      const value = {
+        name,
+        description,
+        enabled,
+        instance: instances.find((stored) => stored.id === provider_id)?.name ?? `#${provider_id}`,
+        repositories: settings.repository,
+        tags: settings.tag,
+        labels: String(settings.label)
+          .split(",")
+          .map((label) => label.trim())
+          .filter(Boolean),
+        models: settings.models,
+        ...decodeTrigger(settings.trigger, settings.cron),
+        scope: settings.scope || each.scope || undefined,
+        zone: settings.zone,
+        cluster_ids: [settings.clusterIds].flat(),
+      };
+      return { id, value };
+    });
   },
-  ...collection<PreheatPolicy>(
-    policiesPath,
-    async (value, scope) => {
+  ...collection(
+    "POST /projects/:project/preheat/policies",
+    async (value: PreheatPolicy, scope) => {
       const { name, description, instance = builtIn, enabled = true } = value;
       const id = scope.isRestricted
         ? (await instancesOf(scope)).find((each) => each.name === instance)?.id
@@ -164,7 +162,7 @@ export const preheatPolicy: Kind<PreheatPolicy> = {
         name,
         description,
         enabled,
-        provider_id: id,
+        provider_id: Number(id),
         ...encode(value),
       };
     },

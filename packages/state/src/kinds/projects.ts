@@ -2,23 +2,24 @@
 
 import { isProxyKey, parseRepositoryFilter, whyWeaker } from "@sampan/registry/checks";
 import {
-  type ApiMember,
   type ApiProject,
-  type ApiProjectSummary,
   type ApiQuota,
   findProjectSetting,
   withLegacySettings,
 } from "@sampan/registry/schema";
-import { call, get, list, mapConcurrently } from "../api.ts";
+import { list, mapConcurrently, send, trySend } from "../api.ts";
 import type { Metadata, Project } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";
 import { metadataFields } from "../document/settings.ts";
-import { allIfAllowed, byName, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
+import { allIfAllowed, byName, errorOf, type Kind, projectParams, type Scope } from "./kind.ts";
 import { registry } from "./registries.ts";
 import { readSetting, warnOfTrashPeriod } from "./settings.ts";
 
+const readProject = (scope: Scope) =>
+  scope.cached("GET /projects/:project", { params: projectParams(scope) });
+
 export async function readMetadata(scope: Scope): Promise<Record<string, string>> {
-  return { ...(await scope.cached<ApiProject>(projectPath(scope))).metadata };
+  return { ...(await readProject(scope)).metadata };
 }
 
 const routingOf = ({ mirror, mirror_host, virtual_members }: Partial<Project>) => ({
@@ -36,8 +37,10 @@ async function registryNames(
   if (all !== null) return new Map(all.map(({ id, value }) => [id, value.name]));
   const caches = projects.filter((each) => each.registry_id);
   const names = await mapConcurrently(caches, async ({ name, registry_id }) => {
-    const { body } = await scope.api.send("GET", `/projects/${name}/summary`);
-    return [registry_id, (body as ApiProjectSummary | null)?.registry?.name] as const;
+    const { body } = await trySend(scope.api, "GET /projects/:project/summary", {
+      params: { project: name },
+    });
+    return [registry_id, body?.registry?.name] as const;
   });
   return new Map(names.filter(([, name]) => name !== undefined));
 }
@@ -88,7 +91,7 @@ export const project: Kind<Project> = {
   },
   keep: ({ name }, { hasImages }) => (hasImages(name) ? "it has images" : null),
   async read(scope) {
-    const projects = await list<ApiProject>(scope.api, "/projects");
+    const projects = await list(scope.api, "GET /projects");
     const registries = await registryNames(scope, projects);
     return projects.map(({ project_id: id, name, metadata, registry_id, ...rest }) => {
       const { mirror, mirror_host, shared_name, virtual_members } = rest;
@@ -113,37 +116,46 @@ export const project: Kind<Project> = {
     });
   },
   async create({ api, idOf, isRestricted }, { name, proxy_cache, ...value }) {
-    const registry_id = proxy_cache === undefined ? null : await idOf(registry, proxy_cache);
-    await call(api, "POST", "/projects", {
-      project_name: name,
-      public: value.public,
-      ...(value.internal && { metadata: { internal: "true" } }),
-      registry_id,
-      ...routingOf(value),
-      shared_name: value.shared_name,
-      // The plan has the defaults that apply (project-defaults.ts).
-      use_defaults: "none",
+    const registry_id =
+      proxy_cache === undefined ? null : Number(await idOf(registry, proxy_cache));
+    await send(api, "POST /projects", {
+      body: {
+        project_name: name,
+        public: value.public,
+        ...(value.internal && { metadata: { internal: "true" } }),
+        registry_id,
+        ...routingOf(value),
+        shared_name: value.shared_name,
+        // The plan has the defaults that apply (project-defaults.ts).
+        use_defaults: "none",
+      },
     });
     // The server adds the caller as a member. Only a system administrator can do without that.
     if (isRestricted) return;
-    const members = `/projects/${name}/members`;
-    for (const { id } of await list<ApiMember>(api, members))
-      await call(api, "DELETE", `${members}/${id}`);
+    const params = { project: name };
+    for (const { id } of await list(api, "GET /projects/:project/members", { params }))
+      await send(api, "DELETE /projects/:project/members/:member", {
+        params: { ...params, member: id },
+      });
   },
   async update({ api }, { after, fields }) {
     if (fields.includes("shared_name"))
-      await call(api, "DELETE", `/reserved-names?name=${after.name}`);
-    await call(api, "PUT", `/projects/${after.name}`, {
-      public: after.public === true,
-      ...((after.internal || fields.includes("internal")) && {
-        metadata: { internal: String(after.internal === true) },
-      }),
-      ...routingOf(after),
-      ...(fields.includes("mirror") && { mirror: after.mirror === true }),
+      await send(api, "DELETE /reserved-names", { query: { name: after.name } });
+    await send(api, "PUT /projects/:project", {
+      params: { project: after.name },
+      body: {
+        public: after.public === true,
+        ...((after.internal || fields.includes("internal")) && {
+          metadata: { internal: String(after.internal === true) },
+        }),
+        ...routingOf(after),
+        ...(fields.includes("mirror") && { mirror: after.mirror === true }),
+      },
     });
   },
   // The server refuses if the project has received an image since the plan.
-  remove: ({ api }, _id, name) => call(api, "DELETE", `/projects/${name}`),
+  remove: ({ api }, _id, name) =>
+    send(api, "DELETE /projects/:project", { params: { project: name } }),
 };
 
 const isSize = (key: string) => findProjectSetting(key)?.type === "size";
@@ -158,7 +170,10 @@ export function apiMetadata(value: Metadata, fields: readonly string[]): Record<
 }
 
 const writeMetadata = (scope: Scope, value: Metadata, fields: readonly string[]) =>
-  call(scope.api, "PUT", projectPath(scope), { metadata: apiMetadata(value, fields) });
+  send(scope.api, "PUT /projects/:project", {
+    params: projectParams(scope),
+    body: { metadata: apiMetadata(value, fields) },
+  });
 
 export const projectMetadata: Kind<Metadata> = {
   name: "project metadata",
@@ -185,7 +200,7 @@ export const projectMetadata: Kind<Metadata> = {
     );
   },
   async read(scope) {
-    const { registry_id } = await scope.cached<ApiProject>(projectPath(scope));
+    const { registry_id } = await readProject(scope);
     const entries = Object.entries(withLegacySettings(await readMetadata(scope)))
       .filter(([name]) => findProjectSetting(name)?.group !== "internal")
       .filter(([name, text]) => text !== "" && (registry_id || !isProxyKey(name)))
@@ -205,10 +220,10 @@ export const quota: Kind<string> = {
   reset: ({ settings, facts, before }) =>
     (facts.rights && before) ?? settings.storage_per_project ?? "unlimited",
   async read(scope) {
-    const stored = scope.isRestricted
-      ? ((await get<ApiProjectSummary>(scope.api, projectPath(scope, "/summary"))).quota ??
-        (await readQuota(scope)))
-      : await readQuota(scope);
+    const summary = scope.isRestricted
+      ? await send(scope.api, "GET /projects/:project/summary", { params: projectParams(scope) })
+      : null;
+    const stored = summary?.quota ?? (await readQuota(scope));
     const bytes = stored?.hard.storage ?? -1;
     const hasDefault = Number(await readSetting(scope, "storage_per_project")) > 0;
     return bytes > 0 || hasDefault ? [{ id: 0, value: sizeText(bytes) }] : [];
@@ -216,11 +231,16 @@ export const quota: Kind<string> = {
   async create(scope, value) {
     const storage = bytesOf(value);
     if (!scope.isRestricted)
-      return call(scope.api, "PUT", projectPath(scope), { storage_limit: storage });
-    return call(scope.api, "PUT", `/quotas/${(await readQuota(scope))?.id}`, { hard: { storage } });
+      return send(scope.api, "PUT /projects/:project", {
+        params: projectParams(scope),
+        body: { storage_limit: storage },
+      });
+    const params = { id: String((await readQuota(scope))?.id) };
+    return send(scope.api, "PUT /quotas/:id", { params, body: { hard: { storage } } });
   },
 };
 
 async function readQuota({ api, ownerId }: Scope): Promise<ApiQuota | undefined> {
-  return (await list<ApiQuota>(api, `/quotas?reference=project&reference_id=${ownerId}`))[0];
+  const query = { reference: "project", reference_id: String(ownerId) };
+  return (await list(api, "GET /quotas", { query }))[0];
 }

@@ -1,7 +1,6 @@
 // Remote registries.
 
 import { changeRegistryDraft, checkRegistryDraft, newRegistryDraft } from "@sampan/registry/checks";
-import type { ApiRegistry } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { Registry } from "../document/document.ts";
 import { Secret } from "../document/secret.ts";
@@ -43,7 +42,7 @@ export const registry: Kind<Registry> = {
     return errorOf(checkRegistryDraft(changeRegistryDraft(newRegistryDraft(body.type), body)));
   },
   async read(scope) {
-    return (await list<ApiRegistry>(scope.api, "/registries")).map((each) => {
+    return (await list(scope.api, "GET /registries")).map((each) => {
       const { id, name, description, type, url, insecure, ca_certificate, client_certificate } =
         each;
       const { access_key: username, access_secret, type: login } = each.credential ?? {};
@@ -58,5 +57,5 @@ export const registry: Kind<Registry> = {
       return { id, value: { name, description, type, url, username, password, ...tls } };
     });
   },
-  ...collection(() => "/registries", bodyOf),
+  ...collection("POST /registries", bodyOf),
 };

@@ -1,11 +1,7 @@
 // Replication policies.
 
 import { parsePlatforms, parsePolicyRequest } from "@sampan/registry/checks";
-import {
-  type ApiReplicationPolicy,
-  type ApiReplicationPolicyRequest,
-  platformsNotice,
-} from "@sampan/registry/schema";
+import { type ApiReplicationPolicyRequest, platformsNotice } from "@sampan/registry/schema";
 import { list } from "../api.ts";
 import type { ReplicationPolicy } from "../document/document.ts";
 import { bytesOf, rateText } from "../document/scalars.ts";
@@ -14,8 +10,6 @@ import { label } from "./labels.ts";
 import { registry } from "./registries.ts";
 import { packConditions, selectionProblem } from "./selection.ts";
 import { decodeTrigger, encodeTrigger, triggerProblem } from "./trigger.ts";
-
-const path = "/replication/policies";
 
 const filterFields = [
   { field: "repositories", type: "name" },
@@ -96,7 +90,7 @@ export const replicationPolicy: Kind<ReplicationPolicy> = {
   },
   notice: ({ platforms }) => (platforms?.length ? platformsNotice : undefined),
   async read({ api }) {
-    return (await list<ApiReplicationPolicy>(api, path)).map((each) => {
+    return (await list(api, "GET /replication/policies")).map((each) => {
       const { id, name, description, trigger, override = false, enabled = false } = each;
       const levels = each.dest_namespace_replace_count ?? -1;
       const value: ReplicationPolicy = {
@@ -119,9 +113,7 @@ export const replicationPolicy: Kind<ReplicationPolicy> = {
       return { id, value };
     });
   },
-  ...collection<ReplicationPolicy>(
-    () => path,
-    async (value, { idOf }) =>
-      bodyOf(value, Number(await idOf(registry, value.to ?? value.from ?? ""))),
+  ...collection("POST /replication/policies", async (value: ReplicationPolicy, { idOf }) =>
+    bodyOf(value, Number(await idOf(registry, value.to ?? value.from ?? ""))),
   ),
 };

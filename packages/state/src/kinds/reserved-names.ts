@@ -1,14 +1,16 @@
 // The names that deletions leave behind. A document only adds to them, so an older one releases nothing.
 
-import { type Api, call, listIfSupported, mapConcurrently } from "../api.ts";
+import { type Api, listIfSupported, mapConcurrently, send } from "../api.ts";
 import { byName, type Kind } from "./kind.ts";
 import { hasRolesAndLimits } from "./roles.ts";
 
 type Names = Record<string, string[]>;
 
+const kinds = ["deleted", "members", "local", "routed"] as const;
+
 function namesBy(namesOf: (kind: string) => string[]): Names {
   const names: Names = {};
-  for (const kind of ["deleted", "members", "local", "routed"]) {
+  for (const kind of kinds) {
     const found = [...new Set(namesOf(kind))].sort();
     if (found.length > 0) names[kind] = found;
   }
@@ -16,10 +18,7 @@ function namesBy(namesOf: (kind: string) => string[]): Names {
 }
 
 async function readNames(api: Api): Promise<Names> {
-  const all = await listIfSupported<{ kind: string; name: string }>(
-    api,
-    "/reserved-names?page_size=25000",
-  );
+  const all = await listIfSupported(api, "GET /reserved-names", { query: { page_size: 25_000 } });
   return namesBy((kind) => all.filter((each) => each.kind === kind).map(byName));
 }
 
@@ -52,9 +51,9 @@ export const reservedNames: Kind<Names> = {
   },
   async create({ api }, value) {
     const stored = await readNames(api);
-    for (const [kind, names] of Object.entries(value)) {
-      await mapConcurrently(without(names, stored[kind]), async (name) => {
-        await call(api, "PUT", `/reserved-names?kind=${kind}&name=${encodeURIComponent(name)}`);
+    for (const kind of kinds) {
+      await mapConcurrently(without(value[kind] ?? [], stored[kind]), async (name) => {
+        await send(api, "PUT /reserved-names", { query: { kind, name } });
       });
     }
   },

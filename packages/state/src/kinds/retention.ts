@@ -4,7 +4,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseRetentionRules } from "@sampan/registry/checks";
 import {
-  type ApiRetentionPolicy,
   type ApiRetentionRule,
   decodeRetentionRule,
   emptyRetentionPolicy,
@@ -15,7 +14,7 @@ import {
   retentionTrigger,
   withStoredVersions,
 } from "@sampan/registry/schema";
-import { find } from "../api.ts";
+import { orNull, send } from "../api.ts";
 import type { Retention, RetentionRule } from "../document/document.ts";
 import { apiCron } from "../document/scalars.ts";
 import { maskedText } from "../document/secret.ts";
@@ -111,9 +110,9 @@ const enabledRules = (policy: Retention | undefined) =>
 export const labelsOf = (rules: readonly RetentionRule[]) =>
   rules.flatMap((rule) => [...(rule.labels ?? []), ...(rule.exclude_labels ?? [])]);
 
-const writes = collection<Retention>(
-  () => "/retentions",
-  ({ schedule, unit = "artifact", rules = [] }, { ownerId }) => ({
+const writes = collection(
+  "POST /retentions",
+  ({ schedule, unit = "artifact", rules = [] }: Retention, { ownerId }) => ({
     ...emptyRetentionPolicy(Number(ownerId)),
     trigger: retentionTrigger(apiCron(schedule)),
     unit,
@@ -179,7 +178,8 @@ export const retentionPolicy: Kind<Retention> = {
   },
   async read(scope) {
     const id = Number((await readMetadata(scope))["retention_id"]);
-    const policy = id ? await find<ApiRetentionPolicy>(scope.api, `/retentions/${id}`) : null;
+    const params = { policy: id };
+    const policy = id ? await orNull(send(scope.api, "GET /retentions/:policy", { params })) : null;
     if (policy === null) return [];
     const rules = policy.rules ?? [];
     const reasons = rules.flatMap(

@@ -5,24 +5,26 @@ import {
   parseWorkloadRule,
   robotSecretWeakness,
 } from "@sampan/registry/checks";
-import type { ApiRobot, ApiWorkloadRule } from "@sampan/registry/schema";
-import { call, get, list, listIfSupported } from "../api.ts";
+import type { ApiRobot } from "@sampan/registry/schema";
+import { list, listIfSupported, send } from "../api.ts";
 import type { Robot, WorkloadIdentity } from "../document/document.ts";
 import { daysOf } from "../document/scalars.ts";
 import { byName, errorOf, type Kind, limitsIgnored, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
 import { readSetting } from "./settings.ts";
 
+type Level = ApiRobot["level"];
+
 const limitsOf = (value?: Partial<Robot>) =>
   new Map(Object.entries(value?.project_repositories ?? {}));
 
 function bodyOf({ name, description, duration, enabled, ...value }: Robot, scope: Scope) {
-  const level = scope.project === null ? "system" : "project";
+  const level: Level = scope.project === null ? "system" : "project";
   const limits = limitsOf(value);
-  const grant = (kind: string, namespace: string, permissions: readonly string[] = []) => {
+  const grant = (kind: Level, namespace: string, permissions: readonly string[] = []) => {
     const access = permissions
       .map((each) => each.split(":"))
-      .map(([resource, action]) => ({ resource, action }));
+      .map(([resource = "", action = ""]) => ({ resource, action }));
     const repositories = value.repositories ?? limits.get(namespace) ?? [];
     return access.length === 0 ? [] : [{ kind, namespace, access, repositories }];
   };
@@ -30,7 +32,7 @@ function bodyOf({ name, description, duration, enabled, ...value }: Robot, scope
     ...grant(level, scope.project ?? "/", value.permissions),
     ...Object.entries(value.projects ?? {}).flatMap((entry) => grant("project", ...entry)),
   ];
-  const days = duration === "never" ? -1 : duration && daysOf(duration);
+  const days = duration === "never" ? -1 : duration ? daysOf(duration) : undefined;
   const empty = permissions.length === 0 && { sampan_allow_empty: true };
   return {
     name,
@@ -142,33 +144,39 @@ export const robot: Kind<Robot> = {
     const q = scope.project === null ? "Level=system" : `Level=project,ProjectID=${scope.ownerId}`;
     const owner = scope.project === null ? "" : `${scope.project}+`;
     const prefix = `${await readSetting(scope, "robot_name_prefix")}${owner}`;
-    return (await list<ApiRobot>(scope.api, `/robots?q=${encodeURIComponent(q)}`)).flatMap(
-      (each) => {
-        const name = each.name.startsWith(prefix) ? each.name.slice(prefix.length) : each.name;
-        const reason = whyUnsupported(each);
-        if (reason === null) return { id: each.id, value: decode(each, name, scope) };
-        scope.note(name, `left out: ${reason}`);
-        return [];
-      },
-    );
+    return (await list(scope.api, "GET /robots", { query: { q } })).flatMap((each) => {
+      const name = each.name.startsWith(prefix) ? each.name.slice(prefix.length) : each.name;
+      const reason = whyUnsupported(each);
+      if (reason === null) return { id: each.id, value: decode(each, name, scope) };
+      scope.note(name, `left out: ${reason}`);
+      return [];
+    });
   },
   create: (scope, value) =>
-    call(scope.api, "POST", "/robots", { ...bodyOf(value, scope), secret: value.secret?.value }),
+    send(scope.api, "POST /robots", {
+      body: { ...bodyOf(value, scope), secret: value.secret?.value },
+    }),
   async update(scope, { id, after, fields }) {
-    const path = `/robots/${id}`;
+    const params = { robot: id };
     if (fields.some((each) => each !== "secret")) {
-      const { name } = await get<ApiRobot>(scope.api, path);
-      await call(scope.api, "PUT", path, { ...bodyOf(after, scope), name });
+      const { name } = await send(scope.api, "GET /robots/:robot", { params });
+      await send(scope.api, "PUT /robots/:robot", {
+        params,
+        body: { ...bodyOf(after, scope), name },
+      });
     }
     if (fields.includes("secret"))
-      await call(scope.api, "PATCH", path, { secret: after.secret?.value });
+      await send(scope.api, "PATCH /robots/:robot", {
+        params,
+        body: { secret: after.secret?.value },
+      });
   },
-  remove: ({ api }, id) => call(api, "DELETE", `/robots/${id}`),
+  remove: ({ api }, id) => send(api, "DELETE /robots/:robot", { params: { robot: id } }),
 };
 
 export const projectRobot: Kind<Robot> = { ...robot, name: "project robot", parent: project };
 
-const rulesPath = ({ ownerId }: Scope) => `/robots/${ownerId}/workload-identities`;
+const rulesPath = "/robots/:robot/workload-identities";
 const ruleOf = (value: WorkloadIdentity) => ({ ...value, jwks: JSON.parse(value.jwks ?? "null") });
 
 export const workloadIdentity: Kind<WorkloadIdentity> = {
@@ -177,8 +185,8 @@ export const workloadIdentity: Kind<WorkloadIdentity> = {
   at: ["workload_identities"],
   key: byName,
   check: (value) => errorOf(parseWorkloadRule(ruleOf(value), true)),
-  async read(scope) {
-    const rules = await listIfSupported<ApiWorkloadRule>(scope.api, rulesPath(scope));
+  async read({ api, ownerId: robot }) {
+    const rules = await listIfSupported(api, `GET ${rulesPath}`, { params: { robot } });
     return rules.map(({ name, issuer, audience, claims, jwks }) => ({
       id: name,
       value: {
@@ -190,9 +198,13 @@ export const workloadIdentity: Kind<WorkloadIdentity> = {
       },
     }));
   },
-  create: (scope, value) =>
-    call(scope.api, "PUT", `${rulesPath(scope)}/${value.name}`, ruleOf(value)),
-  remove: (scope, name) => call(scope.api, "DELETE", `${rulesPath(scope)}/${name}`),
+  create: ({ api, ownerId: robot }, value) =>
+    send(api, `PUT ${rulesPath}/:rule`, {
+      params: { robot, rule: value.name },
+      body: ruleOf(value),
+    }),
+  remove: ({ api, ownerId: robot }, rule) =>
+    send(api, `DELETE ${rulesPath}/:rule`, { params: { robot, rule } }),
 };
 
 export const projectWorkloadIdentity: Kind<WorkloadIdentity> = {

@@ -1,7 +1,7 @@
 // The custom roles of project members.
 
 import { permissionsProblem } from "@sampan/registry/checks";
-import { type ApiRole, withImpliedPermissions } from "@sampan/registry/schema";
+import { withImpliedPermissions } from "@sampan/registry/schema";
 import { listIfSupported } from "../api.ts";
 import type { CustomRole } from "../document/document.ts";
 import { byName, collection, type Kind, type Scope } from "./kind.ts";
@@ -24,11 +24,8 @@ export const customRole: Kind<CustomRole> = {
   check: ({ permissions = [] }) => permissionsProblem(permissions),
   async read(scope) {
     if (!(await hasRolesAndLimits(scope))) return [];
-    const roles = await listIfSupported<ApiRole>(scope.api, "/roles");
+    const roles = await listIfSupported(scope.api, "GET /roles");
     return roles.flatMap(({ id, built_in, ...value }) => (built_in ? [] : { id, value }));
   },
-  ...collection<CustomRole>(
-    () => "/roles",
-    (value) => ({ description: "", ...value }),
-  ),
+  ...collection("POST /roles", (value: CustomRole) => ({ description: "", ...value })),
 };

@@ -1,8 +1,7 @@
 // External scanners, and the choice of a scanner for the system and for a project.
 
 import { parseScannerTarget } from "@sampan/registry/checks";
-import type { ApiScanner } from "@sampan/registry/schema";
-import { call, find, list } from "../api.ts";
+import { list, orNull, send } from "../api.ts";
 import type { Scanner } from "../document/document.ts";
 import { Secret } from "../document/secret.ts";
 import {
@@ -11,7 +10,7 @@ import {
   collection,
   errorOf,
   type Kind,
-  projectPath,
+  projectParams,
   Refusal,
 } from "./kind.ts";
 import { project } from "./projects.ts";
@@ -33,7 +32,7 @@ export const scanner: Kind<Scanner> = {
     );
   },
   async read(scope) {
-    return (await list<ApiScanner>(scope.api, "/scanners")).map((each) => {
+    return (await list(scope.api, "GET /scanners")).map((each) => {
       const { uuid: id, name, description, url, skip_certVerify: insecure } = each;
       if (each.use_internal_addr)
         scope.note(
@@ -49,15 +48,12 @@ export const scanner: Kind<Scanner> = {
       };
     });
   },
-  ...collection<Scanner>(
-    () => "/scanners",
-    ({ credential, insecure, enabled, ...same }) => ({
-      ...same,
-      access_credential: credential?.value,
-      skip_certVerify: insecure,
-      disabled: enabled === false,
-    }),
-  ),
+  ...collection("POST /scanners", ({ credential, insecure, enabled, ...same }: Scanner) => ({
+    ...same,
+    access_credential: credential?.value,
+    skip_certVerify: insecure,
+    disabled: enabled === false,
+  })),
 };
 
 const references = (key: string) => [{ kind: scanner, key, at: [] }];
@@ -68,13 +64,16 @@ export const defaultScanner: Kind<string> = {
   implied: () => builtIn,
   references,
   async read({ api }) {
-    const all = await list<ApiScanner>(api, "/scanners");
+    const all = await list(api, "GET /scanners");
     return all
       .filter((each) => each.is_default)
       .map(({ uuid, name }) => ({ id: uuid, value: name }));
   },
   create: async (scope, name) =>
-    call(scope.api, "PATCH", `/scanners/${await scope.idOf(scanner, name)}`, { is_default: true }),
+    send(scope.api, "PATCH /scanners/:scanner", {
+      params: { scanner: await scope.idOf(scanner, name) },
+      body: { is_default: true },
+    }),
 };
 
 export const projectScanner: Kind<string> = {
@@ -90,18 +89,23 @@ export const projectScanner: Kind<string> = {
     const [usual] = all === null ? [] : await scope.all(defaultScanner);
     // The request makes the server contact the scanner, so it is sent only if there is a choice.
     if (all?.every(({ id }) => id === usual?.id)) return [];
-    const chosen = await find<ApiScanner>(scope.api, projectPath(scope, "/scanner"));
+    const params = projectParams(scope);
+    const chosen = await orNull(send(scope.api, "GET /projects/:project/scanner", { params }));
     return chosen?.uuid && chosen.uuid !== usual?.id
       ? [{ id: chosen.uuid, value: chosen.name }]
       : [];
   },
   async create(scope, name) {
-    const path = projectPath(scope, "/scanner");
+    const params = projectParams(scope);
     const uuid = scope.isRestricted
-      ? (await list<ApiScanner>(scope.api, `${path}/candidates`)).find((each) => each.name === name)
-          ?.uuid
+      ? (await list(scope.api, "GET /projects/:project/scanner/candidates", { params })).find(
+          (each) => each.name === name,
+        )?.uuid
       : await scope.idOf(scanner, name);
     if (uuid === undefined) throw new Refusal(`scanner ${name} does not exist`);
-    await call(scope.api, "PUT", path, { uuid });
+    await send(scope.api, "PUT /projects/:project/scanner", {
+      params,
+      body: { uuid: String(uuid) },
+    });
   },
 };

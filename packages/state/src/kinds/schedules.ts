@@ -1,23 +1,28 @@
 // The schedules of the system's jobs.
 
+import type { ReplyOf } from "@sampan/registry/api";
 import type { ApiJobExecution } from "@sampan/registry/schema";
-import { ApiError, call, get } from "../api.ts";
+import { ApiError, send } from "../api.ts";
 import type { Schedules } from "../document/document.ts";
 import { apiCron, hoursOf } from "../document/scalars.ts";
 import type { Kind, Scope } from "./kind.ts";
 
-interface Parameters {
+type Parameters = {
   readonly delete_untagged?: boolean | undefined;
   readonly dry_run?: boolean | undefined;
   readonly audit_retention_hour?: number;
   readonly include_event_types?: string;
   /** Harbor's older form of `include_event_types`. */
   readonly include_operations?: string;
-}
+};
+
+/** The schedule of the scans has no parameters. */
+type StoredSchedule = Partial<Pick<ApiJobExecution, "job_parameters">> &
+  Partial<Pick<ReplyOf<`GET /system/${Job<never>["path"]}/schedule`>, "schedule">>;
 
 interface Job<T> {
   readonly name: string;
-  readonly path: string;
+  readonly path: "gc" | "scanAll" | "purgeaudit";
   decode(schedule: string, parameters: Parameters, scope: Scope): T;
   encode(value: T): Parameters;
 }
@@ -26,12 +31,12 @@ function scheduleOf<Key extends keyof Schedules>(
   key: Key,
   job: Job<NonNullable<Schedules[Key]>>,
 ): Kind<NonNullable<Schedules[Key]>> {
-  const path = `/system/${job.path}/schedule`;
+  const path = `/system/${job.path}/schedule` as const;
   return {
     name: job.name,
     at: ["schedules", key],
     async read(scope) {
-      const stored = await get<Partial<ApiJobExecution> | null>(scope.api, path).catch((error) => {
+      const stored: StoredSchedule | null = await send(scope.api, `GET ${path}`).catch((error) => {
         // A Harbor without a scanner refuses to show the scan schedule.
         if (error instanceof ApiError && error.status === 412) return null;
         throw error;
@@ -41,11 +46,13 @@ function scheduleOf<Key extends keyof Schedules>(
       return [{ id: 0, value: job.decode(stored.schedule.cron, parameters, scope) }];
     },
     create: ({ api }, value) =>
-      call(api, "PUT", path, {
-        schedule: { type: "Custom", cron: apiCron(value.schedule) },
-        parameters: job.encode(value),
+      send(api, `PUT ${path}`, {
+        body: {
+          schedule: { type: "Custom", cron: apiCron(value.schedule) },
+          parameters: job.encode(value),
+        },
       }),
-    remove: ({ api }) => call(api, "PUT", path, { schedule: { type: "None" } }),
+    remove: ({ api }) => send(api, `PUT ${path}`, { body: { schedule: { type: "None" } } }),
   };
 }
 

@@ -6,14 +6,11 @@ import {
   defaultConfiguration,
   parseTrashPeriod,
 } from "@sampan/registry/checks";
-import type { ApiSystemInfo } from "@sampan/registry/schema";
-import { call } from "../api.ts";
+import { send } from "../api.ts";
 import type { Settings } from "../document/document.ts";
 import { bytesOf, sizeText } from "../document/scalars.ts";
 import { Secret } from "../document/secret.ts";
 import type { Kind, Scope } from "./kind.ts";
-
-const path = "/configurations";
 
 /** The server does not show whether it has a secret, so the account's name stands for it. */
 export const secrets = [
@@ -21,16 +18,16 @@ export const secrets = [
   { name: "oidc_client_secret", account: "oidc_client_id", url: "oidc_endpoint" },
 ] as const;
 
-type Items = Record<string, { value?: unknown } | null>;
+const readItems = (scope: Scope) => scope.cached("GET /configurations");
 
 export async function readSetting(scope: Scope, name: keyof Settings): Promise<unknown> {
   if (scope.isRestricted) return ((await readPublicSettings(scope)) as Settings)[name];
-  return (await scope.cached<Items>(path))[name]?.value;
+  return (await readItems(scope))[name]?.value;
 }
 
 /** Returns the settings that the server shows to any account. */
 export async function readPublicSettings(scope: Scope): Promise<object> {
-  const info = await scope.cached<ApiSystemInfo>("/systeminfo");
+  const info = await scope.cached("GET /systeminfo");
   const { auth_mode, project_creation_restriction, read_only } = info;
   return {
     auth_mode,
@@ -49,7 +46,7 @@ function write({ api }: Scope, after: Settings, fields: readonly string[]) {
   };
   const body = Object.fromEntries(fields.map((name) => [name, values[name]]));
   for (const { name } of secrets) body[name] = after[name]?.value;
-  return call(api, "PUT", path, body);
+  return send(api, "PUT /configurations", { body });
 }
 
 type WithPeriod = Pick<Settings, "trash_retention">;
@@ -105,7 +102,7 @@ export const settings: Kind<Settings> = {
   },
   async read(scope) {
     const value: Record<string, unknown> = {};
-    for (const [name, item] of Object.entries(await scope.cached<Items>(path))) {
+    for (const [name, item] of Object.entries(await readItems(scope))) {
       const isOff = !item?.value || item.value === absentItems[name];
       if (name in defaultConfiguration || !isOff) value[name] = item?.value;
     }
@@ -125,5 +122,5 @@ export const readOnlyMode: Kind<boolean> = {
   at: ["read_only"],
   implied: () => false,
   read: async (scope) => [{ id: 0, value: (await readSetting(scope, "read_only")) === true }],
-  create: ({ api }, value) => call(api, "PUT", path, { read_only: value }),
+  create: ({ api }, value) => send(api, "PUT /configurations", { body: { read_only: value } }),
 };

@@ -2,14 +2,16 @@
 
 import { ok, type Result } from "@sampan/env";
 import { parseSignerRequest, signerRequestOf } from "@sampan/registry/checks";
-import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "@sampan/registry/schema";
-import { ApiError, call, get, listIfSupported } from "../api.ts";
+import type { ApiSignerRequest, ApiWithdrawnTrust } from "@sampan/registry/schema";
+import { listIfSupported, orNull, send, trySend } from "../api.ts";
 import type { Signer } from "../document/document.ts";
-import { byName, type Kind, projectPath, type Scope } from "./kind.ts";
+import { baseOf, byName, type Kind, projectParams, type Scope } from "./kind.ts";
 import { project } from "./projects.ts";
 
-const pathOf = (scope: Scope, rest = "/signers") =>
-  scope.project === null ? `/system${rest}` : projectPath(scope, rest);
+const signerParams = (scope: Scope, signer: number | string) => ({
+  ...projectParams(scope),
+  signer,
+});
 
 function bodyOf(value: Signer): ApiSignerRequest {
   const keyless = value.identity ?? value.identity_pattern ?? value.issuer;
@@ -26,19 +28,22 @@ export async function canonicalSigner(value: Signer): Promise<Result<Signer, str
 }
 
 const create = (scope: Scope, value: Signer) =>
-  call(scope.api, "POST", pathOf(scope), bodyOf(value));
+  send(scope.api, `POST ${baseOf(scope)}/signers`, {
+    params: projectParams(scope),
+    body: bodyOf(value),
+  });
 const remove = (scope: Scope, name: number | string) =>
-  call(scope.api, "DELETE", `${pathOf(scope)}/${name}`);
+  send(scope.api, `DELETE ${baseOf(scope)}/signers/:signer`, { params: signerParams(scope, name) });
 
 export const signer: Kind<Signer> = {
   name: "signer",
   at: ["signers"],
   key: byName,
   async read(where) {
-    const all = await listIfSupported<ApiSigner>(
-      where.api,
-      `${pathOf(where)}?with_trusted_root=true`,
-    );
+    const all = await listIfSupported(where.api, `GET ${baseOf(where)}/signers`, {
+      params: projectParams(where),
+      query: { with_trusted_root: true },
+    });
     return all
       .filter(({ scope }) => where.project === null || scope === "project")
       .map(({ type, scope, fingerprint, creator, creation_time, ...value }) => ({
@@ -51,7 +56,9 @@ export const signer: Kind<Signer> = {
   async update(scope, { after }) {
     const copy = `${after.name.slice(0, 48)}.being-replaced`;
     // An interrupted run may have left the copy.
-    await scope.api.send("DELETE", `${pathOf(scope)}/${copy}`);
+    await trySend(scope.api, `DELETE ${baseOf(scope)}/signers/:signer`, {
+      params: signerParams(scope, copy),
+    });
     await create(scope, { ...after, name: copy });
     await remove(scope, after.name);
     await create(scope, after);
@@ -62,31 +69,30 @@ export const signer: Kind<Signer> = {
 
 export const projectSigner: Kind<Signer> = { ...signer, name: "project signer", parent: project };
 
-async function readWithdrawn(scope: Scope): Promise<string[]> {
-  try {
-    return (await get<ApiWithdrawnTrust>(scope.api, pathOf(scope, "/withdrawn-trust"))).formats;
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return [];
-    throw error;
-  }
-}
+type Formats = ApiWithdrawnTrust["formats"];
 
 /** A document only adds formats. Otherwise a second run that prunes the last signer would admit every key. */
-export const withdrawnTrust: Kind<string[]> = {
+export const withdrawnTrust: Kind<Formats> = {
   name: "withdrawn trust",
   at: ["withdrawn_trust"],
   implied: () => [],
   merge: (wanted, { before = [] }) => [...new Set([...before, ...wanted])].sort(),
   reset: ({ before = [] }) => before,
   async read(scope) {
-    const value = await readWithdrawn(scope);
+    const reply = send(scope.api, `GET ${baseOf(scope)}/withdrawn-trust`, {
+      params: projectParams(scope),
+    });
+    const value = (await orNull(reply))?.formats ?? [];
     return value.length === 0 ? [] : [{ id: 0, value }];
   },
   create: (scope, formats) =>
-    call(scope.api, "PUT", pathOf(scope, "/withdrawn-trust"), { formats }),
+    send(scope.api, `PUT ${baseOf(scope)}/withdrawn-trust`, {
+      params: projectParams(scope),
+      body: { formats },
+    }),
 };
 
-export const projectWithdrawnTrust: Kind<string[]> = {
+export const projectWithdrawnTrust: Kind<Formats> = {
   ...withdrawnTrust,
   name: "project withdrawn trust",
   parent: project,

@@ -1,8 +1,9 @@
 // The defaults of new projects and the minimums of all projects. Each has three kinds, which are planned
 // as a project's metadata, immutability rules and retention policy are.
 
-import type { ApiSystemPolicy, SystemPolicyName } from "@sampan/registry/schema";
-import { call, find } from "../api.ts";
+import type { BodyOf, ReplyOf } from "@sampan/registry/api";
+import type { SystemPolicyName } from "@sampan/registry/schema";
+import { orNull, send } from "../api.ts";
 import type { ImmutabilityRule, Metadata, Retention } from "../document/document.ts";
 import { apiCron } from "../document/scalars.ts";
 import { decodeImmutability, encodeImmutability, immutabilityRule } from "./immutability.ts";
@@ -15,10 +16,12 @@ import { selectionText } from "./selection.ts";
 const inProject = <T>(planning: Planning<T>) => ({ ...planning, project: { name: "library" } });
 
 function kindsOf(name: SystemPolicyName, adjective: string) {
-  const path = `/system/policies/${name}`;
+  const path = `/system/policies/${name}` as const;
   const section = `project_${name}`;
-  const read = async ({ api }: Scope) => (await find<ApiSystemPolicy>(api, path)) ?? {};
-  const write = ({ api }: Scope, body: object) => call(api, "PUT", path, body);
+  const read = async ({ api }: Scope): Promise<Partial<ReplyOf<`GET ${typeof path}`>>> =>
+    (await orNull(send(api, `GET ${path}`))) ?? {};
+  const write = ({ api }: Scope, body: BodyOf<`PUT ${typeof path}`>) =>
+    send(api, `PUT ${path}`, { body });
   const warning = (text: string | null | undefined) => (name === "minimums" && text) || null;
 
   const metadata: Kind<Metadata> = {

@@ -11,8 +11,7 @@ import {
   skeletonsOf,
   userNameProblem,
 } from "@sampan/registry/checks";
-import type { ApiGroup, ApiUser } from "@sampan/registry/schema";
-import { call, list } from "../api.ts";
+import { call, list, send } from "../api.ts";
 import type { Group, Settings, User } from "../document/document.ts";
 import { byName, collection, errorOf, type Kind, type Scope, type Update } from "./kind.ts";
 import { readSetting } from "./settings.ts";
@@ -27,12 +26,25 @@ const prefixOf = (settings: Settings) =>
   settings.robot_name_prefix ?? defaultConfiguration.robot_name_prefix;
 
 async function updateUser({ api }: Scope, { id, after, fields }: Omit<Update<User>, "key">) {
-  const put = (path: string, body: object) => call(api, "PUT", `/users/${id}${path}`, body);
+  const params = { user: id };
   const has = (name: string) => fields.includes(name);
-  if (has("enabled")) await put("/disabled", { disabled: after.enabled === false });
-  if (has("admin")) await put("/sysadmin", { sysadmin_flag: after.admin === true });
-  if (["email", "real_name", "comment"].some(has)) await put("", profileOf(after));
-  if (has("password")) await put("/password", { new_password: after.password?.value });
+  if (has("enabled"))
+    await send(api, "PUT /users/:user/disabled", {
+      params,
+      body: { disabled: after.enabled === false },
+    });
+  if (has("admin"))
+    await send(api, "PUT /users/:user/sysadmin", {
+      params,
+      body: { sysadmin_flag: after.admin === true },
+    });
+  if (["email", "real_name", "comment"].some(has))
+    await send(api, "PUT /users/:user", { params, body: profileOf(after) });
+  if (has("password"))
+    await send(api, "PUT /users/:user/password", {
+      params,
+      body: { new_password: after.password?.value ?? "" },
+    });
 }
 
 /** Marks the local users that a new registry would accept only from an import. */
@@ -53,11 +65,13 @@ export function withImportMarks(users: readonly User[]): User[] {
 function createUser({ api }: Scope, value: User) {
   const { name: username, source, imported, password } = value;
   if (source === "ldap")
-    return call(api, "POST", "/ldap/users/import", { ldap_uid_list: [username] });
+    return call(api, "POST /ldap/users/import", { body: { ldap_uid_list: [username] } });
   const body = { username, ...profileOf(value) };
   return imported
-    ? call(api, "PUT", "/imports/users", { ...body, origin: "document" })
-    : call(api, "POST", "/users", { ...body, password: password?.value ?? `Aa1-${randomUUID()}` });
+    ? call(api, "PUT /imports/users", { body: { ...body, origin: "document" } })
+    : call(api, "POST /users", {
+        body: { ...body, password: password?.value ?? `Aa1-${randomUUID()}` },
+      });
 }
 
 export const user: Kind<User> = {
@@ -117,7 +131,7 @@ export const user: Kind<User> = {
     // In Harbor, every user but the initial administrator belongs to the provider in use.
     const mode = await readSetting(scope, "auth_mode");
     const provider = (["ldap", "oidc"] as const).find((each) => mode === `${each}_auth`) ?? "local";
-    return (await list<ApiUser>(scope.api, "/users")).map((each) => {
+    return (await list(scope.api, "GET /users")).map((each) => {
       const { username: name, auth_source: source = provider, email, realname, comment } = each;
       const profile =
         source === "local" ? { email, real_name: realname === name ? "" : realname } : {};
@@ -147,7 +161,7 @@ export const user: Kind<User> = {
     await updateUser(scope, { id, after, fields });
   },
   update: updateUser,
-  remove: ({ api }, id) => call(api, "DELETE", `/users/${id}`),
+  remove: ({ api }, id) => send(api, "DELETE /users/:user", { params: { user: id } }),
 };
 
 export const groupTypes = { ldap: 1, oidc: 3 } as const;
@@ -165,7 +179,7 @@ export const group: Kind<Group> = {
     errorOf(parseGroup({ type: "oidc", name })) ??
     (dn ? errorOf(parseGroup({ type: "ldap", dn })) : null),
   async read(scope) {
-    return (await list<ApiGroup>(scope.api, "/usergroups")).flatMap(
+    return (await list(scope.api, "GET /usergroups")).flatMap(
       ({ id, group_name: name, group_type, ldap_group_dn: dn, sampan_issuer: issuer }) => {
         const tie = issuer ? { issuer } : {};
         if (group_type === groupTypes.ldap)
@@ -176,13 +190,10 @@ export const group: Kind<Group> = {
       },
     );
   },
-  ...collection<Group>(
-    () => "/usergroups",
-    ({ name, dn, issuer }) => ({
-      group_name: name,
-      group_type: dn ? groupTypes.ldap : groupTypes.oidc,
-      ldap_group_dn: dn,
-      ...(issuer && { sampan_issuer: issuer }),
-    }),
-  ),
+  ...collection("POST /usergroups", ({ name, dn, issuer }: Group) => ({
+    group_name: name,
+    group_type: dn ? groupTypes.ldap : groupTypes.oidc,
+    ldap_group_dn: dn,
+    ...(issuer && { sampan_issuer: issuer }),
+  })),
 };

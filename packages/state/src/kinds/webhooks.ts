@@ -1,21 +1,14 @@
 // The webhooks of a project and of the system.
 
 import { parseWebhookPolicy } from "@sampan/registry/checks";
-import type {
-  ApiWebhookPolicy,
-  ApiWebhookPolicyRequest,
-  ApiWebhookTarget,
-} from "@sampan/registry/schema";
+import type { ApiWebhookPolicyRequest, ApiWebhookTarget } from "@sampan/registry/schema";
 import { list, listIfSupported } from "../api.ts";
 import type { Webhook } from "../document/document.ts";
 import { maskedText, Secret } from "../document/secret.ts";
-import { byName, collection, errorOf, type Kind, projectPath, type Scope } from "./kind.ts";
+import { baseOf, byName, collection, errorOf, type Kind, projectParams } from "./kind.ts";
 import { project } from "./projects.ts";
 
 type Target = Webhook["targets"][number];
-
-const pathOf = (scope: Scope) =>
-  scope.project === null ? "/system/webhook/policies" : projectPath(scope, "/webhook/policies");
 
 const chats = ["slack", "teams"] as const;
 const chatOf = (target: Target) => chats.find((chat) => target[chat] !== undefined);
@@ -99,15 +92,21 @@ export const systemWebhook: Kind<Webhook> = {
   },
   async read(scope) {
     const read = scope.project === null ? listIfSupported : list;
-    return (await read<ApiWebhookPolicy>(scope.api, pathOf(scope))).map((each) => {
-      const { id, name = `webhook-${id}`, description, enabled = false } = each;
-      const targets = (each.targets ?? []).map((target, index) =>
-        decode(target, [scope.project ?? "", name, `${index + 1}`]),
-      );
-      return { id, value: { name, description, events: each.event_types ?? [], targets, enabled } };
-    });
+    const params = projectParams(scope);
+    return (await read(scope.api, `GET ${baseOf(scope)}/webhook/policies`, { params })).map(
+      (each) => {
+        const { id, name = `webhook-${id}`, description, enabled = false } = each;
+        const targets = (each.targets ?? []).map((target, index) =>
+          decode(target, [scope.project ?? "", name, `${index + 1}`]),
+        );
+        return {
+          id,
+          value: { name, description, events: each.event_types ?? [], targets, enabled },
+        };
+      },
+    );
   },
-  ...collection(pathOf, bodyOf),
+  ...collection((scope) => `POST ${baseOf(scope)}/webhook/policies` as const, bodyOf),
 };
 
 export const webhook: Kind<Webhook> = { ...systemWebhook, name: "webhook", parent: project };

@@ -2,5 +2,5 @@
 
 export { type DatabaseOptions, type HarborDatabase, readHarborDatabase } from "./database.ts";
 export { withSecrets } from "./endpoint-secrets.ts";
-export { type Accounts, readAccounts } from "./read.ts";
+export { type Accounts, listHarborProjects, readAccounts } from "./read.ts";
 export { checkImporter, type ImportedUsers, importRobots, importUsers } from "./write.ts";

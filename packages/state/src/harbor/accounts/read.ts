@@ -10,7 +10,7 @@ import type {
   ApiUser,
   ApiUserImport,
 } from "@sampan/registry/schema";
-import { type Api, ApiError, get, list } from "../../api.ts";
+import { type Api, ApiError, list, pageSize, send } from "../../api.ts";
 import { projectRobot, robot as robotKind } from "../../kinds/robots.ts";
 import { user as userKind } from "../../kinds/users.ts";
 import type { Finding } from "../finding.ts";
@@ -35,6 +35,7 @@ export interface Accounts {
   readonly findings: readonly Finding[];
 }
 
+/** Harbor has other settings than Sampan, so this is not the type of Sampan's route. */
 export type Settings = Readonly<Record<string, { readonly value?: unknown } | undefined>>;
 
 interface Harbor {
@@ -48,20 +49,26 @@ const secondsPerDay = 86_400;
 /** Every time zone's offset is a multiple of this. */
 const zoneStepMs = 15 * 60_000;
 
+export function listHarborProjects(harbor: Api): Promise<ApiProject[]> {
+  // Sampan's route has no `with_detail`.
+  const query = { with_detail: false, page_size: pageSize };
+  return list(harbor, "GET /projects", { query });
+}
+
 /** Throws an `IoError` if the database is that of another Harbor. */
 export async function readAccounts(
   api: Api,
   database: HarborDatabase | null,
   known?: { readonly gaps: Gaps; readonly projects: readonly ApiProject[] },
 ): Promise<Accounts> {
-  const admin = await get<ApiUser>(api, "/users/1");
+  const admin = await send(api, "GET /users/:user", { params: { user: 1 } });
   if (database !== null && !isRowOf(database.find("user", admin.username), admin)) {
     throw new IoError(
       "invalid",
       `the database does not belong to the Harbor at ${api.url}: they were installed at different times`,
     );
   }
-  const settings = await get<Settings>(api, "/configurations");
+  const settings: Settings = await send(api, "GET /configurations");
   const harbor: Harbor = { api, database, settings, findings: [] };
   const gaps =
     known?.gaps ??
@@ -69,7 +76,7 @@ export async function readAccounts(
   const source = `harbor/${Date.parse(admin.creation_time ?? "")}/`;
   const users: ApiUserImport[] = [];
   const origins = new Map<string, string>();
-  const listUsers = (from: Api) => list<ApiUser>(from, "/users?sort=user_id");
+  const listUsers = (from: Api) => list(from, "GET /users", { query: { sort: "user_id" } });
   for (const user of await gaps.read([userKind], listUsers, ({ username }) => username)) {
     const origin = source + user.user_id;
     if (user.user_id === admin.user_id || origins.has(origin)) continue;
@@ -80,7 +87,7 @@ export async function readAccounts(
     if (typeof login !== "string") users.push({ ...profile, ...login });
     else harbor.findings.push({ type: "missing", subject: `user ${username}`, message: login });
   }
-  const projects = known?.projects ?? (await list<ApiProject>(api, "/projects?with_detail=false"));
+  const projects = known?.projects ?? (await listHarborProjects(api));
   const robots = await readRobots(harbor, gaps, projects);
   const findings = [...harbor.findings, ...unusedRows(database)];
   const people = { admin: admin.username, users, origins, hasAllUsers: gaps.isComplete(userKind) };
@@ -127,7 +134,9 @@ async function readOidcMeta(
   user: ApiUser,
 ): Promise<{ subiss?: string; secret?: string }> {
   try {
-    return (await get<ApiUser>(api, `/users/${user.user_id}`)).oidc_user_meta ?? {};
+    return (
+      (await send(api, "GET /users/:user", { params: { user: user.user_id } })).oidc_user_meta ?? {}
+    );
   } catch (error) {
     // Harbor responds with 500 for a user without an OIDC identity.
     if (error instanceof ApiError && [404, 500].includes(error.status)) return {};
@@ -155,7 +164,7 @@ async function readRobots(
     const filter = project ? `Level=project,ProjectID=${project.project_id}` : "Level=system";
     const listed = await gaps.read(
       project ? [projectRobot, project.name] : [robotKind],
-      (api) => list<ApiRobot>(api, `/robots?q=${encodeURIComponent(filter)}`),
+      (api) => list(api, "GET /robots", { query: { q: filter } }),
       ({ name }) => name.slice(prefix.length + (project ? project.name.length + 1 : 0)),
     );
     for (const robot of listed) {

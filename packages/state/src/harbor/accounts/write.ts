@@ -1,7 +1,8 @@
 // Sends Harbor's accounts to Sampan, which merges each with what it has, and reports the results.
 
+import type { BodyOf } from "@sampan/registry/api";
 import type { ApiImportedAccount, ApiUser, ApiUserImport } from "@sampan/registry/schema";
-import { type Api, ApiError, call, get, items } from "../../api.ts";
+import { type Api, ApiError, items, send } from "../../api.ts";
 import type { Finding } from "../finding.ts";
 import type { Accounts, Settings } from "./read.ts";
 
@@ -21,15 +22,14 @@ const refusals = [400, 404, 409, 412, 413, 422];
 const directorySettings = ["ldap_url", "ldap_base_dn", "ldap_uid"];
 const leftOut = "Harbor's user and its memberships are left out";
 
-async function put(
-  sampan: Api,
-  kind: "users" | "robots",
-  account: object,
-  { dryRun }: Options,
-): Promise<ApiImportedAccount | ApiError> {
+const putUser = (sampan: Api, user: BodyOf<"PUT /imports/users">, { dryRun }: Options) =>
+  orRefusal(send(sampan, "PUT /imports/users", { body: { ...user, dry_run: dryRun } }));
+const putRobot = (sampan: Api, robot: BodyOf<"PUT /imports/robots">, { dryRun }: Options) =>
+  orRefusal(send(sampan, "PUT /imports/robots", { body: { ...robot, dry_run: dryRun } }));
+
+async function orRefusal<Reply>(reply: Promise<Reply>): Promise<Reply | ApiError> {
   try {
-    const response = await call(sampan, "PUT", `/imports/${kind}`, { ...account, dry_run: dryRun });
-    return response.body as ApiImportedAccount;
+    return await reply;
   } catch (error) {
     if (error instanceof ApiError && refusals.includes(error.status)) return error;
     throw error;
@@ -38,7 +38,7 @@ async function put(
 
 /** Throws an `ApiError` if the caller may not import accounts. Changes nothing. */
 export async function checkImporter(sampan: Api): Promise<void> {
-  await put(sampan, "robots", { name: "" }, { dryRun: true });
+  await putRobot(sampan, { name: "" }, { dryRun: true });
 }
 
 /** Call it after the settings have been applied, and before the members. */
@@ -56,7 +56,7 @@ export async function importUsers(
     },
   ];
   const earlier = new Map<string, ApiUser>();
-  for await (const user of items<ApiUser>(sampan, "/users")) {
+  for await (const user of items(sampan, "GET /users")) {
     if (user.imported_from?.startsWith(accounts.source)) earlier.set(user.imported_from, user);
   }
   const otherSetting = options.dryRun
@@ -73,7 +73,7 @@ export async function importUsers(
       continue;
     }
     const username = known?.username ?? user.username;
-    const result = await put(sampan, "users", { ...user, username }, options);
+    const result = await putUser(sampan, { ...user, username }, options);
     if (result instanceof ApiError) {
       // Each further search could take as long as the directory's timeout.
       if (result.status === 412) directoryProblem = result.reason;
@@ -95,7 +95,7 @@ export async function importUsers(
       names.set(name ?? username, username);
       continue;
     }
-    const result = await put(sampan, "users", { origin, username, disabled: true }, options);
+    const result = await putUser(sampan, { origin, username, disabled: true }, options);
     const isDisabled = !(result instanceof ApiError) && result.disabled;
     findings.push({
       type: isDisabled ? "changed" : "conflict",
@@ -142,7 +142,7 @@ export async function importRobots(
   const robots = accounts.robots.filter(({ name }) => names.has(name));
   for (const robot of robots) {
     const subject = `robot ${robot.name}`;
-    let result = await put(sampan, "robots", robot, options);
+    let result = await putRobot(sampan, robot, options);
     if (result instanceof ApiError && result.status === 404 && options.dryRun) {
       result = { name: robot.name, kept: [], needs_secret: robot.secret_hash === undefined };
     }
@@ -172,7 +172,7 @@ export async function importRobots(
 
 /** Returns the first of these settings whose value in Sampan differs from Harbor's. */
 async function findOther(sampan: Api, harbor: Accounts, names: readonly string[]) {
-  const settings = await get<Settings>(sampan, "/configurations");
+  const settings: Settings = await send(sampan, "GET /configurations");
   return names.find((name) => settings[name]?.value !== harbor.settings[name]?.value);
 }
 

@@ -3,17 +3,11 @@
 // what it may delete (features/imported-content/deletions.store.ts), and puts that into the recycle bin.
 
 import type { RepositoryName } from "@sampan/oci/model";
-import type {
-  ApiImportedDeletion,
-  ApiImportedDeletionRequest,
-  ApiImportedReferences,
-  ApiRepository,
-} from "@sampan/registry/schema";
-import { type Api, ApiError, call, get, list } from "../../api.ts";
+import type { ApiImportedDeletion, ApiImportedDeletionRequest } from "@sampan/registry/schema";
+import { type Api, ApiError, list, send } from "../../api.ts";
 import { artifactPath, repositoryPath, subjectOf } from "./listing.ts";
 import type { Run } from "./run.ts";
 
-const path = "/system/imported-content";
 const stays = "Harbor has deleted it, but Sampan keeps it, because";
 const reasons = {
   local: `${stays} it was also pushed, tagged or signed in Sampan`,
@@ -27,12 +21,12 @@ async function* importedPages(
   repository: string,
   type: "digest" | "tag",
 ): AsyncGenerator<string[]> {
-  const query = new URLSearchParams({ repository, type });
+  const query: { repository: string; type: typeof type; after?: string } = { repository, type };
   for (;;) {
-    const { references, next } = await get<ApiImportedReferences>(api, `${path}?${query}`);
+    const { references, next } = await send(api, "GET /system/imported-content", { query });
     if (references.length > 0) yield references;
     if (next === undefined) return;
-    query.set("after", next);
+    query.after = next;
   }
 }
 
@@ -50,8 +44,9 @@ const projectOf = (repository: string) => repository.slice(0, repository.indexOf
 /** Only a copy deletes. The other passes get the same verdict. */
 async function request(run: Run, what: ApiImportedDeletionRequest): Promise<ApiImportedDeletion> {
   const dry_run = run.pass !== "copy" || run.shared.has(projectOf(what.repository));
-  const response = await call(run.sampan.api, "PUT", `${path}/deletions`, { ...what, dry_run });
-  return response.body as ApiImportedDeletion;
+  return send(run.sampan.api, "PUT /system/imported-content/deletions", {
+    body: { ...what, dry_run },
+  });
 }
 
 /** Returns true if something was deleted. */
@@ -126,10 +121,10 @@ export async function followDeletedRepositories(
 ): Promise<void> {
   const { harbor, sampan } = run;
   // A deletion would shift the pages of this list.
-  for (const { name } of await list<ApiRepository>(
-    sampan.api,
-    `/projects/${project}/repositories`,
-  )) {
+  const all = await list(sampan.api, "GET /projects/:project/repositories", {
+    params: { project },
+  });
+  for (const { name } of all) {
     if (seen.has(name) || (await importedPages(sampan.api, name, "digest").next()).done) continue;
     const subject = `repository ${name}`;
     await run.attempt(subject, async () => {

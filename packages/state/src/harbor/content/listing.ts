@@ -1,5 +1,6 @@
 // Reads Harbor's repositories and artifacts through its management API, which counts no pull and
-// applies no pull policy.
+// applies no pull policy. The server is always Harbor, so the replies have types of their own, and do not
+// follow Sampan's routes.
 
 import { IoError } from "@sampan/env";
 import {
@@ -9,7 +10,7 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
-import { type Api, call, find, itemsIn } from "../../api.ts";
+import { type Api, callPath, itemsIn, lineOf, orNull } from "../../api.ts";
 import type { Run } from "./run.ts";
 
 export interface HarborRepository {
@@ -73,9 +74,15 @@ export function millisecondsOf(time: string | undefined): number {
   return Math.max(0, Date.parse(time ?? "") || 0);
 }
 
+export function repositoryParams(name: string) {
+  const [project = "", ...rest] = name.split("/");
+  return { project, repository: rest.join("/") };
+}
+
 export function repositoryPath(name: string): string {
-  const [project, ...rest] = name.split("/");
-  return `/projects/${project}/repositories/${encodeURIComponent(encodeURIComponent(rest.join("/")))}`;
+  return lineOf("GET /projects/:project/repositories/:repository", {
+    params: repositoryParams(name),
+  }).path;
 }
 
 /** Returns the subject of a finding about a tag or a digest. */
@@ -93,7 +100,7 @@ async function* pagesById<Item extends { readonly id: number }>(
   for (let from = 0; ; ) {
     const path = `${pathOf(encodeURIComponent(`=[${from}~]`))}&page_size=${pageSize}`;
     // Even a deleted repository has an empty list, so a 404 may come from a proxy.
-    const page = itemsIn<Item>(await call(api, "GET", path), api, path);
+    const page = itemsIn<Item>(await callPath(api, "GET", path), api, path);
     for (const { id } of page) {
       if (!(id >= from)) throw new IoError("protocol", `Harbor did not order ${path} by id`);
       from = id + 1;
@@ -118,12 +125,13 @@ export async function* listRepositories(
   }
 }
 
-export function findArtifact(
+export async function findArtifact(
   api: Api,
   repository: RepositoryName,
   reference: string,
 ): Promise<HarborArtifact | null> {
-  return find(api, artifactPath(repository, reference));
+  const response = await orNull(callPath(api, "GET", artifactPath(repository, reference)));
+  return response && (response.body as HarborArtifact);
 }
 
 export function artifactPath(repository: RepositoryName, reference: string): string {

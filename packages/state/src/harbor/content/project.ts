@@ -1,7 +1,7 @@
 // Reads what a pass needs to know about a project, from both registries.
 
-import type { ApiLabel, ApiProject } from "@sampan/registry/schema";
-import { find, list } from "../../api.ts";
+import type { QueryOf } from "@sampan/registry/api";
+import { list, orNull, send, trySend } from "../../api.ts";
 import { hasPullPolicy, pullPolicyMessages } from "../pull-policies.ts";
 import type { HarborLabel } from "./listing.ts";
 import type { Run } from "./run.ts";
@@ -15,6 +15,7 @@ export interface Project {
   labelIdOf(label: HarborLabel): number | undefined;
 }
 
+/** The server is Harbor, so this is not the type of Sampan's route. */
 interface HarborProject {
   readonly registry_id?: number;
   readonly repo_count?: number;
@@ -24,16 +25,15 @@ interface HarborProject {
 /** Leaves out the projects that have no content to copy. */
 export async function readProjects(run: Run, names: readonly string[]): Promise<Project[]> {
   const { harbor, sampan } = run;
-  const labelIds = async (query: string) =>
-    new Map(
-      (await list<ApiLabel>(sampan.api, `/labels?${query}`)).map(({ name, id }) => [name, id]),
-    );
-  const global = await labelIds("scope=g");
+  const labelIds = async (query: QueryOf<"GET /labels">) =>
+    new Map((await list(sampan.api, "GET /labels", { query })).map(({ name, id }) => [name, id]));
+  const global = await labelIds({ scope: "g" });
   const projects: Project[] = [];
   await run.each(names, async (name) => {
     const subject = `content of project ${name}`;
+    const params = { project: name };
     const read = await run.attempt(subject, async () => ({
-      source: await find<HarborProject>(harbor.api, `/projects/${name}`),
+      source: await orNull<HarborProject>(send(harbor.api, "GET /projects/:project", { params })),
     }));
     if (read === null) return;
     const { source } = read;
@@ -53,11 +53,12 @@ export async function readProjects(run: Run, names: readonly string[]): Promise<
     if (run.pass === "survey" && repo_count > 0 && hasPullPolicy(metadata))
       run.report("changed", subject, pullPolicyMessages.mayDeny);
     run.count("repositoriesTotal", repo_count);
-    const target = await find<ApiProject>(sampan.api, `/projects/${name}`);
-    const own = target && (await labelIds(`scope=p&project_id=${target.project_id}`));
+    const target = await orNull(send(sampan.api, "GET /projects/:project", { params }));
+    const own = target && (await labelIds({ scope: "p", project_id: target.project_id }));
     // It only improves an estimate, so an error does not matter.
-    const { body } = await harbor.api.send("GET", `/projects/${name}/summary`);
-    const summary = body as { quota?: { used?: { storage?: number } } } | null;
+    const { body: summary } = await trySend(harbor.api, "GET /projects/:project/summary", {
+      params,
+    });
     projects.push({
       name,
       isInSampan: target !== null,

@@ -9,7 +9,7 @@ import {
   importedContentSchema,
   importedTagsMax,
 } from "@sampan/registry/schema";
-import { call } from "../../api.ts";
+import { send } from "../../api.ts";
 import { followDeletedReferences } from "./deletions.ts";
 import {
   type Artifact,
@@ -201,8 +201,7 @@ async function updateDetails(visit: Visit, source: HarborRepository) {
 }
 
 /** Only a copy writes. The other passes get the same comparison. */
-async function update({ run, repository }: Visit, content: Partial<ApiImportedContent>) {
+function update({ run, repository }: Visit, content: Partial<ApiImportedContent>) {
   const body = { repository, dry_run: run.pass !== "copy", ...content };
-  return (await call(run.sampan.api, "PUT", "/system/imported-content", body))
-    .body as ApiImportStates;
+  return send(run.sampan.api, "PUT /system/imported-content", { body });
 }
