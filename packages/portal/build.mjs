@@ -48,6 +48,7 @@ if (!existsSync(stampFile) || readFileSync(stampFile, "utf8") !== stamp) {
 function hashSources() {
   const files = [
     ...["index.html", "build.mjs", "../../package-lock.json"].map((name) => join(root, name)),
+    join(root, "../registry/src/public/api.ts"),
     ...filesBelow(join(root, "src")),
     ...filesBelow(join(root, "../registry/src/schema")),
   ];

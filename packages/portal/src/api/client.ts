@@ -1,16 +1,36 @@
 // Sends requests to the management API with the browser's session cookie.
 
-import { type ApiErrors, apiBase } from "@sampan/registry/schema";
+import { type Endpoint, type ReplyOf, type RequestOf, requestLine } from "@sampan/registry/api";
+import type { ApiErrors } from "@sampan/registry/schema";
 
-export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
+/** The parts of the route's request. Fields of the query that are empty, null or undefined are left out. */
+export type Parts<E extends Endpoint> = WithLooseQuery<RequestOf<E>>;
+type WithLooseQuery<All> = {
+  [Part in keyof All]: Part extends "query" ? Loose<All[Part]> : All[Part];
+};
+/** A value can be any text, because many come from the page's URL. The registry checks them. */
+type Loose<Query> = { [Name in keyof Query]: Query[Name] | string | null };
 
-export interface RequestOptions {
-  /** Parameters that are empty, null or undefined are left out. */
-  readonly query?: Query;
-  /** Sent as JSON, unless it is `URLSearchParams`. */
+/** The arguments after the endpoint: one object, which can be omitted if it has no required field. */
+export type Rest<Options> =
+  Record<never, never> extends Options ? [options?: Options] : [options: Options];
+
+/** The parts of a request to any route. */
+export interface AnyParts {
+  readonly params?: object;
+  readonly query?: unknown;
   readonly body?: unknown;
+}
+
+export interface SendOptions {
+  /** The body is sent as a form instead of JSON. */
+  readonly isForm?: boolean;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
+}
+
+export interface JsonResponse<Body> extends Response {
+  json(): Promise<Body>;
 }
 
 /** A request that failed. `status` is 0 if the registry could not be reached. */
@@ -37,30 +57,21 @@ export const noSessionRenewal = { "X-Harbor-No-Session-Renewal": "true" } as con
 const csrfHeader = "X-Harbor-CSRF-Token";
 let csrfToken = "";
 
-/** Builds a path from users' text: path`/projects/${name}` escapes the name. */
-export function path(parts: TemplateStringsArray, ...values: (string | number)[]): string {
-  return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
+function lineOf(endpoint: Endpoint, { params, query }: AnyParts) {
+  const filled = Object.entries(query ?? {}).filter(([, value]) => value !== "");
+  return requestLine(endpoint, { params, query: Object.fromEntries(filled) });
 }
 
-/** As in Harbor, the slashes in a repository's name are escaped twice. */
-export function repositoryPath(project: string, repository: string): string {
-  return path`/projects/${project}/repositories/${encodeURIComponent(repository)}`;
-}
-
-/** `target` is relative to /api/v2.0, except for the login routes under /c/. */
-export function apiUrl(target: string, query: Query = {}): string {
-  const parameters = new URLSearchParams();
-  for (const [name, value] of Object.entries(query)) {
-    if ((value ?? "") !== "") parameters.set(name, String(value));
-  }
-  const base = target.startsWith("/c/") ? "" : apiBase;
-  return `${base}${target}${parameters.size === 0 ? "" : `?${parameters}`}`;
+/** Returns the URL for a link, or for `fetchApi`. */
+export function apiUrl<E extends Endpoint>(endpoint: E, ...parts: Rest<Parts<E>>): string;
+export function apiUrl(endpoint: Endpoint, parts: AnyParts = {}): string {
+  return lineOf(endpoint, parts).path;
 }
 
 /** Returns the response whatever its status. Throws `ApiError` if none arrives. */
-export async function send(
+export async function fetchApi(
   url: string,
-  init: Omit<RequestInit, "headers"> & Pick<RequestOptions, "headers">,
+  init: Omit<RequestInit, "headers"> & Pick<SendOptions, "headers">,
 ): Promise<Response> {
   const headers = {
     // Without this, a project whose name is a number would be looked up by id.
@@ -77,17 +88,17 @@ export async function send(
   return response;
 }
 
-/** Throws `ApiError` unless the response has a 2xx status. */
-export async function request(
-  method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE",
-  target: string,
-  { query, body, headers, signal }: RequestOptions = {},
+/** Like `request`, for a caller whose own signature ties the parts to the endpoint. */
+export async function requestAny(
+  endpoint: Endpoint,
+  { body, isForm, headers, signal, ...parts }: AnyParts & SendOptions = {},
 ): Promise<Response> {
-  const isJson = body !== undefined && !(body instanceof URLSearchParams);
-  const response = await send(apiUrl(target, query), {
+  const { method, path } = lineOf(endpoint, parts);
+  const isJson = body !== undefined && !isForm;
+  const response = await fetchApi(path, {
     method,
     signal,
-    body: isJson ? JSON.stringify(body) : (body as URLSearchParams | undefined),
+    body: isForm ? new URLSearchParams(Object.entries(body ?? {})) : JSON.stringify(body),
     headers: { ...(isJson ? { "Content-Type": "application/json" } : {}), ...headers },
   });
   if (response.ok) return response;
@@ -99,14 +110,24 @@ export async function request(
   );
 }
 
-export async function getJson<Body>(target: string, options?: RequestOptions): Promise<Body> {
-  return (await request("GET", target, options)).json();
+/** Returns the whole response, for its headers or a body that is not JSON. Throws as `send` does. */
+export function request<E extends Endpoint>(
+  endpoint: E,
+  ...options: Rest<Parts<E> & SendOptions>
+): Promise<JsonResponse<ReplyOf<E>>>;
+export function request(endpoint: Endpoint, options?: AnyParts & SendOptions): Promise<Response> {
+  return requestAny(endpoint, options);
 }
 
-export async function postJson<Body>(
-  target: string,
-  body: unknown,
-  signal?: AbortSignal,
-): Promise<Body> {
-  return (await request("POST", target, { body, signal })).json();
+/** Returns the reply, or undefined if it has none. Throws `ApiError` unless the status is 2xx. */
+export function send<E extends Endpoint>(
+  endpoint: E,
+  ...options: Rest<Parts<E> & SendOptions>
+): Promise<ReplyOf<E>>;
+export async function send(endpoint: Endpoint, options?: AnyParts & SendOptions): Promise<unknown> {
+  const response = await requestAny(endpoint, options);
+  const text = await response.text();
+  const isJson =
+    endpoint.startsWith("GET ") || response.headers.get("Content-Type")?.includes("json");
+  return isJson && text !== "" ? JSON.parse(text) : undefined;
 }

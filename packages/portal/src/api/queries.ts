@@ -1,6 +1,7 @@
 // React hooks for reading from the API and for changing things through it.
 
 import { notifications } from "@mantine/notifications";
+import type { Endpoint, ItemOf, ParamsOf, ReplyOf } from "@sampan/registry/api";
 import {
   MutationCache,
   QueryCache,
@@ -12,7 +13,15 @@ import {
 } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { commonText } from "../i18n/shared-messages.ts";
-import { ApiError, isRejected, noSessionRenewal, type Query, request } from "./client.ts";
+import {
+  type AnyParts,
+  ApiError,
+  isRejected,
+  noSessionRenewal,
+  type Parts,
+  type Rest,
+  requestAny,
+} from "./client.ts";
 
 export const sessionKey = ["session"];
 const pollMs = 1_500;
@@ -44,7 +53,6 @@ function recheckSession(error: Error): void {
 }
 
 export interface ReadOptions<Data> {
-  readonly query?: Query;
   readonly headers?: Readonly<Record<string, string>>;
   readonly enabled?: boolean;
   /** The request is repeated while this returns true, so that running work updates live. */
@@ -58,50 +66,82 @@ export interface Page<Row> {
   readonly total: number;
 }
 
-export function useJson<Body>(
-  target: string,
-  options: ReadOptions<Body> = {},
-): UseQueryResult<Body> {
-  return useRead<Body>(target, options, { kind: "json", parse: (response) => response.json() });
+export type ReadEndpoint = Extract<Endpoint, `GET ${string}`>;
+
+/**
+ * Returns the first element of the keys under which the hooks cache an endpoint's replies. It is a path,
+ * so the keys of everything inside an object start with the object's key.
+ */
+export function keyOf<E extends Endpoint>(endpoint: E, ...params: Rest<ParamsOf<E>>): string;
+export function keyOf(endpoint: Endpoint, params?: object): string {
+  return fillPath(endpoint, params);
 }
 
-export function usePlainText(
-  target: string,
-  options: ReadOptions<string> = {},
+/** Unlike `requestLine`, it accepts the empty parameters of a query that is not enabled. */
+function fillPath(endpoint: Endpoint, params: object = {}): string {
+  const values = new Map(Object.entries(params));
+  const pattern = endpoint.slice(endpoint.indexOf("/"));
+  return pattern.replace(/:(\w+)/g, (_, name: string) => encodeURIComponent(values.get(name)));
+}
+
+export function useJson<E extends ReadEndpoint>(
+  endpoint: E,
+  ...options: Rest<Parts<E> & ReadOptions<ReplyOf<E>>>
+): UseQueryResult<ReplyOf<E>>;
+export function useJson<Body>(endpoint: ReadEndpoint, options: AnyParts & ReadOptions<Body> = {}) {
+  return useRead<Body>(endpoint, options, { kind: "json", parse: (response) => response.json() });
+}
+
+/** For a route without parameters whose body is empty if the object does not exist, as in Harbor. */
+export function useJsonOrNull<E extends ReadEndpoint>(
+  endpoint: E,
+): UseQueryResult<ReplyOf<E> | null> {
+  const parse = async (response: Response) => JSON.parse((await response.text()) || "null");
+  return useRead(endpoint, {}, { kind: "json", parse });
+}
+
+export function usePlainText<E extends ReadEndpoint>(
+  endpoint: E,
+  options: { readonly params: ParamsOf<E> } & ReadOptions<string>,
 ): UseQueryResult<string> {
-  return useRead(target, options, { kind: "text", parse: (response) => response.text() });
+  return useRead(endpoint, options, { kind: "text", parse: (response) => response.text() });
 }
 
 /** Reads one page of a list. The previous page stays on screen while the next one loads. */
-export function usePage<Row>(
-  target: string,
-  options: ReadOptions<Page<Row>> = {},
-): UseQueryResult<Page<Row>> {
-  const parse = async (response: Response): Promise<Page<Row>> => {
-    const rows: Row[] = (await response.json()) ?? [];
+export function usePage<E extends ReadEndpoint>(
+  endpoint: E,
+  ...options: Rest<Parts<E> & ReadOptions<Page<ItemOf<E>>>>
+): UseQueryResult<Page<ItemOf<E>>>;
+export function usePage(
+  endpoint: ReadEndpoint,
+  options: AnyParts & ReadOptions<Page<never>> = {},
+): unknown {
+  const parse = async (response: Response): Promise<Page<never>> => {
+    const rows: never[] = (await response.json()) ?? [];
     return { rows, total: Number(response.headers.get("X-Total-Count") ?? rows.length) };
   };
-  return useRead(target, options, { kind: "page", parse });
+  return useRead(endpoint, options, { kind: "page", parse });
 }
 
-function useRead<Data>(
-  target: string,
-  { query, headers, enabled, pollWhile, isLive }: ReadOptions<Data>,
+export function useRead<Data>(
+  endpoint: ReadEndpoint,
+  { params, query, headers, enabled, pollWhile, isLive }: AnyParts & ReadOptions<Data>,
   { kind, parse }: { readonly kind: string; readonly parse: (response: Response) => Promise<Data> },
 ): UseQueryResult<Data> {
+  const key = fillPath(endpoint, params);
   const shouldPoll = (data: Data | undefined): boolean =>
     data !== undefined && (isLive === true || pollWhile?.(data) === true);
   return useQuery<Data>({
-    queryKey: [target, kind, query, headers, isLive],
+    queryKey: [key, kind, query, headers, isLive],
     enabled,
     placeholderData: (data, previous) =>
-      kind !== "json" && previous?.queryKey[0] === target ? data : undefined,
+      kind !== "json" && previous?.queryKey[0] === key ? data : undefined,
     refetchInterval: ({ state }) =>
       shouldPoll(state.data) && !isRejected(state.error) ? pollMs : false,
     queryFn: async ({ signal, queryKey }) => {
       const isPoll = shouldPoll(queryClient.getQueryData<Data>(queryKey));
       const all = { ...headers, ...(isPoll ? noSessionRenewal : {}) };
-      return parse(await request("GET", target, { query, headers: all, signal }));
+      return parse(await requestAny(endpoint, { params, query, headers: all, signal }));
     },
   });
 }

@@ -5,5 +5,5 @@ import type { UseQueryResult } from "@tanstack/react-query";
 import { useJson } from "./queries.ts";
 
 export function useRoles(): UseQueryResult<ApiRole[]> {
-  return useJson<ApiRole[]>("/roles", { query: { page_size: -1 } });
+  return useJson("GET /roles", { query: { page_size: -1 } });
 }

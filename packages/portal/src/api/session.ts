@@ -3,7 +3,7 @@
 import { selects } from "@sampan/registry/doublestar";
 import type { ApiPermission, ApiProject, ApiSystemInfo, ApiUser } from "@sampan/registry/schema";
 import { type Context, createContext, use } from "react";
-import { ApiError, getJson } from "./client.ts";
+import { ApiError, send } from "./client.ts";
 
 export interface Session {
   /** Null for a visitor, and if the registry runs without authentication. */
@@ -44,7 +44,7 @@ function required<Value>(value: Value | null, hook: string): Value {
 }
 
 export async function loadSession(): Promise<Session> {
-  const info = await getJson<ApiSystemInfo>("/systeminfo");
+  const info = await send("GET /systeminfo");
   const isOpen = info.sampan_auth === "none";
   // Only authenticated callers get the version, so a visitor causes no 401 in the console.
   const user = isOpen || info.sampan_version === undefined ? null : await loadUser();
@@ -55,7 +55,7 @@ export async function loadSession(): Promise<Session> {
 }
 
 function loadUser(): Promise<ApiUser | null> {
-  return getJson<ApiUser>("/users/current").catch((error: unknown) => {
+  return send("GET /users/current").catch((error: unknown) => {
     if (error instanceof ApiError && error.status === 401) return null;
     throw error;
   });

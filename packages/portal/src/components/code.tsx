@@ -2,9 +2,10 @@
 
 import { ActionIcon, Group, Tooltip } from "@mantine/core";
 import { useTimeout } from "@mantine/hooks";
+import type { ParamsOf } from "@sampan/registry/api";
 import { Check, Copy } from "lucide-react";
 import { type ComponentProps, type ReactNode, useLayoutEffect, useRef, useState } from "react";
-import { usePlainText } from "../api/queries.ts";
+import { type ReadEndpoint, usePlainText } from "../api/queries.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { Loaded } from "./states.tsx";
 
@@ -62,10 +63,20 @@ export function CodeBlock({
   );
 }
 
-/** Shows the log at an API path, and follows it while the job runs. */
-export function LogView({ target, isLive }: { target: string; isLive: boolean }): ReactNode {
+interface LogViewProps<E extends ReadEndpoint> {
+  readonly endpoint: E;
+  readonly params: ParamsOf<E>;
+  readonly isLive: boolean;
+}
+
+/** Shows a log, and follows it while the job runs. */
+export function LogView<E extends ReadEndpoint>({
+  endpoint,
+  params,
+  isLive,
+}: LogViewProps<E>): ReactNode {
   const t = useCommonText();
-  const log = usePlainText(target, { isLive });
+  const log = usePlainText(endpoint, { params, isLive });
   return <Loaded query={log}>{(text) => <LogText text={text || t("emptyLog")} />}</Loaded>;
 }
 

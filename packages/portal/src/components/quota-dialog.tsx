@@ -2,7 +2,7 @@
 
 import { Alert } from "@mantine/core";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../api/client.ts";
+import { send } from "../api/client.ts";
 import { defineMessages } from "../i18n/messages.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { FormDialog } from "./dialogs.tsx";
@@ -70,7 +70,7 @@ export function ProjectQuotaDialog({
     <QuotaDialog
       {...props}
       description={t("projectHint", { used: bytes(props.used) })}
-      save={(storage) => request("PUT", path`/quotas/${id}`, { body: { hard: { storage } } })}
+      save={(storage) => send("PUT /quotas/:id", { params: { id }, body: { hard: { storage } } })}
     />
   );
 }

@@ -2,7 +2,7 @@
 
 import { Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import { type ApiRuleMatches, ruleMatchesQuery } from "@sampan/registry/schema";
+import { ruleMatchesQuery } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useJson } from "../api/queries.ts";
 import { defineMessages } from "../i18n/messages.ts";
@@ -26,17 +26,19 @@ const { useText } = defineMessages(
 const typingPauseMs = 400;
 
 export interface RuleMatchesProps {
-  /** The API path of the rule's project, or `/replication`. */
-  readonly base: string;
+  /** The rule's project. A replication rule has none. */
+  readonly project?: string;
   readonly rule: Parameters<typeof ruleMatchesQuery>[0];
 }
 
-export function RuleMatches({ base, rule }: RuleMatchesProps): ReactNode {
+export function RuleMatches({ project, rule }: RuleMatchesProps): ReactNode {
   const t = useText();
   const current = JSON.stringify(ruleMatchesQuery(rule));
   const [settled] = useDebouncedValue(current, typingPauseMs);
   const query = JSON.parse(settled);
-  const { data } = useJson<ApiRuleMatches>(`${base}/rule-matches`, { query, enabled: !!query });
+  const base = project === undefined ? "/replication" : "/projects/:project";
+  const params = { project: project ?? "" };
+  const { data } = useJson(`GET ${base}/rule-matches`, { params, query, enabled: !!query });
   // The line keeps its height while it loads, so that the dialog's buttons do not move.
   let text = "\u00a0";
   if (data !== undefined && settled === current) {

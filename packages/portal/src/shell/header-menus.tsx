@@ -108,7 +108,7 @@ function signOutOfOidc(): void {
 
 /** Loads the portal again, so that none of the user's data stays in memory. */
 function signOut(): void {
-  request("GET", "/c/log_out").then(
+  request("GET /c/log_out").then(
     () => location.assign("/projects"),
     (error: Error) => notify(describeError(error), "red"),
   );

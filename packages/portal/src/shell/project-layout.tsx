@@ -1,10 +1,10 @@
 // Loads the project in the URL with the user's permissions, and shows its header and tabs.
 
 import { Badge } from "@mantine/core";
-import { type ApiPermission, type ApiProject, visibilityOf } from "@sampan/registry/schema";
+import { type ApiProject, visibilityOf } from "@sampan/registry/schema";
 import { lazy, type ReactNode, Suspense } from "react";
 import { Outlet, useLocation, useParams } from "react-router";
-import { ApiError, path } from "../api/client.ts";
+import { ApiError } from "../api/client.ts";
 import { useJson } from "../api/queries.ts";
 import { ProjectContext, projectScope, useProject, useSession } from "../api/session.ts";
 import { PageHeader } from "../components/page.tsx";
@@ -44,9 +44,9 @@ export function ProjectRoot(): ReactNode {
   const session = useSession();
   const { project: name = "", "*": rest = "" } = useParams();
   const [repository] = rest.split(/[:@]/);
-  const project = useJson<ApiProject>(path`/projects/${name}`);
+  const project = useJson("GET /projects/:project", { params: { project: name } });
   const needsPermissions = session.user !== null && !session.isAdmin;
-  const permissions = useJson<ApiPermission[]>("/users/current/permissions", {
+  const permissions = useJson("GET /users/current/permissions", {
     query: { scope: `/project/${project.data?.project_id}`, relative: true },
     enabled: needsPermissions && project.data !== undefined,
   });

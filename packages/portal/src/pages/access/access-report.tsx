@@ -6,6 +6,7 @@ import { useQuery } from "@tanstack/react-query";
 import { ClipboardCheck, Download } from "lucide-react";
 import type { ReactNode } from "react";
 import { request } from "../../api/client.ts";
+import { keyOf } from "../../api/queries.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { PageHeader } from "../../components/page.tsx";
@@ -24,7 +25,7 @@ async function readReport(project: string, signal: AbortSignal, tooLong: string)
   const rows: Row[] = [];
   let cursor: string | undefined;
   do {
-    const response = await request("GET", "/access-report", { query: { project, cursor }, signal });
+    const response = await request("GET /access-report", { query: { project, cursor }, signal });
     for (const row of await response.json()) rows.push({ ...row, key: rows.length });
     if (rows.length > rowsMax) throw new Error(tooLong);
     cursor = /cursor=([\w.-]+)/.exec(response.headers.get("Link") ?? "")?.[1];
@@ -38,7 +39,7 @@ export function AccessReportPage(): ReactNode {
   const columns = useColumns();
   const project = list.get("project").trim();
   const report = useQuery({
-    queryKey: ["/access-report", project],
+    queryKey: [keyOf("GET /access-report"), project],
     queryFn: ({ signal }) => readReport(project, signal, t("tooLong")),
     refetchOnWindowFocus: false,
   });

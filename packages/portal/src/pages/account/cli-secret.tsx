@@ -3,7 +3,7 @@
 import { Button, Group, Stack } from "@mantine/core";
 import type { ApiUser } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -17,7 +17,10 @@ export function CliSecretSection({ user }: { readonly user: ApiUser }): ReactNod
   const [isReplacing, setReplacing] = useState(false);
   const secret = user.oidc_user_meta?.secret ?? "";
   const replace = () =>
-    request("PUT", path`/users/${user.user_id}/cli_secret`, { body: { secret: newSecret() } });
+    send("PUT /users/:user/cli_secret", {
+      params: { user: user.user_id },
+      body: { secret: newSecret() },
+    });
   return (
     <Section title={t("cliSecret")} description={t("cliSecretHint")}>
       <Stack>

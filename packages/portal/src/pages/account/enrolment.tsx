@@ -18,7 +18,7 @@ export interface Enrolment {
 }
 
 export async function beginEnrolment(login: ApiLoginRequest): Promise<Enrolment> {
-  return { login, key: await (await postLogin("/c/second-factor/key", login)).json() };
+  return { login, key: await postLogin("POST /c/second-factor/key", { body: login }) };
 }
 
 interface EnrolmentDialogProps {
@@ -35,8 +35,8 @@ export function EnrolmentDialog({
   const [code, setCode] = useState("");
   const [codes, setCodes] = useState<ApiRecoveryCodes | null>(null);
   if (codes !== null) return <RecoveryCodesDialog codes={codes} onClose={onClose} />;
-  const enable = async (): Promise<ApiRecoveryCodes> =>
-    (await postLogin("/c/second-factor/enable", { ...login, secret: key.secret, code })).json();
+  const enable = () =>
+    postLogin("POST /c/second-factor/enable", { body: { ...login, secret: key.secret, code } });
   return (
     <FormDialog
       title={t("setUp")}

@@ -1,7 +1,8 @@
 // Starts a browser session.
 
+import type { Endpoint, ReplyOf } from "@sampan/registry/api";
 import { type SecondFactorStep, secondFactorStepIn } from "@sampan/registry/schema";
-import { ApiError, request } from "../../api/client.ts";
+import { ApiError, type Parts, type Rest, type SendOptions, send } from "../../api/client.ts";
 import { queryClient, sessionKey } from "../../api/queries.ts";
 import { loadSession } from "../../api/session.ts";
 import { createFormats } from "../../i18n/format.ts";
@@ -9,8 +10,11 @@ import { text } from "./messages.ts";
 import { factorText } from "./second-factor-messages.ts";
 
 /** Throws an error with a message for the user if the registry rejects the credentials. */
-export function postLogin(target: string, body: object): Promise<Response> {
-  return request("POST", target, { body }).catch((error: unknown) => {
+export function postLogin<E extends Endpoint>(
+  endpoint: E,
+  ...options: Rest<Parts<E> & SendOptions>
+): Promise<ReplyOf<E>> {
+  return send(endpoint, ...options).catch((error: unknown) => {
     throw error instanceof ApiError ? explain(error) : error;
   });
 }
@@ -22,7 +26,7 @@ export async function logIn(
   code = "",
 ): Promise<SecondFactorStep | null> {
   try {
-    await postLogin("/c/login", new URLSearchParams({ principal, password, code }));
+    await postLogin("POST /c/login", { body: { principal, password, code }, isForm: true });
   } catch (error) {
     const step = error instanceof ApiError ? secondFactorStepIn(error.message) : null;
     if (step === null) throw error;

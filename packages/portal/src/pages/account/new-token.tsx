@@ -4,7 +4,7 @@ import { Alert, Button, Checkbox, NativeSelect, Stack, Text, TextInput } from "@
 import { useForm } from "@mantine/form";
 import type { ApiAccessTokenCreated, ApiAccessTokenRequest } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { Dialog, FormDialog } from "../../components/dialogs.tsx";
@@ -33,7 +33,7 @@ export function NewTokenDialog({ onClose }: { readonly onClose: () => void }): R
       read_only: readOnly,
       projects: projects ?? undefined,
     };
-    return (await request("POST", "/users/current/tokens", { body })).json();
+    return send("POST /users/current/tokens", { body });
   };
   if (secret !== null) return <SecretDialog secret={secret} onClose={onClose} />;
   return (

@@ -4,7 +4,7 @@ import { Anchor, Button, Stack, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ReactNode } from "react";
 import { Link, useSearchParams } from "react-router";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { required } from "./fields.ts";
@@ -22,7 +22,7 @@ export function OnboardPage(): ReactNode {
     validate: { username: required },
   });
   const create = async (): Promise<void> => {
-    await request("POST", "/c/oidc/onboard", { body: form.values });
+    await send("POST /c/oidc/onboard", { body: form.values });
     location.replace(returnPath(parameters.get("redirect_url")));
   };
   const action = useAction(create, { showsError: true });

@@ -5,7 +5,7 @@ import { useForm } from "@mantine/form";
 import type { ApiUser } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useOutletContext } from "react-router";
-import { ApiError, path, request } from "../../api/client.ts";
+import { ApiError, send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { Section } from "../../components/page.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
@@ -59,10 +59,10 @@ function ProfileForm({ user }: { readonly user: ApiUser }): ReactNode {
     initialValues: { email: user.email, realname: user.realname, comment: user.comment },
     validate: { email: emailProblem, realname: realNameProblem },
   });
-  const save = (): Promise<Response> => {
+  const save = (): Promise<unknown> => {
     const { email, realname, comment } = form.values;
     const body = { email: email.trim(), realname: realname.trim(), comment };
-    return request("PUT", path`/users/${user.user_id}`, { body });
+    return send("PUT /users/:user", { params: { user: user.user_id }, body });
   };
   const action = useAction(save, { success: common("saved"), showsError: true });
   return (
@@ -94,7 +94,7 @@ function PasswordForm({ user }: { readonly user: ApiUser }): ReactNode {
   const change = async (): Promise<void> => {
     const { current, password } = form.values;
     const body = { old_password: current, new_password: password };
-    await request("PUT", path`/users/${user.user_id}/password`, { body }).catch(
+    await send("PUT /users/:user/password", { params: { user: user.user_id }, body }).catch(
       (error: unknown) => {
         const isWrong =
           error instanceof ApiError && error.message.includes("old password is wrong");

@@ -3,7 +3,7 @@
 import { Button, Stack, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { beginEnrolment, type Enrolment } from "./enrolment.tsx";
@@ -42,7 +42,7 @@ export function RegisterForm({
       realname: realname.trim(),
       password,
     };
-    await request("POST", "/users", { body });
+    await send("POST /users", { body });
     const step = await logIn(body.username, password);
     if (step === "enrol") onEnrol(await beginEnrolment({ principal: body.username, password }));
   };

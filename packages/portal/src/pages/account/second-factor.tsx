@@ -61,10 +61,10 @@ export function SecondFactorSection({ user }: { readonly user: ApiUser }): React
 async function perform(action: Action, login: ApiLoginRequest): Promise<Step> {
   if (action === "setUp") return { type: "enrol", enrolment: await beginEnrolment(login) };
   if (action === "renew") {
-    const response = await postLogin("/c/second-factor/recovery-codes", login);
-    return { type: "codes", codes: await response.json() };
+    const codes = await postLogin("POST /c/second-factor/recovery-codes", { body: login });
+    return { type: "codes", codes };
   }
-  await postLogin("/c/second-factor/disable", login);
+  await postLogin("POST /c/second-factor/disable", { body: login });
   return { type: "none" };
 }
 

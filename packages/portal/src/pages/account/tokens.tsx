@@ -4,7 +4,7 @@ import { Badge, Button, Text } from "@mantine/core";
 import type { ApiAccessToken } from "@sampan/registry/schema";
 import { KeyRound, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -22,7 +22,7 @@ export function TokensPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState();
-  const tokens = usePage<ApiAccessToken>("/users/current/tokens", { query: list.query });
+  const tokens = usePage("GET /users/current/tokens", { query: list.query });
   const [isCreating, setCreating] = useState(false);
   const [revoked, setRevoked] = useState<ApiAccessToken | null>(null);
   const columns: Column<ApiAccessToken>[] = [
@@ -93,7 +93,9 @@ export function TokensPage(): ReactNode {
         <ConfirmDialog
           title={t("revokeToken")}
           submitLabel={t("revoke")}
-          submit={() => request("DELETE", path`/users/current/tokens/${revoked.id}`)}
+          submit={() =>
+            send("DELETE /users/current/tokens/:token", { params: { token: revoked.id } })
+          }
           success={t("tokenRevoked")}
           onClose={() => setRevoked(null)}
         >

@@ -5,6 +5,7 @@ import type { ApiAccessory } from "@sampan/registry/schema";
 import { Paperclip } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -12,7 +13,7 @@ import { EmptyState } from "../../components/states.tsx";
 import { ShortDigest, Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { artifactLink } from "../../links.ts";
-import { type ArtifactProps, artifactTarget } from "./artifact-queries.ts";
+import type { ArtifactProps } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 export function AccessoriesTab({ repository, artifact }: ArtifactProps): ReactNode {
@@ -20,12 +21,10 @@ export function AccessoriesTab({ repository, artifact }: ArtifactProps): ReactNo
   const common = useCommonText();
   const { bytes } = useFormats();
   const list = useListState({ defaultSort: "-creation_time" });
-  const query = usePage<ApiAccessory>(
-    `${artifactTarget(repository, artifact.digest)}/accessories`,
-    {
-      query: list.query,
-    },
-  );
+  const query = usePage(`GET ${artifactPath}/accessories`, {
+    params: artifactParams(repository, artifact.digest),
+    query: list.query,
+  });
   const kindOf = ({ type, digest }: ApiAccessory): string => {
     if (type === "signature.cosign") return t("cosignSignature");
     if (type === "signature.notation") return t("notationSignature");

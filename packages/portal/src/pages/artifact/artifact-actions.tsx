@@ -6,14 +6,15 @@ import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
 import { Bookmark, CopyPlus, History, ScanSearch, Tag, Trash2, X } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { batchOf } from "../../components/selection.ts";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { tagHistoryLink } from "../../links.ts";
 import { isScannable, shortDigest } from "./artifact-facts.ts";
-import { type ArtifactProps, artifactTarget, isBeingScanned } from "./artifact-queries.ts";
+import { type ArtifactProps, isBeingScanned } from "./artifact-queries.ts";
 import { CopyDialog } from "./copy-dialog.tsx";
 import { DeleteDialog } from "./delete-dialog.tsx";
 import { LabelsDialog } from "./labels-dialog.tsx";
@@ -55,8 +56,8 @@ export interface ArtifactMenuProps extends ArtifactProps {
 export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenuProps): ReactNode {
   const t = useText();
   const allowed = useAllowedActions(artifact);
-  const target = artifactTarget(repository, artifact.digest);
-  const scan = useAction(() => request("POST", `${target}/scan`), {
+  const params = artifactParams(repository, artifact.digest);
+  const scan = useAction(() => send(`POST ${artifactPath}/scan`, { params }), {
     success: t("scanStarted", { count: 1 }),
   });
   if (!tag && !Object.values(allowed).includes(true)) return null;

@@ -10,6 +10,7 @@ import {
 import { Package, SearchX, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyButton, CopyLine } from "../../components/code.tsx";
@@ -34,7 +35,6 @@ import { isScannable } from "./artifact-facts.ts";
 import {
   artifactDetails,
   isBeingScanned,
-  repositoryTarget,
   useAvailableLabels,
   usePullCommands,
 } from "./artifact-queries.ts";
@@ -55,7 +55,8 @@ export function TagList({ repository }: Props): ReactNode {
   const list = useListState({ defaultSort: "-push_time" });
   const label = labelOf(list);
   const q = allOf(contains("name", list.search), label && `label_id=${label}`);
-  const query = usePage<ApiRepositoryTag>(`${repositoryTarget(repository)}/tags`, {
+  const query = usePage(`GET ${repositoryPath}/tags`, {
+    params: repositoryParams(repository),
     query: { ...list.query, ...artifactDetails, q },
     pollWhile: ({ rows }) => rows.some(({ artifact }) => isBeingScanned(artifact)),
   });
@@ -124,7 +125,8 @@ export function DigestList({ repository }: Props): ReactNode {
     type && `type=${type}`,
     isUntagged ? "tags=nil" : "",
   );
-  const query = usePage<ApiArtifact>(`${repositoryTarget(repository)}/artifacts`, {
+  const query = usePage(`GET ${repositoryPath}/artifacts`, {
+    params: repositoryParams(repository),
     query: { ...list.query, ...artifactDetails, q },
     pollWhile: ({ rows }) => rows.some(isBeingScanned),
   });

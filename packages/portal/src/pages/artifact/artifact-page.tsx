@@ -7,6 +7,7 @@ import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
 import { Navigate, useParams, useSearchParams } from "react-router";
 import { ApiError } from "../../api/client.ts";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { PageHeader } from "../../components/page.tsx";
@@ -30,7 +31,6 @@ import { isIndex, isRepositoryName, isScannable, shortDigest } from "./artifact-
 import {
   type ArtifactProps,
   artifactDetails,
-  artifactTarget,
   isBeingScanned,
   nameInProject,
 } from "./artifact-queries.ts";
@@ -76,7 +76,8 @@ export function ArtifactPage(): ReactNode {
   const [isDeleted, setDeleted] = useState(false);
   // The tabs must be gone before the deletion reloads all queries, or they would get 404.
   const onDeleted = (): void => flushSync(() => setDeleted(true));
-  const query = useJson<ApiArtifact>(artifactTarget(repository, digest), {
+  const query = useJson(`GET ${artifactPath}`, {
+    params: artifactParams(repository, digest),
     query: { ...artifactDetails, with_sbom_overview: true, with_lazy_pull: true },
     enabled: isValid && !isDeleted,
     pollWhile: (artifact) => isBeingScanned(artifact) || isUnfinished(artifact.lazy_pull?.status),

@@ -1,8 +1,19 @@
-// The API paths and queries that the repository and artifact pages share.
+// The queries that the repository and artifact pages share.
 
-import { type ApiArtifact, type ApiLabel, pullCommands } from "@sampan/registry/schema";
-import { repositoryPath } from "../../api/client.ts";
-import { usePage } from "../../api/queries.ts";
+import {
+  type ApiArtifact,
+  type ApiLabel,
+  type ApiModelFile,
+  pullCommands,
+} from "@sampan/registry/schema";
+import type { UseQueryResult } from "@tanstack/react-query";
+import {
+  artifactParams,
+  artifactPath,
+  repositoryParams,
+  repositoryPath,
+} from "../../api/params.ts";
+import { usePage, usePlainText, useRead } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { useAllowsAnonymousPulls } from "../../api/visibility.ts";
 import { isUnfinished } from "../../components/values.tsx";
@@ -25,16 +36,32 @@ export function nameInProject(repository: string): string {
   return repository.slice(repository.indexOf("/") + 1);
 }
 
-export function repositoryTarget(repository: string): string {
-  return repositoryPath(repository.slice(0, repository.indexOf("/")), nameInProject(repository));
+const additionEndpoint = `GET ${artifactPath}/additions/:addition` as const;
+
+/** The route has no schema for its reply, which depends on the addition. */
+interface JsonAdditions {
+  readonly build_history: unknown[];
+  readonly dependencies: unknown[];
+  readonly files: ApiModelFile[];
 }
 
-export function artifactTarget(repository: string, digest: string): string {
-  return `${repositoryTarget(repository)}/artifacts/${encodeURIComponent(digest)}`;
+export function useJsonAddition<Name extends keyof JsonAdditions>(
+  { repository, artifact }: ArtifactProps,
+  addition: Name,
+  enabled?: boolean,
+): UseQueryResult<JsonAdditions[Name]> {
+  const params = { ...artifactParams(repository, artifact.digest), addition };
+  const parse = (response: Response) => response.json();
+  return useRead(additionEndpoint, { params, enabled }, { kind: "json", parse });
 }
 
-export function additionTarget({ repository, artifact }: ArtifactProps, addition: string): string {
-  return `${artifactTarget(repository, artifact.digest)}/additions/${addition}`;
+export function useTextAddition(
+  { repository, artifact }: ArtifactProps,
+  addition: string,
+  enabled?: boolean,
+): UseQueryResult<string> {
+  const params = { ...artifactParams(repository, artifact.digest), addition };
+  return usePlainText(additionEndpoint, { params, enabled });
 }
 
 /** The returned function takes a tag or a digest. Its first command is the default. */
@@ -50,10 +77,12 @@ export function usePullCommands(
 
 /** Filtering by type reads every artifact, so that is done only if the newest one is not an image. */
 export function useHasImages(repository: string, enabled: boolean): boolean {
-  const target = `${repositoryTarget(repository)}/artifacts`;
+  const params = repositoryParams(repository);
   const query = { page_size: 1, with_tag: false, with_accessory: false };
-  const newest = usePage<ApiArtifact>(target, { query, enabled }).data?.rows[0];
-  const images = usePage<ApiArtifact>(target, {
+  const newest = usePage(`GET ${repositoryPath}/artifacts`, { params, query, enabled }).data
+    ?.rows[0];
+  const images = usePage(`GET ${repositoryPath}/artifacts`, {
+    params,
     query: { ...query, q: "type=IMAGE" },
     enabled: newest !== undefined && !isImage(newest),
   });
@@ -78,11 +107,11 @@ export function useAvailableLabels(): AvailableLabels {
   const { user, isAdmin } = useSession();
   const { project, can } = useProject();
   const all = { page_size: 0, sort: "name" };
-  const own = usePage<ApiLabel>("/labels", {
+  const own = usePage("GET /labels", {
     query: { ...all, scope: "p", project_id: project.project_id },
     enabled: can("label:list"),
   });
-  const global = usePage<ApiLabel>("/labels", {
+  const global = usePage("GET /labels", {
     query: { ...all, scope: "g" },
     enabled: user !== null || isAdmin,
   });

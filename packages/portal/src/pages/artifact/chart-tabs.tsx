@@ -3,7 +3,6 @@
 import { Paper } from "@mantine/core";
 import { Blocks, FileText } from "lucide-react";
 import type { ReactNode } from "react";
-import { useJson, usePlainText } from "../../api/queries.ts";
 import { CodeBlock, CopyButton } from "../../components/code.tsx";
 import { LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -12,12 +11,12 @@ import { Section } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { fieldsOf, textOf } from "./artifact-facts.ts";
-import { type ArtifactProps, additionTarget } from "./artifact-queries.ts";
+import { type ArtifactProps, useJsonAddition, useTextAddition } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 export function ReadmeTab(props: ArtifactProps): ReactNode {
   const t = useText();
-  const readme = usePlainText(additionTarget(props, "readme.md"));
+  const readme = useTextAddition(props, "readme.md");
   return (
     <Paper withBorder p="lg">
       <Loaded query={readme}>
@@ -31,7 +30,7 @@ export function ReadmeTab(props: ArtifactProps): ReactNode {
 
 export function ValuesTab(props: ArtifactProps): ReactNode {
   const t = useText();
-  const values = usePlainText(additionTarget(props, "values.yaml"));
+  const values = useTextAddition(props, "values.yaml");
   return (
     <Section title="values.yaml" actions={values.data && <CopyButton text={values.data} />}>
       <Loaded query={values}>
@@ -47,7 +46,7 @@ export function DependenciesTab(props: ArtifactProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState();
-  const dependencies = useJson<unknown[]>(additionTarget(props, "dependencies"));
+  const dependencies = useJsonAddition(props, "dependencies");
   const column = (title: string, field: string) => ({
     title,
     cell: ([, dependency]: [number, unknown]) => textOf(fieldsOf(dependency)[field]),

@@ -3,16 +3,16 @@
 import { Autocomplete, Text, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import { useDebouncedValue } from "@mantine/hooks";
-import type { ApiProject } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { notify, usePage } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { contains } from "../../components/list-state.ts";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { isRepositoryName, shortDigest } from "./artifact-facts.ts";
-import { nameInProject, repositoryTarget } from "./artifact-queries.ts";
+import { nameInProject } from "./artifact-queries.ts";
 import type { BatchDialogProps } from "./batches.ts";
 import { useText } from "./messages.ts";
 
@@ -39,7 +39,7 @@ export function CopyDialog({ repository, batch, onClose }: BatchDialogProps): Re
     },
   });
   const [typed] = useDebouncedValue(form.values.project, typingPauseMs);
-  const projects = usePage<ApiProject>("/projects", {
+  const projects = usePage("GET /projects", {
     query: { page_size: 100, q: contains("name", typed) },
   });
   const writable = projects.data?.rows.filter(
@@ -50,7 +50,8 @@ export function CopyDialog({ repository, batch, onClose }: BatchDialogProps): Re
   const submit = async (): Promise<void> => {
     const copied = await batch.run(
       ({ digest }) =>
-        request("POST", `${repositoryTarget(target)}/artifacts`, {
+        send(`POST ${repositoryPath}/artifacts`, {
+          params: repositoryParams(target),
           query: { from: `${repository}@${digest}` },
         }),
       // Retention in the target depends on the order of the pushes.

@@ -1,12 +1,13 @@
 // Asks before deleting artifacts, and lists what is deleted with them.
 
 import { Button, Group, List, Stack, Text } from "@mantine/core";
-import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
+import type { ApiArtifact, ApiHeldBlob } from "@sampan/registry/schema";
 import { useQueries } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
-import { ApiError, getJson } from "../../api/client.ts";
-import { describeError, queryClient, usePage } from "../../api/queries.ts";
+import { ApiError, send } from "../../api/client.ts";
+import { artifactParams, artifactPath } from "../../api/params.ts";
+import { describeError, keyOf, queryClient, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Dialog } from "../../components/dialogs.tsx";
 import { batchOf } from "../../components/selection.ts";
@@ -17,7 +18,7 @@ import { DeletionDialog } from "../undo/deletion-dialog.tsx";
 import { restoreEntry, type Undo } from "../undo/outcomes.tsx";
 import { TagBadges } from "./artifact-badges.tsx";
 import { shortDigest } from "./artifact-facts.ts";
-import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
+import type { ArtifactDialogProps } from "./artifact-queries.ts";
 import type { BatchDialogProps } from "./batches.ts";
 import { useText } from "./messages.ts";
 
@@ -28,7 +29,10 @@ function useDeletion(repository: string) {
   const t = useText();
   const { project } = useProject();
   return {
-    targetOf: ({ digest }: ApiArtifact) => artifactTarget(repository, digest),
+    remove: ({ digest }: ApiArtifact, query: { readonly permanent?: true }) =>
+      send(`DELETE ${artifactPath}`, { params: artifactParams(repository, digest), query }),
+    includes: ({ digest }: ApiArtifact, blob: ApiHeldBlob) =>
+      blob.repository === repository && blob.manifest === digest,
     success: (count: number) => t("artifactDeleted", { count }),
     undoOf:
       ({ digest }: ApiArtifact): Undo =>
@@ -46,18 +50,16 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const deletion = useDeletion(repository);
-  const target = artifactTarget(repository, artifact.digest);
+  const params = artifactParams(repository, artifact.digest);
   const [isDeleted, setDeleted] = useState(false);
   // A row of the tag list does not know the artifact's other tags.
-  const tags = usePage<ApiTag>(`${target}/tags`, {
-    query: allTags,
-    enabled: !isDeleted,
-  });
+  const tags = usePage(`GET ${artifactPath}/tags`, { params, query: allTags, enabled: !isDeleted });
   const forget = (): void => {
     flushSync(() => setDeleted(true));
     onDeleted?.();
+    const key = keyOf(`GET ${artifactPath}`, params);
     // Reloading these would fail with 404.
-    queryClient.removeQueries({ predicate: ({ queryKey }) => `${queryKey[0]}`.startsWith(target) });
+    queryClient.removeQueries({ predicate: ({ queryKey }) => `${queryKey[0]}`.startsWith(key) });
   };
 
   const immutable = tags.data?.rows.filter((tag) => tag.immutable) ?? [];
@@ -125,12 +127,14 @@ export function DeleteManyDialog({ repository, batch, onClose }: BatchDialogProp
   const deletion = useDeletion(repository);
   // The artifacts may have tags that are not selected, or not on this page.
   const tags = useQueries({
-    queries: batch.rows.map(deletion.targetOf).map((target) => ({
-      queryKey: [target, "tags"],
-      queryFn: async () =>
-        (await getJson<ApiTag[] | null>(`${target}/tags`, { query: allTags })) ?? [],
-      gcTime: 0,
-    })),
+    queries: batch.rows
+      .map(({ digest }) => artifactParams(repository, digest))
+      .map((params) => ({
+        queryKey: [keyOf(`GET ${artifactPath}`, params), "tags"],
+        queryFn: async () =>
+          (await send(`GET ${artifactPath}/tags`, { params, query: allTags })) ?? [],
+        gcTime: 0,
+      })),
   });
   return (
     <DeletionDialog

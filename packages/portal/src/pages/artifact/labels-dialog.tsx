@@ -2,12 +2,13 @@
 
 import { Checkbox, Group, Stack, Text } from "@mantine/core";
 import { type ReactNode, useState } from "react";
-import { ApiError, request } from "../../api/client.ts";
+import { ApiError, send } from "../../api/client.ts";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { LabelBadge } from "../../components/label-badge.tsx";
 import { ErrorAlert, LoadingState } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { artifactTarget, useAvailableLabels } from "./artifact-queries.ts";
+import { useAvailableLabels } from "./artifact-queries.ts";
 import type { BatchDialogProps } from "./batches.ts";
 import { useText } from "./messages.ts";
 
@@ -20,13 +21,13 @@ export function LabelsDialog({ repository, batch, onClose }: BatchDialogProps): 
     batch.rows.filter((row) => row.labels?.some((label) => label.id === id)).length;
   const submit = () =>
     batch.run(async ({ digest, labels: own }) => {
-      const target = `${artifactTarget(repository, digest)}/labels`;
+      const params = artifactParams(repository, digest);
       // Removals come first, because an artifact has a limited number of labels.
       for (const [id, isWanted] of [...changes].sort(([, a], [, b]) => Number(a) - Number(b))) {
         if (isWanted === Boolean(own?.some((label) => label.id === id))) continue;
         const sent = isWanted
-          ? request("POST", target, { body: { id } })
-          : request("DELETE", `${target}/${id}`);
+          ? send(`POST ${artifactPath}/labels`, { params, body: { id } })
+          : send(`DELETE ${artifactPath}/labels/:label`, { params: { ...params, label: id } });
         // An earlier attempt or another user may have made the change.
         await sent.catch((error: unknown) => {
           if (!(error instanceof ApiError && error.status === (isWanted ? 409 : 404))) throw error;

@@ -1,9 +1,9 @@
 // The layers of an artifact with their sizes. For an image, each has the build step that made it.
 
 import { Group, Progress, Text } from "@mantine/core";
-import type { ApiLayer } from "@sampan/registry/schema";
 import { Layers } from "lucide-react";
 import type { ReactNode } from "react";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useJson } from "../../api/queries.ts";
 import { LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -12,14 +12,14 @@ import { ShortDigest, Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { Muted } from "./artifact-badges.tsx";
 import { type BuildStep, buildSteps } from "./artifact-facts.ts";
-import { type ArtifactProps, artifactTarget } from "./artifact-queries.ts";
+import { type ArtifactProps, useJsonAddition } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 export function LayersTab({ repository, artifact }: ArtifactProps): ReactNode {
-  const target = artifactTarget(repository, artifact.digest);
+  const params = artifactParams(repository, artifact.digest);
   const hasHistory = artifact.addition_links?.["build_history"] !== undefined;
-  const layers = useJson<ApiLayer[]>(`${target}/layers`);
-  const history = useJson<unknown[]>(`${target}/additions/build_history`, { enabled: hasHistory });
+  const layers = useJson(`GET ${artifactPath}/layers`, { params });
+  const history = useJsonAddition({ repository, artifact }, "build_history", hasHistory);
   if (history.isLoading) return <LoadingState />;
   return (
     <>

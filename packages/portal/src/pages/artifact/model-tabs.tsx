@@ -10,7 +10,6 @@ import {
 import { Files, FileText, FileWarning } from "lucide-react";
 import { type ReactNode, useMemo } from "react";
 import { ApiError } from "../../api/client.ts";
-import { useJson, usePlainText } from "../../api/queries.ts";
 import { LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { Markdown, PlainText } from "../../components/markdown.tsx";
@@ -19,7 +18,7 @@ import { Toolbar } from "../../components/toolbar.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { Muted } from "./artifact-badges.tsx";
-import { type ArtifactProps, additionTarget } from "./artifact-queries.ts";
+import { type ArtifactProps, useJsonAddition, useTextAddition } from "./artifact-queries.ts";
 import { type Fact, FactList, Facts, factsOf } from "./facts.tsx";
 import { useText } from "./messages.ts";
 import { cardFields, parseCard } from "./model-card.ts";
@@ -62,7 +61,8 @@ export function CardTab(props: ArtifactProps): ReactNode {
   const hint = t(model?.format === "ollama" ? "noOllamaCard" : "noCardHint");
   return (
     <ModelText
-      target={additionTarget(props, "readme.md")}
+      {...props}
+      addition="readme.md"
       exists={model?.has_card === true}
       missing={<EmptyState icon={FileText} title={t("noCard")} hint={hint} />}
     >
@@ -78,7 +78,8 @@ export function LicenseTab(props: ArtifactProps): ReactNode {
   const hint = names && t("declaredLicense", { names });
   return (
     <ModelText
-      target={additionTarget(props, "license")}
+      {...props}
+      addition="license"
       exists={model?.has_license === true}
       missing={<EmptyState icon={FileText} title={t("noLicense")} hint={hint} />}
     >
@@ -87,17 +88,17 @@ export function LicenseTab(props: ArtifactProps): ReactNode {
   );
 }
 
-interface ModelTextProps {
-  readonly target: string;
+interface ModelTextProps extends ArtifactProps {
+  readonly addition: string;
   readonly exists: boolean;
   readonly missing: ReactNode;
   readonly children: (text: string) => ReactNode;
 }
 
-function ModelText({ target, exists, missing, children }: ModelTextProps): ReactNode {
+function ModelText({ addition, exists, missing, children, ...props }: ModelTextProps): ReactNode {
   const t = useText();
   const { bytes } = useFormats();
-  const query = usePlainText(target, { enabled: exists });
+  const query = useTextAddition(props, addition, exists);
   const content = (): ReactNode => {
     if (!exists) return missing;
     if (query.error instanceof ApiError && query.error.status === 413) {
@@ -158,7 +159,7 @@ function Card({ text }: { readonly text: string }): ReactNode {
 }
 
 export function FilesTab(props: ArtifactProps): ReactNode {
-  const tree = useJson<ApiModelFile[]>(additionTarget(props, "files"));
+  const tree = useJsonAddition(props, "files");
   return <Loaded query={tree}>{(files) => <FileTable tree={files} />}</Loaded>;
 }
 

@@ -5,6 +5,7 @@ import type { ApiArtifact, ApiArtifactReference } from "@sampan/registry/schema"
 import { Cpu } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { describeError, usePage } from "../../api/queries.ts";
 import { LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -15,7 +16,7 @@ import { artifactLink } from "../../links.ts";
 import { ScanSummary } from "../security/findings/scan-summary.tsx";
 import { Muted } from "./artifact-badges.tsx";
 import { isImage, platformName } from "./artifact-facts.ts";
-import { type ArtifactProps, isBeingScanned, repositoryTarget } from "./artifact-queries.ts";
+import { type ArtifactProps, isBeingScanned } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 type Row = ApiArtifactReference & { readonly position: number };
@@ -80,7 +81,8 @@ interface ChildProps {
 
 /** The cells of a row share one request. */
 function Child({ repository, digest, show }: ChildProps): ReactNode {
-  const { data, error } = usePage<ApiArtifact>(`${repositoryTarget(repository)}/artifacts`, {
+  const { data, error } = usePage(`GET ${repositoryPath}/artifacts`, {
+    params: repositoryParams(repository),
     query: { q: `digest=${digest},base=*`, with_scan_overview: true },
     pollWhile: ({ rows }) => rows.some(isBeingScanned),
   });

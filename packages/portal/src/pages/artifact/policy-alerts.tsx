@@ -1,20 +1,20 @@
 // Says which of the project's pull policies block an artifact, and why.
 
 import { Alert, Box } from "@mantine/core";
-import type { ApiPolicyViolation } from "@sampan/registry/schema";
 import { ShieldAlert, ShieldBan } from "lucide-react";
 import { type ReactNode, useEffect, useRef } from "react";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useJson } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { ScanControls } from "../security/scan-controls.tsx";
 import { isModel, isScannable } from "./artifact-facts.ts";
-import { type ArtifactProps, artifactTarget, isBeingScanned } from "./artifact-queries.ts";
+import { type ArtifactProps, isBeingScanned } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode {
   const t = useText();
-  const target = artifactTarget(repository, artifact.digest);
-  const { data, error, refetch } = useJson<ApiPolicyViolation[]>(`${target}/policy-violations`);
+  const params = artifactParams(repository, artifact.digest);
+  const { data, error, refetch } = useJson(`GET ${artifactPath}/policy-violations`, { params });
   // The end of a scan may change the verdict.
   const isScanning = isBeingScanned(artifact);
   const wasScanning = useRef(isScanning);
@@ -41,7 +41,7 @@ export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode
         {policy !== "signature" && offersScan && (
           <Box mt="xs">
             <ScanControls
-              target={target}
+              params={params}
               type="vulnerability"
               latest={undefined}
               startLabel={t("scan")}

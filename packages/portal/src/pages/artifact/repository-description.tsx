@@ -4,13 +4,13 @@ import { Button, Group, Paper, SegmentedControl, Text, Textarea } from "@mantine
 import type { ApiRepository } from "@sampan/registry/schema";
 import { FileText, Pencil } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { Markdown } from "../../components/markdown.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { repositoryTarget } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 const lengthMax = 65_536;
@@ -64,7 +64,12 @@ function Editor({ repository, onClose }: Props & { readonly onClose: () => void 
       title={t("editDescription")}
       submitLabel={common("save")}
       success={common("saved")}
-      submit={() => request("PUT", repositoryTarget(repository.name), { body: { description } })}
+      submit={() =>
+        send(`PUT ${repositoryPath}`, {
+          params: repositoryParams(repository.name),
+          body: { description },
+        })
+      }
       onClose={onClose}
     >
       <SegmentedControl

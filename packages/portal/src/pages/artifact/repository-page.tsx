@@ -4,7 +4,7 @@ import { Group } from "@mantine/core";
 import type { ApiRepository } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useParams, useSearchParams } from "react-router";
-import { path } from "../../api/client.ts";
+import { repositoryParams } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { PageHeader } from "../../components/page.tsx";
@@ -19,7 +19,7 @@ import { useText as useLazyText } from "../lazy-pull/messages.ts";
 import { RestoreToTimeButton } from "../undo/restore-plan.tsx";
 import { isRepositoryName } from "./artifact-facts.ts";
 import { DigestList, TagList } from "./artifact-lists.tsx";
-import { nameInProject, repositoryTarget, useHasImages } from "./artifact-queries.ts";
+import { nameInProject, useHasImages } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RepositoryDescription } from "./repository-description.tsx";
 
@@ -31,7 +31,8 @@ export function RepositoryPage(): ReactNode {
   const name = `${project.name}/${(useParams()["*"] ?? "").replace(/\/$/, "")}`;
   const isValid = isRepositoryName(name);
   // As in Harbor, visitors may list the repositories of a public project but not get a single one.
-  const found = usePage<ApiRepository>(path`/projects/${project.name}/repositories`, {
+  const found = usePage("GET /projects/:project/repositories", {
+    params: { project: project.name },
     query: { q: `name=${name}` },
     enabled: isValid,
   });
@@ -69,7 +70,7 @@ function Repository({ repository }: { readonly repository: ApiRepository }): Rea
             {hasImages && (
               <ConvertAllButton
                 name={name}
-                target={repositoryTarget(name)}
+                scope={repositoryParams(name)}
                 label={lazyText("convert")}
               />
             )}

@@ -3,12 +3,13 @@
 import { Button } from "@mantine/core";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { notify, type Page, useAction } from "../../api/queries.ts";
 import { useSelection } from "../../components/selection.ts";
 import { useAllowedActions } from "./artifact-actions.tsx";
 import { isScannable, shortDigest } from "./artifact-facts.ts";
-import { artifactTarget, isBeingScanned } from "./artifact-queries.ts";
+import { isBeingScanned } from "./artifact-queries.ts";
 import { type ArtifactRow, artifactOf, artifactsIn, tagsIn } from "./batches.ts";
 import { CopyDialog } from "./copy-dialog.tsx";
 import { DeleteManyDialog } from "./delete-dialog.tsx";
@@ -40,7 +41,9 @@ export function useArtifactSelection<Row extends ArtifactRow>(
     async () => {
       const started = await artifacts.run(async (artifact) => {
         if (!isBeingScanned(artifact))
-          await request("POST", `${artifactTarget(repository, artifact.digest)}/scan`);
+          await send(`POST ${artifactPath}/scan`, {
+            params: artifactParams(repository, artifact.digest),
+          });
       });
       notify(t("scanStarted", { count: started.length }), "green");
     },

@@ -2,7 +2,8 @@
 
 import { TextInput } from "@mantine/core";
 import { type ReactNode, useRef, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
@@ -11,7 +12,7 @@ import { restoreEntry, rollBack, type Undo, undoAll } from "../undo/outcomes.tsx
 import { usePeriod } from "../undo/period.tsx";
 import { offerUndo } from "../undo/undo-offer.tsx";
 import { parseTags, shortDigest } from "./artifact-facts.ts";
-import { type ArtifactDialogProps, artifactTarget } from "./artifact-queries.ts";
+import type { ArtifactDialogProps } from "./artifact-queries.ts";
 import type { BatchDialogProps, TagRow } from "./batches.ts";
 import { useText } from "./messages.ts";
 
@@ -30,8 +31,8 @@ export function AddTagDialog({ repository, artifact, onClose }: ArtifactDialogPr
   };
   const submit = async (): Promise<void> => {
     for (const name of tags.filter((tag) => !added.current.has(tag))) {
-      const target = `${artifactTarget(repository, artifact.digest)}/tags`;
-      await request("POST", target, { body: { name } });
+      const params = artifactParams(repository, artifact.digest);
+      await send(`POST ${artifactPath}/tags`, { params, body: { name } });
       added.current.add(name);
     }
   };
@@ -81,7 +82,9 @@ export function RemoveTagDialog({
   const namesOf = (rows: readonly TagRow[]): string => rows.map(({ name }) => name).join(", ");
   const submit = async (): Promise<void> => {
     const removed = await batch.run(({ name, artifact }) =>
-      request("DELETE", artifactTarget(repository, artifact.digest) + path`/tags/${name}`),
+      send(`DELETE ${artifactPath}/tags/:tag`, {
+        params: { ...artifactParams(repository, artifact.digest), tag: name },
+      }),
     );
     const message = t("tagRemoved", { tag: namesOf(removed), count: removed.length });
     if (project.registry_id) notify(message, "green");

@@ -5,6 +5,7 @@ import type { ApiTag } from "@sampan/registry/schema";
 import { History, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
+import { artifactParams, artifactPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { CopyButton } from "../../components/code.tsx";
@@ -16,7 +17,7 @@ import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { tagHistoryLink } from "../../links.ts";
 import { ImmutableMark } from "./artifact-badges.tsx";
-import { type ArtifactProps, artifactTarget, usePullCommands } from "./artifact-queries.ts";
+import { type ArtifactProps, usePullCommands } from "./artifact-queries.ts";
 import { useText } from "./messages.ts";
 import { RemoveTagDialog } from "./tag-dialogs.tsx";
 
@@ -27,7 +28,8 @@ export function TagsTab(props: ArtifactProps): ReactNode {
   const { can } = useProject();
   const commandsOf = usePullCommands(repository);
   const list = useListState({ defaultSort: "name" });
-  const query = usePage<ApiTag>(`${artifactTarget(repository, artifact.digest)}/tags`, {
+  const query = usePage(`GET ${artifactPath}/tags`, {
+    params: artifactParams(repository, artifact.digest),
     query: { ...list.query, with_immutable_status: true },
   });
   const [removing, setRemoving] = useState<string | null>(null);

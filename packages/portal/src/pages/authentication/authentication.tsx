@@ -12,10 +12,10 @@ import {
   Textarea,
   TextInput,
 } from "@mantine/core";
-import type { ApiConfiguration, ApiLdapPingResult } from "@sampan/registry/schema";
+import type { ApiConfiguration } from "@sampan/registry/schema";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { NumberField } from "../../components/number-field.tsx";
@@ -38,7 +38,7 @@ import { OtherIssuers } from "./other-issuers.tsx";
 
 export function AuthenticationPage(): ReactNode {
   const t = useText();
-  const configuration = useJson<ApiConfiguration>("/configurations");
+  const configuration = useJson("GET /configurations");
   return (
     <>
       <PageHeader title={t("authentication")} description={t("authenticationHint")} />
@@ -132,12 +132,14 @@ function ProviderForm({ items }: { items: ApiConfiguration }): ReactNode {
 /** Tests the values in the form without saving them. Returns the message to show, or throws. */
 async function testConnection(values: Values, oidcReached: string): Promise<string> {
   if (values.auth_mode === "oidc_auth") {
-    const body = { url: String(values.oidc_endpoint).trim(), verify_cert: values.oidc_verify_cert };
-    await request("POST", "/system/oidc/ping", { body });
+    const body = {
+      url: String(values.oidc_endpoint).trim(),
+      verify_cert: values.oidc_verify_cert !== false,
+    };
+    await send("POST /system/oidc/ping", { body });
     return oidcReached;
   }
-  const response = await request("POST", "/ldap/ping", { body: ldapPingOf(values) });
-  const { success, message = "" }: ApiLdapPingResult = await response.json();
+  const { success, message = "" } = await send("POST /ldap/ping", { body: ldapPingOf(values) });
   if (!success) throw new Error(message);
   return message;
 }

@@ -1,20 +1,18 @@
 // Lists the issuer URLs whose accounts cannot sign in, and moves those accounts to the current URL.
 
 import { Alert, Button, Stack } from "@mantine/core";
-import type { ApiOidcIssuer, ApiOidcMoveResult } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useText } from "./messages.ts";
 
 export function OtherIssuers(): ReactNode {
   const t = useText();
-  const issuers = useJson<ApiOidcIssuer[]>("/system/oidc/issuers").data ?? [];
+  const issuers = useJson("GET /system/oidc/issuers").data ?? [];
   const [from, setFrom] = useState<string | null>(null);
-  const move = async (): Promise<void> => {
-    const response = await request("POST", "/system/oidc/move-accounts", { body: { from } });
-    const { conflicts }: ApiOidcMoveResult = await response.json();
+  const move = async (from: string): Promise<void> => {
+    const { conflicts } = await send("POST /system/oidc/move-accounts", { body: { from } });
     const names = conflicts.map((each) => `${each.username} (${each.new_username})`).join(", ");
     if (names !== "") throw new Error(t("moveConflicts", { names }));
   };
@@ -37,7 +35,7 @@ export function OtherIssuers(): ReactNode {
           title={t("moveAccounts")}
           submitLabel={t("moveAccounts")}
           success={t("accountsMoved")}
-          submit={move}
+          submit={() => move(from)}
           onClose={() => setFrom(null)}
         >
           {t("moveWarning", { url: from })}

@@ -4,6 +4,7 @@ import { Text } from "@mantine/core";
 import type { ApiVulnerabilityItem } from "@sampan/registry/schema";
 import { ShieldCheck } from "lucide-react";
 import type { ReactNode } from "react";
+import { request } from "../../api/client.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
@@ -14,9 +15,9 @@ import { useText } from "./search-messages.ts";
 export function AffectedImages({ id }: { readonly id: string }): ReactNode {
   const t = useText();
   const { rows, list, placeholder, failure, progress } = useImageSearch(
-    "/security/affected",
-    { cve_id: id },
-    (items: readonly ApiVulnerabilityItem[]) => items,
+    ["affected", id],
+    (after, signal) => request("GET /security/affected", { query: { cve_id: id, after }, signal }),
+    (items) => items,
   );
   if (placeholder !== null) return placeholder;
 

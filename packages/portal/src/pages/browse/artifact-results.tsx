@@ -1,7 +1,7 @@
 // The artifacts that a search finds by tag, digest or label.
 
 import { Alert, Badge, Text } from "@mantine/core";
-import type { ApiArtifactSearch, ApiFoundArtifact } from "@sampan/registry/schema";
+import type { ApiFoundArtifact } from "@sampan/registry/schema";
 import { Tag } from "lucide-react";
 import type { ReactNode } from "react";
 import { useJson } from "../../api/queries.ts";
@@ -27,7 +27,7 @@ export function ArtifactResults({
   const common = useCommonText();
   const { bytes, number } = useFormats();
   const list = useListState({ prefix: "artifacts-" });
-  const found = useJson<ApiArtifactSearch>("/search/artifacts", {
+  const found = useJson("GET /search/artifacts", {
     query: { ...query, limit: 200 },
   });
   const name = ({

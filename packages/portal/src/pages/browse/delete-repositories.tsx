@@ -4,11 +4,11 @@ import { List } from "@mantine/core";
 import type { ApiRepository } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { flushSync } from "react-dom";
-import { path } from "../../api/client.ts";
-import { queryClient } from "../../api/queries.ts";
+import { send } from "../../api/client.ts";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
+import { keyOf, queryClient } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import type { Batch } from "../../components/selection.ts";
-import { repositoryTarget } from "../artifact/artifact-queries.ts";
 import { DeletionDialog } from "../undo/deletion-dialog.tsx";
 import { restoreRepository } from "../undo/outcomes.tsx";
 import { useText } from "./messages.ts";
@@ -22,20 +22,25 @@ export function DeleteRepositoriesDialog({
   onClose: () => void;
 }): ReactNode {
   const t = useText();
-  const list = path`/projects/${useProject().project.name}/repositories`;
+  const list = keyOf("GET /projects/:project/repositories", { project: useProject().project.name });
   const count = batch.rows.length;
   // The rows must be gone before the sizes are reloaded, which would fail with 404.
   const forget = async (deleted: readonly ApiRepository[]): Promise<void> => {
     await queryClient.refetchQueries({ queryKey: [list], type: "active" });
     flushSync(onClose);
     for (const { name } of deleted)
-      queryClient.removeQueries({ queryKey: [`${repositoryTarget(name)}/size`] });
+      queryClient.removeQueries({
+        queryKey: [keyOf(`GET ${repositoryPath}/size`, repositoryParams(name))],
+      });
   };
   return (
     <DeletionDialog
       title={t("deleteRepository", { count })}
       batch={batch}
-      targetOf={({ name }) => repositoryTarget(name)}
+      remove={({ name }, query) =>
+        send(`DELETE ${repositoryPath}`, { params: repositoryParams(name), query })
+      }
+      includes={({ name }, blob) => blob.repository === name}
       undoOf={({ name, artifact_count }) =>
         artifact_count > 0 ? (report) => restoreRepository(name, report) : null
       }

@@ -7,7 +7,7 @@ import { Anchor, Group, Loader, Text } from "@mantine/core";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { type ReactNode, useEffect } from "react";
 import { Link } from "react-router";
-import { request } from "../../api/client.ts";
+import type { JsonResponse } from "../../api/client.ts";
 import { type ListState, pageSize, useListState } from "../../components/list-state.ts";
 import { ErrorAlert, LoadingState } from "../../components/states.tsx";
 import { ShortDigest } from "../../components/values.tsx";
@@ -25,19 +25,20 @@ export interface ImageSearch<Body, Row> {
   readonly progress: ReactNode;
 }
 
+/** `key` identifies the search in the cache. `read` requests the batch after a cursor. */
 export function useImageSearch<Body, Row>(
-  target: string,
-  query: Readonly<Record<string, string>>,
+  key: readonly string[],
+  read: (after: string, signal: AbortSignal) => Promise<JsonResponse<Body>>,
   rowsOf: (body: Body) => readonly Row[],
 ): ImageSearch<Body, Row> {
   const t = useText();
   const list = useListState();
   const search = useInfiniteQuery({
-    queryKey: ["image-search", target, query],
+    queryKey: ["image-search", ...key],
     async queryFn({ pageParam: after, signal }) {
-      const response = await request("GET", target, { query: { ...query, after }, signal });
+      const response = await read(after, signal);
       const next = /\?([^>]*)>; rel="next"/.exec(response.headers.get("Link") ?? "")?.[1];
-      const body: Body = await response.json();
+      const body = await response.json();
       return { body, cursor: new URLSearchParams(next).get("after") };
     },
     initialPageParam: "",

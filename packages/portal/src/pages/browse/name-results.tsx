@@ -1,7 +1,7 @@
 // The projects, repositories and, for administrators, users whose names contain a text.
 
 import { Badge } from "@mantine/core";
-import type { ApiProject, ApiRepository, ApiUser } from "@sampan/registry/schema";
+import type { ApiUser } from "@sampan/registry/schema";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { SearchX, UserRound } from "lucide-react";
 import type { ReactNode } from "react";
@@ -33,9 +33,15 @@ export function NameResults({
   const t = useText();
   const common = useCommonText();
   const { isAdmin } = useSession();
-  const projects = useMatches<ApiProject>("projects", contains("name", text));
-  const repositories = useMatches<ApiRepository>("repositories", contains("name", text));
-  const users = useMatches<ApiUser>("users", isAdmin ? contains("username_or_email", text) : "");
+  const byProject = useFilter("projects", contains("name", text));
+  const byRepository = useFilter("repositories", contains("name", text));
+  const byUser = useFilter("users", isAdmin ? contains("username_or_email", text) : "");
+  const projects = { list: byProject.list, query: usePage("GET /projects", byProject.options) };
+  const repositories = {
+    list: byRepository.list,
+    query: usePage("GET /repositories", byRepository.options),
+  };
+  const users = { list: byUser.list, query: usePage("GET /users", byUser.options) };
   const projectColumns = useProjectColumns();
   const repositoryColumns = useRepositoryColumns();
   const userColumns: Column<ApiUser>[] = [
@@ -79,12 +85,9 @@ export function NameResults({
 }
 
 /** An empty filter matches nothing. */
-function useMatches<Row>(kind: string, q: string): Matches<Row> {
+function useFilter(kind: string, q: string) {
   const list = useListState({ prefix: `${kind}-` });
-  return {
-    list,
-    query: usePage<Row>(`/${kind}`, { query: { ...list.query, q }, enabled: q !== "" }),
-  };
+  return { list, options: { query: { ...list.query, q }, enabled: q !== "" } };
 }
 
 function hasContent(query: UseQueryResult<Page<unknown>>): boolean {

@@ -4,13 +4,12 @@ import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import {
   type ApiProjectRequest,
-  type ApiRegistry,
   type Visibility,
   visibilityMetadata,
 } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { useNavigate } from "react-router";
-import { ApiError, request } from "../../api/client.ts";
+import { ApiError, send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { useAllowedVisibilities } from "../../api/visibility.ts";
@@ -25,17 +24,13 @@ import { useText } from "./messages.ts";
 /** One component of a repository name in the OCI distribution specification. */
 const nameForm = /^[a-z0-9]+(?:(?:\.|_|__|-+)[a-z0-9]+)*$/;
 
-interface Defaults {
-  readonly storage_per_project: { readonly value: number };
-}
-
 export function NewProjectDialog({ onClose }: { readonly onClose: () => void }): ReactNode {
   const t = useText();
   const common = useCommonText();
   const navigate = useNavigate();
   const { isAdmin, registryHost } = useSession();
-  const defaults = useJson<Defaults>("/configurations", { enabled: isAdmin });
-  const registries = useJson<ApiRegistry[]>("/registries", {
+  const defaults = useJson("GET /configurations", { enabled: isAdmin });
+  const registries = useJson("GET /registries", {
     query: { page_size: -1, sort: "name" },
     enabled: isAdmin,
   });
@@ -67,7 +62,7 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
         ? { virtual_members: form.values.members }
         : { storage_limit: quota, registry_id: Number(form.values.registry) || null }),
     };
-    await request("POST", "/projects", { body }).catch((error: unknown) => {
+    await send("POST /projects", { body }).catch((error: unknown) => {
       const isTaken = error instanceof ApiError && error.status === 409;
       throw isTaken ? new Error(t("nameTaken", { name })) : error;
     });
@@ -115,7 +110,7 @@ export function NewProjectDialog({ onClose }: { readonly onClose: () => void }):
         <>
           <SizeInput
             label={t("quota")}
-            value={quota ?? defaults.data?.storage_per_project.value ?? -1}
+            value={quota ?? Number(defaults.data?.["storage_per_project"]?.value ?? -1)}
             onChange={setQuota}
           />
           <NativeSelect

@@ -4,6 +4,7 @@ import { Alert, Badge, Text } from "@mantine/core";
 import type { ApiPackageItem, ApiPackageSearch } from "@sampan/registry/schema";
 import { PackageSearch } from "lucide-react";
 import type { ReactNode } from "react";
+import { request } from "../../api/client.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { Section } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
@@ -16,9 +17,9 @@ const gapKinds = ["not_scanned", "external", "incomplete"] as const;
 export function PackageImages({ text }: { readonly text: string }): ReactNode {
   const t = useText();
   const search = useImageSearch(
-    "/security/packages",
-    { name: text },
-    (body: ApiPackageSearch) => body.items,
+    ["packages", text],
+    (after, signal) => request("GET /security/packages", { query: { name: text, after }, signal }),
+    (body) => body.items,
   );
   const { rows, list, bodies } = search;
   if (search.placeholder !== null) return search.placeholder;

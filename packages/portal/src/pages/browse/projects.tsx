@@ -2,7 +2,7 @@
 
 import "./key-figures.css";
 import { Box, Button, SegmentedControl } from "@mantine/core";
-import { type ApiProject, type ApiStatistic, visibilities } from "@sampan/registry/schema";
+import { visibilities } from "@sampan/registry/schema";
 import { FolderOpen, Plus, SearchX } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useJson, usePage } from "../../api/queries.ts";
@@ -25,7 +25,7 @@ export function ProjectsPage(): ReactNode {
   const { user, isAdmin, info } = useSession();
   const list = useListState({ defaultSort: "name" });
   const visibility = visibilities.find((name) => name === list.get("visibility"));
-  const projects = usePage<ApiProject>("/projects", {
+  const projects = usePage("GET /projects", {
     query: {
       ...list.query,
       name: list.search.trim().slice(0, 255),
@@ -89,7 +89,7 @@ function KeyFigures(): ReactNode {
   const t = useText();
   const { number, bytes } = useFormats();
   const { isAdmin } = useSession();
-  const { data } = useJson<ApiStatistic>("/statistics");
+  const { data } = useJson("GET /statistics");
   const counted = (kind: "project" | "repo"): { value: string; hint: string } => {
     if (data === undefined) return { value: "—", hint: "\u00a0" };
     const open = data[`public_${kind}_count`];

@@ -1,11 +1,11 @@
 // Opens the artifact or repository that an image reference names, or says which part is missing.
 
 import { Alert } from "@mantine/core";
-import type { ApiArtifact, ApiRepository } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Navigate } from "react-router";
-import { getJson, repositoryPath } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { Loaded } from "../../components/states.tsx";
 import { artifactLink, repositoryLink } from "../../links.ts";
 import { NameResults } from "./name-results.tsx";
@@ -47,7 +47,7 @@ export function ReferenceResult({ reference }: { readonly reference: ReferenceQu
 /** Uses filtered lists, which are empty where a direct read would fail with 401 or 404. */
 async function resolve({ repositories, tag, digest }: ReferenceQuery): Promise<Resolution> {
   for (const name of repositories) {
-    const found = await getJson<ApiRepository[]>("/repositories", { query: { q: `name=${name}` } });
+    const found = await send("GET /repositories", { query: { q: `name=${name}` } });
     if (found.length === 0) continue;
     if (digest !== null && !/:(.{64}){1,2}$/.test(digest)) {
       return {
@@ -57,14 +57,11 @@ async function resolve({ repositories, tag, digest }: ReferenceQuery): Promise<R
     }
     if (digest !== null) return { type: "found", link: artifactLink(name, digest) };
     if (tag === null) return { type: "found", link: repositoryLink(name) };
-    const [project = "", ...rest] = name.split("/");
-    const [artifact] = await getJson<ApiArtifact[]>(
-      `${repositoryPath(project, rest.join("/"))}/artifacts`,
-      {
-        // On its own, the value "nil" would select the untagged artifacts.
-        query: { q: tag === "nil" ? "tags={nil}" : `tags=${tag}`, page_size: 1 },
-      },
-    );
+    const [artifact] = await send(`GET ${repositoryPath}/artifacts`, {
+      params: repositoryParams(name),
+      // On its own, the value "nil" would select the untagged artifacts.
+      query: { q: tag === "nil" ? "tags={nil}" : `tags=${tag}`, page_size: 1 },
+    });
     if (artifact === undefined) return { type: "noTag", name };
     return { type: "found", link: artifactLink(name, artifact.digest) };
   }

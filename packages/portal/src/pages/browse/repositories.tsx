@@ -6,7 +6,6 @@ import { selects } from "@sampan/registry/doublestar";
 import type { ApiProjectSummary, ApiRepository } from "@sampan/registry/schema";
 import { Package, Terminal, Trash2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path } from "../../api/client.ts";
 import { useJson, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { DataTable } from "../../components/data-table.tsx";
@@ -43,7 +42,8 @@ function Repositories(): ReactNode {
   const common = useCommonText();
   const { project, can } = useProject();
   const list = useListState({ defaultSort: "name" });
-  const repositories = usePage<ApiRepository>(path`/projects/${project.name}/repositories`, {
+  const repositories = usePage("GET /projects/:project/repositories", {
+    params: { project: project.name },
     query: { ...list.query, q: contains("name", list.search) },
     // The first push appears while the user is looking at the instructions.
     pollWhile: ({ total }) => total === 0 && list.search === "",
@@ -161,7 +161,8 @@ function Usage(): ReactNode {
   const t = useText();
   const { number, bytes } = useFormats();
   const { project } = useProject();
-  const { data } = useJson<ApiProjectSummary>(path`/projects/${project.name}/summary`, {
+  const { data } = useJson("GET /projects/:project/summary", {
+    params: { project: project.name },
     pollWhile: (summary) => summary.repo_count === 0,
   });
   const upstream = data?.registry;

@@ -1,13 +1,13 @@
 // The size of a repository, and what deleting it would free. Sizes load after the list that shows them.
 
 import { Skeleton, Text } from "@mantine/core";
-import { type ApiRepositorySize, sumRepositorySize } from "@sampan/registry/schema";
+import { sumRepositorySize } from "@sampan/registry/schema";
 import { queryOptions, useQueries, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { getJson } from "../../api/client.ts";
-import { describeError } from "../../api/queries.ts";
+import { send } from "../../api/client.ts";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
+import { describeError, keyOf } from "../../api/queries.ts";
 import { useFormats } from "../../components/values.tsx";
-import { repositoryTarget } from "../artifact/artifact-queries.ts";
 import { useText } from "./messages.ts";
 
 /** Except before a deletion, a larger repository is shown with a lower bound. */
@@ -17,13 +17,13 @@ const freshMs = 60_000;
 let lastRequest: Promise<unknown> = Promise.resolve();
 
 function sizeQuery(repository: string, partsMax?: number) {
-  const target = `${repositoryTarget(repository)}/size`;
+  const params = repositoryParams(repository);
   return queryOptions({
-    queryKey: [target, partsMax],
+    queryKey: [keyOf(`GET ${repositoryPath}/size`, params), partsMax],
     queryFn: ({ signal }) =>
       sumRepositorySize((cursor) => {
         const part = lastRequest.then(() =>
-          getJson<ApiRepositorySize>(target, { query: { cursor }, signal }),
+          send(`GET ${repositoryPath}/size`, { params, query: { cursor }, signal }),
         );
         lastRequest = part.catch(() => null);
         return part;

@@ -2,7 +2,6 @@
 
 import { Box, Combobox, Group, Kbd, Text, TextInput, useCombobox } from "@mantine/core";
 import { useDebouncedValue, useHotkeys, useMediaQuery } from "@mantine/hooks";
-import type { ApiProject, ApiRepository } from "@sampan/registry/schema";
 import { FolderOpen, type LucideIcon, Package, PackageSearch, Search } from "lucide-react";
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { useLocation, useNavigate } from "react-router";
@@ -137,8 +136,8 @@ function useSuggestions(typed: string): Suggestion[] {
   const t = useText();
   const [name] = useDebouncedValue(typed.toLowerCase(), typingPauseMs);
   const enabled = name !== "";
-  const projects = usePage<ApiProject>("/projects", { query: { name, page_size: 3 }, enabled });
-  const repositories = usePage<ApiRepository>("/repositories", {
+  const projects = usePage("GET /projects", { query: { name, page_size: 3 }, enabled });
+  const repositories = usePage("GET /repositories", {
     query: { q: contains("name", name), page_size: 6 },
     enabled,
   });

@@ -16,7 +16,7 @@ import { live } from "./figures.ts";
 export function BackupsPage(): ReactNode {
   const t = useText();
   const { dateTime } = useFormats();
-  const status = useJson<ApiBackupStatus>("/system/backups", live);
+  const status = useJson("GET /system/backups", live);
   return (
     <>
       <PageHeader title={t("title")} description={t("description")} />

@@ -54,7 +54,7 @@ function Stores(): ReactNode {
   const common = useCommonText();
   const { number } = useFormats();
   const list = useListState();
-  const stores = usePage<ApiKvStore>("/system/kv/stores", { ...live, query: list.query });
+  const stores = usePage("GET /system/kv/stores", { ...live, query: list.query });
   const columns: Column<ApiKvStore>[] = [
     {
       title: t("store"),

@@ -22,7 +22,7 @@ export function DownloadsTable(): ReactNode {
   const format = useFormats();
   const list = useListState({ prefix: "downloads_" });
   const query = { ...list.query, q: contains("source", list.search) };
-  const downloads = usePage<ApiP2pDownload>("/system/p2p/downloads", { ...live, query });
+  const downloads = usePage("GET /system/p2p/downloads", { ...live, query });
   const columns: Column<ApiP2pDownload>[] = [
     { title: t("layer"), sort: "source", cell: (row) => <DownloadName download={row} /> },
     { title: common("status"), width: 150, cell: (row) => <DownloadState download={row} /> },

@@ -21,7 +21,7 @@ export function NodesTable(): ReactNode {
   const common = useCommonText();
   const list = useListState({ prefix: "nodes_" });
   const query = { ...list.query, q: contains("name", list.search) };
-  const nodes = usePage<ApiP2pNode>("/system/p2p/nodes", { ...live, query });
+  const nodes = usePage("GET /system/p2p/nodes", { ...live, query });
   const columns: Column<ApiP2pNode>[] = [
     {
       title: common("name"),

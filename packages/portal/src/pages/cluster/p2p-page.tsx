@@ -20,7 +20,7 @@ import { TrafficChart } from "./traffic.tsx";
 
 export function P2pPage(): ReactNode {
   const t = useText();
-  const status = useJson<ApiP2pStatus>("/system/p2p", live);
+  const status = useJson("GET /system/p2p", live);
   const [isAdding, setAdding] = useState(false);
   const address = status.data?.supernodes?.find((each) => each.status)?.status?.address;
   const add = (

@@ -15,7 +15,7 @@ import { DiskUsage, HealthStat } from "./store-values.tsx";
 
 export function StorePage(): ReactNode {
   const t = useText();
-  const status = useJson<ApiKvStatus>("/system/kv", live);
+  const status = useJson("GET /system/kv", live);
   const kind = status.data && <Badge>{t(kindOf(status.data))}</Badge>;
   return (
     <>

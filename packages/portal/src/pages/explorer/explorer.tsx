@@ -5,7 +5,7 @@ import { apiBase } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import { Download } from "lucide-react";
 import type { ReactNode } from "react";
-import { getJson } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
 import { PageHeader } from "../../components/page.tsx";
@@ -22,7 +22,8 @@ export function ExplorerPage(): ReactNode {
   const list = useListState();
   const operations = useQuery({
     queryKey: ["openapi"],
-    queryFn: async () => operationsOf(await getJson<OpenApi>("/openapi.json")),
+    // The route's schema does not describe the OpenAPI format.
+    queryFn: async () => operationsOf((await send("GET /openapi.json")) as OpenApi),
     staleTime: "static",
   });
   const open = operations.data?.find(({ id }) => id === list.get("operation"));

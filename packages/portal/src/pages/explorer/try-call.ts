@@ -1,6 +1,6 @@
 // Sends a request of the explorer, and reads a bounded part of the response.
 
-import { send } from "../../api/client.ts";
+import { fetchApi } from "../../api/client.ts";
 import type { Call } from "./operations.ts";
 
 export interface Outcome {
@@ -17,7 +17,7 @@ const bodyMsMax = 5_000;
 export async function tryCall({ method, url, body }: Call): Promise<Outcome> {
   const ended = new AbortController();
   const type = body === undefined ? undefined : { "Content-Type": "application/json" };
-  const response = await send(url, { method, body, headers: type, signal: ended.signal });
+  const response = await fetchApi(url, { method, body, headers: type, signal: ended.signal });
   const shown = [...response.headers].filter(([name]) => !name.includes("csrf"));
   const head = {
     status: response.status,

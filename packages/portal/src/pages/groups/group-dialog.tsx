@@ -4,7 +4,7 @@ import { Alert, NativeSelect, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiGroup } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -47,9 +47,9 @@ export function GroupDialog({ group, onClose }: GroupDialogProps): ReactNode {
       success={group ? common("saved") : t("groupCreated")}
       validate={() => !form.validate().hasErrors}
       submit={() =>
-        request(group ? "PUT" : "POST", group ? path`/usergroups/${group.id}` : "/usergroups", {
-          body,
-        })
+        group
+          ? send("PUT /usergroups/:group", { params: { group: group.id }, body })
+          : send("POST /usergroups", { body })
       }
       onClose={onClose}
     >

@@ -4,7 +4,7 @@ import { Badge, Button, Menu, Text } from "@mantine/core";
 import type { ApiGroup } from "@sampan/registry/schema";
 import { Plus, UsersRound } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -24,7 +24,7 @@ export function GroupsPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState();
-  const groups = usePage<ApiGroup>("/usergroups", {
+  const groups = usePage("GET /usergroups", {
     query: { ...list.query, group_name: list.search.trim().slice(0, groupNameCharsMax) },
   });
   const [action, setAction] = useState<Action | null>(null);
@@ -89,7 +89,7 @@ export function GroupsPage(): ReactNode {
           title={t("deleteGroup")}
           submitLabel={t("deleteGroup")}
           success={t("groupDeleted")}
-          submit={() => request("DELETE", path`/usergroups/${action.group.id}`)}
+          submit={() => send("DELETE /usergroups/:group", { params: { group: action.group.id } })}
           onClose={close}
         >
           {t("deleteGroupWarning", { name: action.group.group_name })}

@@ -4,7 +4,7 @@ import { Button, Checkbox, Stack, Text, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import type { ApiLdapImportFailure, ApiLdapUser } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { ApiError, request } from "../../api/client.ts";
+import { ApiError, send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -33,8 +33,8 @@ function LdapImportDialog({ onClose }: { onClose: () => void }): ReactNode {
   const [text, setText] = useState("");
   const [username] = useDebouncedValue(text.trim(), 300);
   // The API finds only an exact name, or else the first 1,000 users, which are filtered here.
-  const listed = useJson<ApiLdapUser[]>("/ldap/users/search");
-  const exact = useJson<ApiLdapUser[]>("/ldap/users/search", { query: { username } });
+  const listed = useJson("GET /ldap/users/search");
+  const exact = useJson("GET /ldap/users/search", { query: { username } });
   const matching = (users: readonly ApiLdapUser[]): ApiLdapUser[] => {
     const part = username.toLowerCase();
     const similar = users.filter((user) =>
@@ -48,7 +48,7 @@ function LdapImportDialog({ onClose }: { onClose: () => void }): ReactNode {
   const submit = async (): Promise<void> => {
     if (selected.length === 0) throw new Error(t("selectOne"));
     try {
-      await request("POST", "/ldap/users/import", { body: { ldap_uid_list: selected } });
+      await send("POST /ldap/users/import", { body: { ldap_uid_list: selected } });
     } catch (error) {
       // If only some users fail, the response lists them, and the others have been imported.
       if (!(error instanceof ApiError && Array.isArray(error.body))) throw error;

@@ -1,7 +1,6 @@
 // Opens the page that corresponds to a URL of Harbor's portal. The project is looked up among those
 // that the visitor may see, so an ID never reveals the name of a private project.
 
-import type { ApiProject } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Navigate, useLocation } from "react-router";
 import { useJson } from "../../api/queries.ts";
@@ -15,7 +14,7 @@ import { destinationOf } from "./destination.ts";
 export function HarborRedirect(): ReactNode {
   const { user, isAdmin } = useSession();
   const { projectId, path } = destinationOf(useLocation().pathname);
-  const projects = useJson<ApiProject[] | null>("/projects", {
+  const projects = useJson("GET /projects", {
     query: { q: `harbor_project_id=${projectId}`, sort: "project_id" },
     enabled: projectId !== null,
   });

@@ -1,15 +1,16 @@
 // Explains on the sign-in page what is wrong with the path from the browser to the registry.
 
 import { Alert } from "@mantine/core";
-import { type ApiConnection, apiBase } from "@sampan/registry/schema";
+import type { ReplyOf } from "@sampan/registry/api";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { send } from "../../api/client.ts";
+import { apiUrl, fetchApi } from "../../api/client.ts";
 import { useText } from "./connection-messages.ts";
 import { findConnectionProblems } from "./connection-problems.ts";
 import { Remedy } from "./remedy.tsx";
 
-const connectionUrl = `${apiBase}/system/connection`;
+const endpoint = "GET /system/connection";
+const connectionUrl = apiUrl(endpoint);
 
 export function ConnectionNotes(): ReactNode {
   const t = useText();
@@ -23,8 +24,8 @@ export function ConnectionNotes(): ReactNode {
   ));
 }
 
-async function probeConnection(): Promise<ApiConnection | null> {
-  const response = await send(connectionUrl, {
+async function probeConnection(): Promise<ReplyOf<typeof endpoint> | null> {
+  const response = await fetchApi(connectionUrl, {
     headers: { Authorization: "Bearer probe" },
     // A proxy with a login of its own must not cause a password dialog or a redirect.
     credentials: "omit",

@@ -8,12 +8,11 @@ import {
   muteReasonCharsMax,
 } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
-import { mutesPath } from "./report.ts";
 
 const hour = 3_600;
 const day = 24 * hour;
@@ -41,7 +40,7 @@ export function MuteDialog({ finding, onClose }: MuteDialogProps): ReactNode {
       title={t("muteTitle")}
       submitLabel={t("mute")}
       validate={() => !form.validate().hasErrors}
-      submit={() => request("POST", mutesPath, { body })}
+      submit={() => send("POST /system/health/mutes", { body })}
       onClose={onClose}
     >
       <Text size="sm" lang="en" className="wrap-anywhere">

@@ -2,12 +2,11 @@
 
 import type { ApiHealthFinding, ApiHealthReport } from "@sampan/registry/schema";
 import { type UseQueryResult, useQuery } from "@tanstack/react-query";
-import { getJson, isRejected, noSessionRenewal } from "../../api/client.ts";
+import { isRejected, noSessionRenewal, send } from "../../api/client.ts";
+import { keyOf } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 
 export const healthLink = "/admin/health";
-export const reportPath = "/system/health";
-export const mutesPath = "/system/health/mutes";
 
 /** Most checks run once a minute. */
 const pollMs = 60_000;
@@ -17,11 +16,10 @@ export function useHealthReport(): UseQueryResult<ApiHealthReport> {
   const { isAdmin } = useSession();
   return useQuery({
     // With this key, a user who loses the role also loses the cached report.
-    queryKey: [reportPath, isAdmin],
+    queryKey: [keyOf("GET /system/health"), isAdmin],
     enabled: isAdmin,
     refetchInterval: ({ state }) => !isRejected(state.error) && pollMs,
-    queryFn: ({ signal }) =>
-      getJson<ApiHealthReport>(reportPath, { headers: noSessionRenewal, signal }),
+    queryFn: ({ signal }) => send("GET /system/health", { headers: noSessionRenewal, signal }),
   });
 }
 

@@ -3,41 +3,56 @@
 import { Button, Text } from "@mantine/core";
 import type { ApiLazyPullBatch } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import {
+  type ArtifactParams,
+  artifactPath,
+  type RepositoryParams,
+  repositoryPath,
+} from "../../api/params.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
 import { useText } from "./messages.ts";
 
+/** A project, a repository or an artifact. */
+type Scope = Pick<ArtifactParams, "project"> | RepositoryParams | ArtifactParams;
+
 interface ScopeProps {
   readonly name: string;
-  /** The path of the project, repository or artifact in the API. */
-  readonly target: string;
+  readonly scope: Scope;
   readonly label: string;
 }
 
 type Items = ApiLazyPullBatch["artifacts"];
 
+function sendOne(method: "POST" | "DELETE", params: Scope, after: string | undefined) {
+  const query = { after };
+  if ("reference" in params) return send(`${method} ${artifactPath}/lazy-pull`, { params });
+  if ("repository" in params)
+    return send(`${method} ${repositoryPath}/lazy-pull`, { params, query });
+  return send(`${method} /projects/:project/lazy-pull`, { params, query });
+}
+
 /** Sends the request for each page of artifacts. */
-export async function sendAll(method: "POST" | "DELETE", target: string): Promise<Items> {
+export async function sendAll(method: "POST" | "DELETE", scope: Scope): Promise<Items> {
   const items: Items = [];
   let after: string | undefined;
   do {
-    const response = await request(method, `${target}/lazy-pull`, { query: { after } });
-    const batch: ApiLazyPullBatch = await response.json();
+    const batch = await sendOne(method, scope, after);
     items.push(...batch.artifacts);
     after = batch.next;
   } while (after !== undefined);
   return items;
 }
 
-export function ConvertAllButton({ name, target, label }: ScopeProps): ReactNode {
+export function ConvertAllButton({ name, scope, label }: ScopeProps): ReactNode {
   const t = useText();
   const { project, can } = useProject();
   const [isOpen, setOpen] = useState(false);
   if (!can("repository:push") || project.registry_id) return null;
   const submit = async (): Promise<void> => {
-    const items = await sendAll("POST", target);
+    const items = await sendAll("POST", scope);
     const converted = items.filter(({ outcome }) => outcome === "converted").length;
     notify(t("queued", { number: items.length - converted, converted }), "green");
   };
@@ -62,12 +77,12 @@ export function ConvertAllButton({ name, target, label }: ScopeProps): ReactNode
   );
 }
 
-export function RemoveCopiesButton({ name, target, label }: ScopeProps): ReactNode {
+export function RemoveCopiesButton({ name, scope, label }: ScopeProps): ReactNode {
   const t = useText();
   const [isOpen, setOpen] = useState(false);
   if (!useProject().can("artifact:delete")) return null;
   const submit = async (): Promise<void> => {
-    const items = await sendAll("DELETE", target);
+    const items = await sendAll("DELETE", scope);
     const kept = items.filter(({ outcome }) => outcome !== "removed");
     const removed = t("removed", { number: items.length - kept.length });
     if (kept.length === 0) notify(removed, "green");

@@ -4,7 +4,8 @@ import { Alert, Anchor, Button, Group, Stack, Switch, Text } from "@mantine/core
 import { type ApiArtifact, projectSetting } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { artifactParams } from "../../api/params.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";
@@ -13,7 +14,7 @@ import { isUnfinished, ShortDigest, StatusBadge, useFormats } from "../../compon
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { artifactLink } from "../../links.ts";
 import { shortDigest } from "../artifact/artifact-facts.ts";
-import { type ArtifactProps, artifactTarget } from "../artifact/artifact-queries.ts";
+import type { ArtifactProps } from "../artifact/artifact-queries.ts";
 import { ConvertAllButton, RemoveCopiesButton, sendAll } from "./buttons.tsx";
 import { useText } from "./messages.ts";
 
@@ -21,10 +22,13 @@ export function LazyPullSettings(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { project, can } = useProject();
-  const scope = { name: project.name, target: path`/projects/${project.name}` };
+  const params = { project: project.name };
   const save = useAction(
     (isOn: boolean) =>
-      request("PUT", scope.target, { body: { metadata: { lazy_pull: isOn ? "estargz" : "off" } } }),
+      send("PUT /projects/:project", {
+        params,
+        body: { metadata: { lazy_pull: isOn ? "estargz" : "off" } },
+      }),
     { success: common("saved") },
   );
   return (
@@ -37,8 +41,8 @@ export function LazyPullSettings(): ReactNode {
           onChange={(event) => save.mutate(event.currentTarget.checked)}
         />
         <Group gap="xs">
-          <ConvertAllButton {...scope} label={t("convertAll")} />
-          <RemoveCopiesButton {...scope} label={t("removeAll")} />
+          <ConvertAllButton name={project.name} scope={params} label={t("convertAll")} />
+          <RemoveCopiesButton name={project.name} scope={params} label={t("removeAll")} />
         </Group>
       </Stack>
     </Section>
@@ -48,15 +52,15 @@ export function LazyPullSettings(): ReactNode {
 export function LazyPullSection({ repository, artifact }: ArtifactProps): ReactNode {
   const t = useText();
   const { project, can } = useProject();
-  const target = artifactTarget(repository, artifact.digest);
-  const convert = useAction(() => sendAll("POST", target));
+  const scope = artifactParams(repository, artifact.digest);
+  const convert = useAction(() => sendAll("POST", scope));
   const status = artifact.lazy_pull?.status;
   const mayConvert = can("repository:push") && !project.registry_id;
   if (artifact.type !== "IMAGE" || (status === undefined && !mayConvert)) return null;
   const name = `${repository}@${shortDigest(artifact.digest)}`;
   const action =
     status === "Success" ? (
-      <RemoveCopiesButton name={name} target={target} label={t("remove")} />
+      <RemoveCopiesButton name={name} scope={scope} label={t("remove")} />
     ) : (
       mayConvert &&
       status !== "Copy" &&

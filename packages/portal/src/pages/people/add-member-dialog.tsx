@@ -3,14 +3,9 @@
 import { Autocomplete, SegmentedControl } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import { useDebouncedValue } from "@mantine/hooks";
-import {
-  type ApiFoundGroup,
-  type ApiFoundUser,
-  type ApiMember,
-  builtInRoleIds,
-} from "@sampan/registry/schema";
+import { type ApiMember, builtInRoleIds } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -46,11 +41,11 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
   });
   const username = form.values.username.trim();
   const [search] = useDebouncedValue(username, 200);
-  const found = usePage<ApiFoundUser>("/users/search", {
+  const found = usePage("GET /users/search", {
     query: { username: search, page_size: 50 },
     enabled: !isGroup && search !== "",
   });
-  const groups = usePage<ApiFoundGroup>("/usergroups/search", {
+  const groups = usePage("GET /usergroups/search", {
     query: { groupname: search.slice(0, 255), page_size: 50 },
     enabled: isGroup && search !== "",
   });
@@ -72,7 +67,9 @@ export function AddMemberDialog({ members, onClose }: AddMemberDialogProps): Rea
       submitLabel={common("add")}
       success={t("memberAdded")}
       validate={() => !form.validate().hasErrors}
-      submit={() => request("POST", path`/projects/${project.name}/members`, { body })}
+      submit={() =>
+        send("POST /projects/:project/members", { params: { project: project.name }, body })
+      }
       onClose={onClose}
     >
       {mode !== "db_auth" && (

@@ -2,7 +2,6 @@
 
 import { Button, MultiSelect, Paper, Stack } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import type { ApiProject } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { usePage } from "../../api/queries.ts";
 import { useText } from "./messages.ts";
@@ -23,7 +22,7 @@ export function GrantFields(props: GrantFieldsProps): ReactNode {
   const t = useText();
   const [typed, setTyped] = useState("");
   const [name] = useDebouncedValue(typed.trim().toLowerCase(), 200);
-  const found = usePage<ApiProject>("/projects", { query: { name, page_size: 20 } });
+  const found = usePage("GET /projects", { query: { name, page_size: 20 } });
   const names = new Set([
     allProjects,
     ...(found.data?.rows.map((row) => row.name) ?? []),

@@ -3,7 +3,7 @@
 import { Alert } from "@mantine/core";
 import { type ApiMember, builtInRoleIds } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useRoles } from "../../api/roles.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
@@ -51,7 +51,10 @@ export function ChangeRoleDialog(props: MemberDialogProps): ReactNode {
   const gives = useGives();
   const body = { role_id: role, repositories };
   const submit = async (): Promise<void> => {
-    await request("PUT", path`/projects/${project.name}/members/${member.id}`, { body });
+    await send("PUT /projects/:project/members/:member", {
+      params: { project: project.name, member: member.id },
+      body,
+    });
     if (isOwnAccess && !gives(body, "member:list")) await leave();
   };
   return (
@@ -76,7 +79,9 @@ export function RemoveMemberDialog(props: MemberDialogProps): ReactNode {
   const isOwnAccess = useIsOwnAccess(member);
   const leave = useLeaveProject();
   const submit = async (): Promise<void> => {
-    await request("DELETE", path`/projects/${project.name}/members/${member.id}`);
+    await send("DELETE /projects/:project/members/:member", {
+      params: { project: project.name, member: member.id },
+    });
     if (isOwnAccess) await leave();
   };
   return (

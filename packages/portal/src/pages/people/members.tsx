@@ -5,7 +5,8 @@ import type { ApiMember } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import { Plus, Users } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { getJson, path } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { keyOf } from "../../api/queries.ts";
 import { useRoles } from "../../api/roles.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
@@ -22,10 +23,14 @@ import { useRoleText } from "./roles.tsx";
 const largestPage = 1_000;
 
 /** The API filters only by exact name, and a project has at most 2,000 members, so all are read. */
-async function loadMembers(target: string, signal: AbortSignal): Promise<ApiMember[]> {
+async function loadMembers(project: string, signal: AbortSignal): Promise<ApiMember[]> {
   const members: ApiMember[] = [];
   for (let page = 1; ; page += 1) {
-    const rows = await getJson<ApiMember[]>(target, { query: { page, page_size: -1 }, signal });
+    const rows = await send("GET /projects/:project/members", {
+      params: { project },
+      query: { page, page_size: -1 },
+      signal,
+    });
     members.push(...rows);
     if (rows.length < largestPage) return members;
   }
@@ -37,10 +42,9 @@ export function MembersPage(): ReactNode {
   const { user } = useSession();
   const { project, can } = useProject();
   const list = useListState();
-  const target = path`/projects/${project.name}/members`;
   const query = useQuery({
-    queryKey: [target, "all"],
-    queryFn: ({ signal }) => loadMembers(target, signal),
+    queryKey: [keyOf("GET /projects/:project/members", { project: project.name }), "all"],
+    queryFn: ({ signal }) => loadMembers(project.name, signal),
   });
   const [isAdding, setAdding] = useState(false);
   const [changing, setChanging] = useState<ApiMember | null>(null);

@@ -1,7 +1,6 @@
 // Chooses a robot's permissions in one scope: a preset, or each permission by itself.
 
 import { Button, Checkbox, Group, Paper, Radio, Stack, Text } from "@mantine/core";
-import type { ApiPermissions } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { useJson } from "../../api/queries.ts";
 import { Loaded } from "../../components/states.tsx";
@@ -47,7 +46,7 @@ export function PermissionPicker(props: PermissionPickerProps): ReactNode {
 
 function Checkboxes({ kind, ...props }: PermissionPickerProps): ReactNode {
   return (
-    <Loaded query={useJson<ApiPermissions>("/permissions")}>
+    <Loaded query={useJson("GET /permissions")}>
       {(catalog) => (
         <PermissionCheckboxes {...props} offered={permissionNames(catalog[kind] ?? [])} />
       )}

@@ -2,7 +2,7 @@
 
 import type { ApiUser } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useFactorText } from "../account/second-factor-messages.ts";
 
@@ -11,7 +11,8 @@ export function ResetFactorDialog(props: {
   readonly onClose: () => void;
 }): ReactNode {
   const t = useFactorText();
-  const reset = () => request("DELETE", path`/users/${props.user.user_id}/second-factor`);
+  const reset = () =>
+    send("DELETE /users/:user/second-factor", { params: { user: props.user.user_id } });
   return (
     <ConfirmDialog
       title={t("reset")}

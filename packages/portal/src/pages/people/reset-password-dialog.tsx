@@ -4,7 +4,7 @@ import { Text } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiUser } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useText } from "./messages.ts";
 import { isAcceptedPassword, NewPasswordInput } from "./new-password-input.tsx";
@@ -27,7 +27,9 @@ export function ResetPasswordDialog({
       submitLabel={t("resetPassword")}
       success={t("passwordReset")}
       validate={() => !form.validate().hasErrors}
-      submit={() => request("PUT", path`/users/${user.user_id}/password`, { body: form.values })}
+      submit={() =>
+        send("PUT /users/:user/password", { params: { user: user.user_id }, body: form.values })
+      }
       onClose={onClose}
     >
       <Text size="sm">{t("resetPasswordHint")}</Text>

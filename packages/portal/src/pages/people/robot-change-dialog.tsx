@@ -2,7 +2,7 @@
 
 import type { ApiRobot, ApiRobotSecret } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { getJson, path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -28,7 +28,7 @@ export function RobotChangeDialog(props: RobotChangeDialogProps): ReactNode {
       submitLabel={t(change)}
       isDestructive={change !== "enableRobot"}
       success={change === "deleteRobot" ? t("robotDeleted") : saved}
-      submit={() => apply(path`/robots/${robot.id}`, change)}
+      submit={() => apply(robot.id, change)}
       onDone={({ secret }) => (secret ? onSecret({ ...robot, secret }) : onClose())}
       onClose={onClose}
     >
@@ -37,14 +37,18 @@ export function RobotChangeDialog(props: RobotChangeDialogProps): ReactNode {
   );
 }
 
-async function apply(target: string, change: RobotChange): Promise<ApiRobotSecret> {
-  if (change === "newSecret") return (await request("PATCH", target, { body: {} })).json();
+async function apply(robot: number, change: RobotChange): Promise<ApiRobotSecret> {
+  const params = { robot };
+  if (change === "newSecret") return send("PATCH /robots/:robot", { params, body: {} });
   if (change === "deleteRobot") {
-    await request("DELETE", target);
+    await send("DELETE /robots/:robot", { params });
   } else {
     // PUT replaces the whole robot, and the copy in the list may be out of date.
-    const current = await getJson<ApiRobot>(target);
-    await request("PUT", target, { body: { ...current, disable: change === "disableRobot" } });
+    const current = await send("GET /robots/:robot", { params });
+    await send("PUT /robots/:robot", {
+      params,
+      body: { ...current, disable: change === "disableRobot" },
+    });
   }
   return {};
 }

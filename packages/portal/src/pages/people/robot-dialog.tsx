@@ -4,7 +4,7 @@ import { Button, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import type { ApiRobot, ApiRobotCreated } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import type { ReactNode } from "react";
-import { getJson, path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { NumberField } from "../../components/number-field.tsx";
 import { useFormats } from "../../components/values.tsx";
@@ -30,14 +30,12 @@ export function RobotDialog({ robot, project, onSecret, onClose }: RobotDialogPr
   const form = useRobotForm(robot, project);
   const submit = async (): Promise<ApiRobotCreated | null> => {
     if (robot === null) {
-      return (
-        await request("POST", "/robots", { body: robotRequest(form.values, null, project) })
-      ).json();
+      return send("POST /robots", { body: robotRequest(form.values, null, project) });
     }
-    const target = path`/robots/${robot.id}`;
+    const params = { robot: robot.id };
     // PUT replaces the whole robot, and must not enable one that was disabled in the meantime.
-    const current = await getJson<ApiRobot>(target);
-    await request("PUT", target, { body: robotRequest(form.values, current, project) });
+    const current = await send("GET /robots/:robot", { params });
+    await send("PUT /robots/:robot", { params, body: robotRequest(form.values, current, project) });
     return null;
   };
   return (

@@ -50,7 +50,7 @@ function Robots({
   const scope = project ? `Level=project,ProjectID=${project.project_id}` : "Level=system";
   // The API searches names without their prefix, which is `robot$` by default.
   const byName = contains("name", list.search.replace(/^.*\$/, ""));
-  const robots = usePage<ApiRobot>("/robots", {
+  const robots = usePage("GET /robots", {
     query: { ...list.query, q: byName ? `${scope},${byName}` : scope },
   });
   const [open, setOpen] = useState<OpenDialog | null>(null);

@@ -1,22 +1,29 @@
 // Asks before a user is promoted, demoted, disabled, enabled or deleted.
 
 import { Checkbox, List, Stack } from "@mantine/core";
-import type { ApiUser, ApiUserRobot } from "@sampan/registry/schema";
+import type { ParamsOf } from "@sampan/registry/api";
+import type { ApiUser } from "@sampan/registry/schema";
 import { type ReactNode, useRef, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 
+type Params = ParamsOf<"DELETE /users/:user">;
+const setAdmin = (sysadmin_flag: boolean) => (params: Params) =>
+  send("PUT /users/:user/sysadmin", { params, body: { sysadmin_flag } });
+const setDisabled = (disabled: boolean) => (params: Params) =>
+  send("PUT /users/:user/disabled", { params, body: { disabled } });
+
 const changes = {
-  grantAdmin: { method: "PUT", suffix: "/sysadmin", body: { sysadmin_flag: true } },
-  revokeAdmin: { method: "PUT", suffix: "/sysadmin", body: { sysadmin_flag: false } },
-  disableUser: { method: "PUT", suffix: "/disabled", body: { disabled: true } },
-  enableUser: { method: "PUT", suffix: "/disabled", body: { disabled: false } },
-  deleteUser: { method: "DELETE", suffix: "", body: undefined },
-} as const;
+  grantAdmin: setAdmin(true),
+  revokeAdmin: setAdmin(false),
+  disableUser: setDisabled(true),
+  enableUser: setDisabled(false),
+  deleteUser: (params: Params) => send("DELETE /users/:user", { params }),
+};
 export type UserChange = keyof typeof changes;
 
 export interface UserChangeDialogProps {
@@ -28,18 +35,17 @@ export interface UserChangeDialogProps {
 export function UserChangeDialog({ user, change, onClose }: UserChangeDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { method, suffix, body } = changes[change];
-  const target = path`/users/${user.user_id}`;
+  const params = { user: user.user_id };
   const endsAccess = change === "disableUser" || change === "deleteUser";
-  const created = useJson<ApiUserRobot[]>(`${target}/robots`, { enabled: endsAccess });
+  const created = useJson("GET /users/:user/robots", { params, enabled: endsAccess });
   const robots = created.data?.filter((robot) => endsAccess && !robot.disabled) ?? [];
   const [disablesRobots, setDisablesRobots] = useState(false);
   // If only the second request fails, another attempt must not delete the user again.
   const isUserChanged = useRef(false);
   const submit = async (): Promise<void> => {
-    if (!isUserChanged.current) await request(method, target + suffix, { body });
+    if (!isUserChanged.current) await changes[change](params);
     isUserChanged.current = true;
-    if (disablesRobots) await request("POST", `${target}/robots/disable`);
+    if (disablesRobots) await send("POST /users/:user/robots/disable", { params });
   };
   return (
     <ConfirmDialog

@@ -4,7 +4,7 @@ import { TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiUser } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -39,11 +39,11 @@ export function UserDialog({ user, onClose }: UserDialogProps): ReactNode {
       password: (password) => (user || isAcceptedPassword(password) ? null : t("passwordWeak")),
     },
   });
-  const submit = (): Promise<Response> => {
+  const submit = (): Promise<unknown> => {
     const { username, realname, email, comment, password } = form.values;
     const profile = { realname: realname.trim(), email: email.trim(), comment: comment.trim() };
-    if (user) return request("PUT", path`/users/${user.user_id}`, { body: profile });
-    return request("POST", "/users", { body: { ...profile, username: username.trim(), password } });
+    if (user) return send("PUT /users/:user", { params: { user: user.user_id }, body: profile });
+    return send("POST /users", { body: { ...profile, username: username.trim(), password } });
   };
   return (
     <FormDialog

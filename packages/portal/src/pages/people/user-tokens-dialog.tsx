@@ -4,7 +4,7 @@ import { Button, Text } from "@mantine/core";
 import type { ApiAccessToken, ApiUser } from "@sampan/registry/schema";
 import { KeyRound } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog, Dialog } from "../../components/dialogs.tsx";
@@ -22,8 +22,8 @@ export function UserTokensDialog({
 }): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const target = path`/users/${user.user_id}/tokens`;
-  const tokens = usePage<ApiAccessToken>(target, { query: { page_size: -1 } });
+  const params = { user: user.user_id };
+  const tokens = usePage("GET /users/:user/tokens", { params, query: { page_size: -1 } });
   const [revoking, setRevoking] = useState<ApiAccessToken | null>(null);
   if (revoking) {
     return (
@@ -31,7 +31,9 @@ export function UserTokensDialog({
         title={t("revokeToken")}
         submitLabel={t("revokeToken")}
         success={t("tokenRevoked")}
-        submit={() => request("DELETE", `${target}/${revoking.id}`)}
+        submit={() =>
+          send("DELETE /users/:user/tokens/:token", { params: { ...params, token: revoking.id } })
+        }
         onClose={() => setRevoking(null)}
       >
         {t("revokeTokenWarning", { name: revoking.name })}

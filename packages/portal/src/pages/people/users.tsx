@@ -38,7 +38,7 @@ export function UsersPage(): ReactNode {
   const factor = useFactorText();
   const ownId = useSession().user?.user_id ?? initialAdminId;
   const list = useListState({ defaultSort: "username" });
-  const users = usePage<ApiUser>("/users", {
+  const users = usePage("GET /users", {
     query: { ...list.query, q: contains("username_or_email", list.search) },
   });
   const [isCreating, setCreating] = useState(false);

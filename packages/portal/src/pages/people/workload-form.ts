@@ -20,7 +20,7 @@ export function parseClaims(text: string): ApiWorkloadClaims | null {
 }
 
 /** Returns null if the text is not a JSON Web Key Set. */
-export function parseKeySet(text: string): object | null {
+export function parseKeySet(text: string): { keys: object[] } | null {
   try {
     const json = JSON.parse(text.trim());
     return Array.isArray(json?.keys) ? json : null;

@@ -4,7 +4,7 @@ import { Textarea, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiRobot, ApiWorkloadRule } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { claimLines, parseClaims, parseKeySet } from "./workload-form.ts";
@@ -40,10 +40,18 @@ export function WorkloadRuleDialog(props: WorkloadRuleDialogProps): ReactNode {
       jwks: (text) => (text.trim() === "" || parseKeySet(text) ? null : t("keySetInvalid")),
     },
   });
-  const submit = (): Promise<Response> => {
+  const submit = (): Promise<unknown> => {
     const { name, issuer, audience, claims, jwks } = form.getValues();
-    const body = { issuer, audience, claims: parseClaims(claims), jwks: parseKeySet(jwks) };
-    return request("PUT", path`/robots/${robot.id}/workload-identities/${name.trim()}`, { body });
+    const body = {
+      issuer,
+      audience,
+      claims: parseClaims(claims) ?? {},
+      jwks: parseKeySet(jwks) ?? undefined,
+    };
+    return send("PUT /robots/:robot/workload-identities/:rule", {
+      params: { robot: robot.id, rule: name.trim() },
+      body,
+    });
   };
   return (
     <FormDialog

@@ -4,7 +4,7 @@ import { Button, Group, Stack, Text } from "@mantine/core";
 import type { ApiRobot, ApiWorkloadRule } from "@sampan/registry/schema";
 import { KeyRound } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog, Dialog } from "../../components/dialogs.tsx";
@@ -22,8 +22,8 @@ export function WorkloadRulesDialog(props: { robot: ApiRobot; onClose: () => voi
   const { robot, onClose } = props;
   const t = useWorkloadText();
   const common = useCommonText();
-  const target = path`/robots/${robot.id}/workload-identities`;
-  const rules = usePage<ApiWorkloadRule>(target);
+  const params = { robot: robot.id };
+  const rules = usePage("GET /robots/:robot/workload-identities", { params });
   const [step, setStep] = useState<Step | null>(null);
   const back = (): void => setStep(null);
   if (step?.type === "form") {
@@ -36,7 +36,11 @@ export function WorkloadRulesDialog(props: { robot: ApiRobot; onClose: () => voi
         title={t("deleteRule")}
         submitLabel={t("deleteRule")}
         success={t("deleted")}
-        submit={() => request("DELETE", target + path`/${step.rule.name}`)}
+        submit={() =>
+          send("DELETE /robots/:robot/workload-identities/:rule", {
+            params: { ...params, rule: step.rule.name },
+          })
+        }
         onClose={back}
       >
         {t("deleteWarning", { name: step.rule.name })}

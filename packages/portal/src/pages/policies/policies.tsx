@@ -1,16 +1,11 @@
 // Edits the minimums of all projects and the defaults of new ones, with the forms of a project.
 
 import { Badge, Button, Group, Menu, Stack, Text } from "@mantine/core";
-import type {
-  ApiImmutableRule,
-  ApiRetentionRule,
-  ApiSystemPolicy,
-  SystemPolicyName,
-} from "@sampan/registry/schema";
+import type { ApiImmutableRule, ApiRetentionRule, SystemPolicyName } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useParams } from "react-router";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
 import { PageHeader, Section } from "../../components/page.tsx";
@@ -32,12 +27,10 @@ import { RuleSummary } from "../retention/rule-summary.tsx";
 import { PolicyForm } from "../security/policy/policy-form.tsx";
 import { useText } from "./messages.ts";
 
-const pathOf = (name: SystemPolicyName): string => `/system/policies/${name}`;
-
 export function PoliciesPage(): ReactNode {
   const t = useText();
   const name = useParams()["name"] === "defaults" ? "defaults" : "minimums";
-  const query = useJson<Required<ApiSystemPolicy>>(pathOf(name));
+  const query = useJson(`GET /system/policies/${name}`);
   const tabs = (["minimums", "defaults"] as const).map((each) => ({
     label: t(each),
     to: `/admin/policies/${each}`,
@@ -55,18 +48,18 @@ export function PoliciesPage(): ReactNode {
             <Rules<ApiImmutableRule>
               name={name}
               field="immutable_rules"
-              rules={policy.immutable_rules}
+              rules={policy.immutable_rules ?? []}
               Summary={RuleSentence}
               dialog={(props) => <ImmutableDialog {...props} rule={props.rule ?? {}} />}
             />
             <Rules<ApiRetentionRule>
               name={name}
               field="retention_rules"
-              rules={policy.retention_rules}
+              rules={policy.retention_rules ?? []}
               Summary={RuleSummary}
               dialog={(props) => <RetentionDialog {...props} />}
             >
-              {name === "defaults" && <Schedule stored={policy.retention_schedule} />}
+              {name === "defaults" && <Schedule stored={policy.retention_schedule ?? ""} />}
             </Rules>
           </Stack>
         )}
@@ -98,12 +91,12 @@ function Rules<Rule extends { id?: number; disabled?: boolean }>(
   const onClose = () => setOpen(null);
   // Another administrator may have changed the list, so it is read again and matched by content.
   async function replace(...added: Rule[]) {
-    const current: Rule[] = (await (await request("GET", pathOf(name))).json())[field];
-    const textOf = (rule?: Rule | null) => JSON.stringify({ ...rule, id: 0 });
+    const current: readonly object[] = (await send(`GET /system/policies/${name}`))[field] ?? [];
+    const textOf = (rule?: object | null) => JSON.stringify({ ...rule, id: 0 });
     const index = current.findIndex((each) => textOf(each) === textOf(open?.rule));
     if (open?.rule && index < 0) throw new Error(retentionText("ruleChanged"));
     const body = { [field]: current.toSpliced(index < 0 ? current.length : index, 1, ...added) };
-    await request("PUT", pathOf(name), { body });
+    await send(`PUT /system/policies/${name}`, { body });
   }
   const add = (
     <Button
@@ -164,7 +157,7 @@ function Schedule({ stored }: { readonly stored: string }): ReactNode {
           onClose={() => setSchedule(null)}
           validate={() => isValidSchedule(schedule)}
           submit={() =>
-            request("PUT", pathOf("defaults"), { body: { retention_schedule: schedule.cron } })
+            send("PUT /system/policies/defaults", { body: { retention_schedule: schedule.cron } })
           }
         >
           <ScheduleInput value={schedule} onChange={setSchedule} />

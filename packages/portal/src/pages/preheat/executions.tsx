@@ -1,11 +1,12 @@
 // The executions of a preheat policy. Each opens a dialog with its images and their logs.
 
 import { Anchor, Button, Group, Stack, Text } from "@mantine/core";
+import type { ParamsOf } from "@sampan/registry/api";
 import type { ApiPreheatExecution, ApiPreheatTask } from "@sampan/registry/schema";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link, useParams } from "react-router";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { LogView } from "../../components/code.tsx";
@@ -24,15 +25,22 @@ export function PreheatExecutionsPage(): ReactNode {
   const common = useCommonText();
   const project = useProject().project.name;
   const name = useParams()["policy"] ?? "";
-  const policy = path`/projects/${project}/preheat/policies/${name}`;
+  const params = { project, policy: name };
   const list = useListState({ defaultSort: "-id" });
   // A push or a schedule can start an execution at any time.
-  const options = { query: list.query, isLive: true };
-  const executions = usePage<ApiPreheatExecution>(`${policy}/executions`, options);
+  const options = { params, query: list.query, isLive: true };
+  const executions = usePage("GET /projects/:project/preheat/policies/:policy/executions", options);
   const [openId, setOpenId] = useState<number | null>(null);
-  const run = useAction(() => request("POST", policy), { success: t("started") });
+  const run = useAction(
+    () => send("POST /projects/:project/preheat/policies/:policy", { params }),
+    { success: t("started") },
+  );
   const stop = useAction(
-    (id: number) => request("PATCH", `${policy}/executions/${id}`, { body: { status: "Stopped" } }),
+    (id: number) =>
+      send("PATCH /projects/:project/preheat/policies/:policy/executions/:execution", {
+        params: { ...params, execution: id },
+        body: { status: "Stopped" },
+      }),
     { success: t("stopping") },
   );
   const columns: Column<ApiPreheatExecution>[] = [
@@ -97,7 +105,7 @@ export function PreheatExecutionsPage(): ReactNode {
           size="xl"
           onClose={() => setOpenId(null)}
         >
-          <Tasks target={`${policy}/executions/${openId}/tasks`} />
+          <Tasks params={{ ...params, execution: openId }} />
         </Dialog>
       )}
     </Section>
@@ -119,11 +127,14 @@ function Noted({ note, children }: { note: string; children: ReactNode }): React
   );
 }
 
-function Tasks({ target }: { readonly target: string }): ReactNode {
+const tasksEndpoint = "GET /projects/:project/preheat/policies/:policy/executions/:execution/tasks";
+
+function Tasks({ params }: { readonly params: ParamsOf<typeof tasksEndpoint> }): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState({ prefix: "tasks_" });
-  const tasks = usePage<ApiPreheatTask>(target, {
+  const tasks = usePage(tasksEndpoint, {
+    params,
     query: list.query,
     pollWhile: ({ rows }) => rows.some(({ status }) => isUnfinished(status)),
   });
@@ -149,7 +160,11 @@ function Tasks({ target }: { readonly target: string }): ReactNode {
   return (
     <Stack>
       {logged && (
-        <LogView target={`${target}/${logged.id}/logs`} isLive={isUnfinished(logged.status)} />
+        <LogView
+          endpoint={`${tasksEndpoint}/:task/logs`}
+          params={{ ...params, task: logged.id }}
+          isLive={isUnfinished(logged.status)}
+        />
       )}
       <DataTable
         label={t("images")}

@@ -4,12 +4,10 @@ import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { isNotEmpty, useForm } from "@mantine/form";
 import type { ApiPreheatInstance } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
-
-export const instancesPath = "/p2p/preheat/instances";
 
 const authModes = ["NONE", "OAUTH", "BASIC", "CUSTOM"] as const;
 const secretLabels = { OAUTH: "token", BASIC: "password", CUSTOM: "headerValue" } as const;
@@ -50,7 +48,6 @@ export function InstanceDialog({ instance, onClose }: InstanceDialogProps): Reac
   const isKept = secret === "" && (key === "" || mode === "OAUTH");
   const auth = { auth_mode: mode, auth_info: isKept ? {} : credentials[mode] };
   const body = { ...fields, ...auth, name: fields.name.trim() };
-  const target = isNew ? instancesPath : `${instancesPath}/${instance.name}`;
   const checkbox = (field: string, label: string) => (
     <Checkbox label={label} {...form.getInputProps(field, { type: "checkbox" })} />
   );
@@ -59,7 +56,14 @@ export function InstanceDialog({ instance, onClose }: InstanceDialogProps): Reac
       title={t(isNew ? "addInstance" : "editInstance")}
       submitLabel={common(isNew ? "add" : "save")}
       validate={() => !form.validate().hasErrors}
-      submit={() => request(isNew ? "POST" : "PUT", target, { body })}
+      submit={() =>
+        isNew
+          ? send("POST /p2p/preheat/instances", { body })
+          : send("PUT /p2p/preheat/instances/:instance", {
+              params: { instance: instance.name ?? "" },
+              body,
+            })
+      }
       success={common("saved")}
       onClose={onClose}
     >

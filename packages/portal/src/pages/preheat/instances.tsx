@@ -4,14 +4,14 @@ import { Badge, Button, Group, Menu, Text } from "@mantine/core";
 import { type ApiPreheatInstance, builtInPreheatVendor } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { PageHeader } from "../../components/page.tsx";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { InstanceDialog, instancesPath } from "./instance-dialog.tsx";
+import { InstanceDialog } from "./instance-dialog.tsx";
 import { useText } from "./messages.ts";
 
 const isBuiltIn = ({ vendor }: ApiPreheatInstance): boolean => vendor === builtInPreheatVendor;
@@ -19,14 +19,12 @@ const isBuiltIn = ({ vendor }: ApiPreheatInstance): boolean => vendor === builtI
 export function PreheatInstancesPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const instances = usePage<ApiPreheatInstance>(instancesPath, { query: { page_size: -1 } });
+  const instances = usePage("GET /p2p/preheat/instances", { query: { page_size: -1 } });
   const [edited, edit] = useState<Partial<ApiPreheatInstance> | null>(null);
   const [doomed, askToDelete] = useState<string | null>(null);
   const ping = useAction(
-    (id: number) => request("POST", `${instancesPath}/ping`, { body: { id } }),
-    {
-      success: t("healthy"),
-    },
+    (id: number) => send("POST /p2p/preheat/instances/ping", { body: { id } }),
+    { success: t("healthy") },
   );
   const columns: Column<ApiPreheatInstance>[] = [
     {
@@ -96,7 +94,9 @@ export function PreheatInstancesPage(): ReactNode {
         <ConfirmDialog
           title={t("deleteInstance")}
           submitLabel={t("deleteInstance")}
-          submit={() => request("DELETE", `${instancesPath}/${doomed}`)}
+          submit={() =>
+            send("DELETE /p2p/preheat/instances/:instance", { params: { instance: doomed } })
+          }
           onClose={() => askToDelete(null)}
         >
           {t("deleteInstanceWarning", { name: doomed })}

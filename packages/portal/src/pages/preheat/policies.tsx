@@ -5,7 +5,7 @@ import { type ApiPreheatPolicy, decodePreheatSettings } from "@sampan/registry/s
 import { Flame, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link, useNavigate } from "react-router";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
@@ -22,17 +22,24 @@ export function PreheatPoliciesPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const navigate = useNavigate();
-  const base = path`/projects/${useProject().project.name}/preheat`;
-  const targetOf = ({ name }: ApiPreheatPolicy) => `${base}/policies/${name}`;
-  const policies = usePage<ApiPreheatPolicy>(`${base}/policies`, { query: { page_size: -1 } });
+  const params = { project: useProject().project.name };
+  const paramsOf = ({ name }: ApiPreheatPolicy) => ({ ...params, policy: name });
+  const policies = usePage("GET /projects/:project/preheat/policies", {
+    params,
+    query: { page_size: -1 },
+  });
   const [editing, setEditing] = useState<Partial<ApiPreheatPolicy> | null>(null);
   const [deleting, setDeleting] = useState<ApiPreheatPolicy | null>(null);
-  const save = useAction((body: ApiPreheatPolicy) => request("PUT", targetOf(body), { body }), {
-    success: common("saved"),
-  });
-  const run = useAction((policy: ApiPreheatPolicy) => request("POST", targetOf(policy)), {
-    success: t("started"),
-  });
+  const save = useAction(
+    (body: ApiPreheatPolicy) =>
+      send("PUT /projects/:project/preheat/policies/:policy", { params: paramsOf(body), body }),
+    { success: common("saved") },
+  );
+  const run = useAction(
+    (policy: ApiPreheatPolicy) =>
+      send("POST /projects/:project/preheat/policies/:policy", { params: paramsOf(policy) }),
+    { success: t("started") },
+  );
   const columns: Column<ApiPreheatPolicy>[] = [
     {
       title: common("name"),
@@ -95,12 +102,16 @@ export function PreheatPoliciesPage(): ReactNode {
         rowKey={({ id }) => id}
         empty={<EmptyState icon={Flame} title={t("noPolicies")} hint={t("noPoliciesHint")} />}
       />
-      {editing && <PolicyDialog base={base} policy={editing} onClose={() => setEditing(null)} />}
+      {editing && <PolicyDialog policy={editing} onClose={() => setEditing(null)} />}
       {deleting && (
         <ConfirmDialog
           title={t("deletePolicy")}
           submitLabel={t("deletePolicy")}
-          submit={() => request("DELETE", targetOf(deleting))}
+          submit={() =>
+            send("DELETE /projects/:project/preheat/policies/:policy", {
+              params: paramsOf(deleting),
+            })
+          }
           onClose={() => setDeleting(null)}
         >
           {t("deletePolicyWarning", { name: deleting.name })}

@@ -4,14 +4,13 @@ import { Checkbox, NativeSelect, SimpleGrid, TextInput } from "@mantine/core";
 import { matches, useForm } from "@mantine/form";
 import {
   type ApiPreheatPolicy,
-  type ApiPreheatProvider,
   builtInPreheatVendor,
   decodePreheatSettings,
   encodePreheatSettings,
   preheatScopes,
 } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -22,8 +21,6 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 
 export interface PolicyDialogProps {
-  /** The API path of the project's preheat routes. */
-  readonly base: string;
   /** A policy without an id is added. */
   readonly policy: Partial<ApiPreheatPolicy>;
   readonly onClose: () => void;
@@ -31,10 +28,12 @@ export interface PolicyDialogProps {
 
 const triggers = ["manual", "event_based", "scheduled"] as const;
 
-export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): ReactNode {
+export function PolicyDialog({ policy, onClose }: PolicyDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const providers = useJson<ApiPreheatProvider[]>(`${base}/providers`).data ?? [];
+  const project = useProject().project.name;
+  const providers =
+    useJson("GET /projects/:project/preheat/providers", { params: { project } }).data ?? [];
   const isNew = policy.id === undefined;
   const stored = decodePreheatSettings(policy);
   const form = useForm({
@@ -69,7 +68,6 @@ export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): Reac
       zone: hasZone ? values.zone.trim() : "",
     }),
   };
-  const project = useProject().project.name;
   const selections = (text: string) => [{ pattern: joinPatterns(text), excludes: false }];
   const input = (field: "repository" | "tag" | "label" | "zone") => (
     <TextInput
@@ -90,9 +88,12 @@ export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): Reac
         !form.validate().hasErrors && (!isScheduled || isValidSchedule(values.schedule))
       }
       submit={() =>
-        request(isNew ? "POST" : "PUT", `${base}/policies${isNew ? "" : `/${policy.name}`}`, {
-          body,
-        })
+        isNew
+          ? send("POST /projects/:project/preheat/policies", { params: { project }, body })
+          : send("PUT /projects/:project/preheat/policies/:policy", {
+              params: { project, policy: policy.name ?? "" },
+              body,
+            })
       }
       onClose={onClose}
     >
@@ -103,7 +104,7 @@ export function PolicyDialog({ base, policy, onClose }: PolicyDialogProps): Reac
         {input("tag")}
       </SimpleGrid>
       <RuleMatches
-        base={path`/projects/${project}`}
+        project={project}
         rule={{ repositories: selections(values.repository), tags: selections(values.tag) }}
       />
       {input("label")}

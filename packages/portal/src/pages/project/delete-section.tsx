@@ -1,9 +1,8 @@
 // Deletes a project. If it has repositories, the user must type its name.
 
 import { Alert, Button, Stack, Text, TextInput } from "@mantine/core";
-import type { ApiProjectDeletable, ApiProjectSummary } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { Section } from "../../components/page.tsx";
@@ -41,9 +40,10 @@ function DeleteDialog({ onClose }: { onClose: () => void }): ReactNode {
   const { isAdmin } = useSession();
   const { name, project_id: id } = useProject().project;
   const leave = useLeaveProject();
-  const target = path`/projects/${name}`;
-  const summary = useJson<ApiProjectSummary>(`${target}/summary`).data;
-  const obstacle = useJson<ApiProjectDeletable>(`${target}/_deletable`, {
+  const params = { project: name };
+  const summary = useJson("GET /projects/:project/summary", { params }).data;
+  const obstacle = useJson("GET /projects/:project/_deletable", {
+    params,
     query: { recursive: true },
   }).data?.message;
   const count = summary?.repo_count ?? 0;
@@ -52,10 +52,11 @@ function DeleteDialog({ onClose }: { onClose: () => void }): ReactNode {
   return (
     <DeletionDialog
       title={t("deleteProject")}
-      batch={batchOf(target)}
-      targetOf={() => target}
+      batch={batchOf(name)}
       // Without the typed name, the registry refuses if a repository has appeared meanwhile.
-      query={{ recursive: isConfirmed }}
+      remove={(_, query) =>
+        send("DELETE /projects/:project", { params, query: { recursive: isConfirmed, ...query } })
+      }
       isDisabled={obstacle !== undefined || (count > 0 && !isConfirmed)}
       success={() => t("projectDeleted")}
       undoOf={() => (isAdmin ? () => restoreProject(id) : null)}

@@ -4,7 +4,7 @@ import { Alert, Button, Menu, Switch } from "@mantine/core";
 import type { ApiImmutableRule } from "@sampan/registry/schema";
 import { Lock, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
@@ -23,19 +23,28 @@ const rulesMax = 15;
 export function ImmutableTagsPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const target = path`/projects/${useProject().project.name}/immutabletagrules`;
-  const rules = usePage<ApiImmutableRule>(target, { query: { page_size: -1 } });
+  const params = { project: useProject().project.name };
+  const rules = usePage("GET /projects/:project/immutabletagrules", {
+    params,
+    query: { page_size: -1 },
+  });
   const [editing, setEditing] = useState<ApiImmutableRule | null>(null);
   const [deleting, setDeleting] = useState<ApiImmutableRule | null>(null);
   const toggle = useAction(
     (rule: ApiImmutableRule) =>
-      request("PUT", `${target}/${rule.id}`, { body: { ...rule, disabled: !rule.disabled } }),
+      send("PUT /projects/:project/immutabletagrules/:rule", {
+        params: { ...params, rule: rule.id ?? "" },
+        body: { ...rule, disabled: !rule.disabled },
+      }),
     { success: common("saved") },
   );
   const save = (body: ApiImmutableRule) =>
     body.id === undefined
-      ? request("POST", target, { body })
-      : request("PUT", `${target}/${body.id}`, { body });
+      ? send("POST /projects/:project/immutabletagrules", { params, body })
+      : send("PUT /projects/:project/immutabletagrules/:rule", {
+          params: { ...params, rule: body.id },
+          body,
+        });
   const isFull = (rules.data?.total ?? 0) >= rulesMax;
   const nameOf = (rule: ApiImmutableRule): string => {
     const { tags, repositories } = ruleValues(rule);
@@ -108,7 +117,11 @@ export function ImmutableTagsPage(): ReactNode {
           title={t("deleteRule")}
           submitLabel={t("deleteRule")}
           success={t("ruleDeleted")}
-          submit={() => request("DELETE", `${target}/${deleting.id}`)}
+          submit={() =>
+            send("DELETE /projects/:project/immutabletagrules/:rule", {
+              params: { ...params, rule: deleting.id ?? "" },
+            })
+          }
           onClose={() => setDeleting(null)}
         >
           <RuleSentence rule={deleting} />

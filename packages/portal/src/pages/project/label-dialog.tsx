@@ -5,7 +5,7 @@ import { useForm } from "@mantine/form";
 import type { ApiLabel } from "@sampan/registry/schema";
 import { Check } from "lucide-react";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { LabelBadge } from "../../components/label-badge.tsx";
 import { parseColor, textColorOn } from "../../components/label-colors.ts";
@@ -72,8 +72,8 @@ export function LabelDialog({ label, scope, onClose }: LabelDialogProps): ReactN
       validate={() => !form.validate().hasErrors}
       submit={() =>
         label
-          ? request("PUT", path`/labels/${label.id}`, { body })
-          : request("POST", "/labels", { body })
+          ? send("PUT /labels/:label", { params: { label: label.id }, body })
+          : send("POST /labels", { body })
       }
       onClose={onClose}
     >

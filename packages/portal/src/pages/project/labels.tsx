@@ -4,7 +4,7 @@ import { Button, Menu } from "@mantine/core";
 import type { ApiLabel } from "@sampan/registry/schema";
 import { Plus, Tags } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
@@ -31,7 +31,7 @@ function Labels({ scope }: { scope: LabelScope }): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState({ defaultSort: "name" });
-  const labels = usePage<ApiLabel>("/labels", {
+  const labels = usePage("GET /labels", {
     query: { ...list.query, ...scope, name: list.search.trim().slice(0, 128) },
   });
   const [editing, setEditing] = useState<ApiLabel | "new" | null>(null);
@@ -94,7 +94,7 @@ function Labels({ scope }: { scope: LabelScope }): ReactNode {
           title={t("deleteLabel")}
           submitLabel={t("deleteLabel")}
           success={t("labelDeleted")}
-          submit={() => request("DELETE", path`/labels/${deleting.id}`)}
+          submit={() => send("DELETE /labels/:label", { params: { label: deleting.id } })}
           onClose={() => setDeleting(null)}
         >
           {t("deleteLabelWarning", { name: deleting.name })}

@@ -2,14 +2,13 @@
 
 import { useEffect, useRef } from "react";
 import { useNavigate } from "react-router";
-import { path } from "../../api/client.ts";
-import { queryClient } from "../../api/queries.ts";
+import { keyOf, queryClient } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 
 /** Await the function before the action ends, or the reload of the old page would be refused. */
 export function useLeaveProject(): () => Promise<void> {
   const navigate = useNavigate();
-  const prefix = path`/projects/${useProject().project.name}/`;
+  const key = keyOf("GET /projects/:project", { project: useProject().project.name });
   // Null once the component is unmounted.
   const onUnmount = useRef<(() => void)[] | null>(null);
   useEffect(() => {
@@ -27,7 +26,7 @@ export function useLeaveProject(): () => Promise<void> {
       else onUnmount.current.push(resolve);
     });
     queryClient.removeQueries({
-      predicate: ({ queryKey }) => `${queryKey[0]}/`.startsWith(prefix),
+      predicate: ({ queryKey }) => `${queryKey[0]}/`.startsWith(`${key}/`),
     });
   };
 }

@@ -2,7 +2,7 @@
 
 import { ActionIcon, Group, Select, Stack, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import { type ApiProject, virtualMembersMax } from "@sampan/registry/schema";
+import { virtualMembersMax } from "@sampan/registry/schema";
 import { ArrowUp, X } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { usePage } from "../../api/queries.ts";
@@ -21,7 +21,7 @@ export function MembersInput({ value, error, onChange }: Props): ReactNode {
   const t = useText();
   const [search, setSearch] = useState("");
   const [typed] = useDebouncedValue(search, typingPauseMs);
-  const projects = usePage<ApiProject>("/projects", {
+  const projects = usePage("GET /projects", {
     query: { page_size: 100, q: contains("name", typed) },
   });
   const offered = (projects.data?.rows ?? []).filter(

@@ -3,7 +3,7 @@
 import { Badge, Button, Group, Stack, Text, TextInput } from "@mantine/core";
 import type { ApiOverride } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -13,16 +13,14 @@ import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
 
-const target = path`/overrides`;
-
 export function OverridesSection(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState({ prefix: "overrides-" });
-  const overrides = usePage<ApiOverride>(target, { query: list.query });
+  const overrides = usePage("GET /overrides", { query: list.query });
   const [typed, setTyped] = useState("");
   const [removing, setRemoving] = useState<string | null>(null);
-  const add = useAction((name: string) => request("PUT", target, { query: { name } }), {
+  const add = useAction((name: string) => send("PUT /overrides", { query: { name } }), {
     success: common("saved"),
     showsError: true,
   });
@@ -94,7 +92,7 @@ export function OverridesSection(): ReactNode {
           title={t("removeOverrideTitle")}
           submitLabel={t("removeOverride")}
           success={common("saved")}
-          submit={() => request("DELETE", target, { query: { name: removing } })}
+          submit={() => send("DELETE /overrides", { query: { name: removing } })}
           onClose={() => setRemoving(null)}
         >
           {t("removeOverrideWarning", { name: removing })}

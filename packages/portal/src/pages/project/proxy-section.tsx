@@ -4,7 +4,7 @@ import { Badge, Button, Checkbox, NativeSelect, SimpleGrid, Stack, TextInput } f
 import { useForm } from "@mantine/form";
 import { type ApiMetadata, type ApiProjectSummary, projectSetting } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { NumberField } from "../../components/number-field.tsx";
@@ -63,7 +63,10 @@ export function ProxySection({
   const form = useForm({ initialValues: valuesOf(project.metadata) });
   const save = useAction(
     (values: ProxyValues) =>
-      request("PUT", path`/projects/${project.name}`, { body: { metadata: metadataOf(values) } }),
+      send("PUT /projects/:project", {
+        params: { project: project.name },
+        body: { metadata: metadataOf(values) },
+      }),
     { success: common("saved"), showsError: true },
   );
   const submit = form.onSubmit((values) => {

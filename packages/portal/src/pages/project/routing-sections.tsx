@@ -3,7 +3,7 @@
 import { Button, Checkbox, Fieldset, Stack, Text, TextInput } from "@mantine/core";
 import type { ApiProjectUpdate } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { Section } from "../../components/page.tsx";
@@ -66,7 +66,7 @@ function RoutingForm({ title, hint, body, children }: FormProps): ReactNode {
   const { isAdmin } = useSession();
   const { name } = useProject().project;
   const save = useAction(
-    (body: ApiProjectUpdate) => request("PUT", path`/projects/${name}`, { body }),
+    (body: ApiProjectUpdate) => send("PUT /projects/:project", { params: { project: name }, body }),
     { success: common("saved"), showsError: true },
   );
   return (

@@ -4,7 +4,6 @@ import { Group, NativeSelect, Paper, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ApiImmutableRule } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
-import { path } from "../../api/client.ts";
 import { ProjectContext } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { joinPatterns } from "../../components/patterns.ts";
@@ -80,7 +79,7 @@ export function RuleDialog({ save, rule, onClose }: RuleDialogProps): ReactNode 
           <RuleSentence rule={body} />
           {project && (
             <RuleMatches
-              base={path`/projects/${project}`}
+              project={project}
               rule={{ repositories: selections("repositories"), tags: selections("tags") }}
             />
           )}

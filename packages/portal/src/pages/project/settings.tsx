@@ -1,14 +1,9 @@
 // A project's settings: visibility, quota, proxy cache and deletion.
 
 import { Button, Group, Stack, Text } from "@mantine/core";
-import {
-  type ApiProjectSummary,
-  type Visibility,
-  visibilityMetadata,
-  visibilityOf,
-} from "@sampan/registry/schema";
+import { type Visibility, visibilityMetadata, visibilityOf } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { useAllowedVisibilities } from "../../api/visibility.ts";
@@ -26,7 +21,9 @@ import { QuotaSection } from "./quota-section.tsx";
 import { MirrorSection, VirtualSection } from "./routing-sections.tsx";
 
 export function ProjectSettingsPage(): ReactNode {
-  const summary = useJson<ApiProjectSummary>(path`/projects/${useProject().project.name}/summary`);
+  const summary = useJson("GET /projects/:project/summary", {
+    params: { project: useProject().project.name },
+  });
   const { isAdmin } = useSession();
   const isVirtual = useProject().project.virtual_members !== undefined;
   return (
@@ -84,7 +81,8 @@ function VisibilitySection(): ReactNode {
           submitLabel={t(actions[change])}
           success={common("saved")}
           submit={() =>
-            request("PUT", path`/projects/${name}`, {
+            send("PUT /projects/:project", {
+              params: { project: name },
               body: { metadata: visibilityMetadata(change) },
             })
           }

@@ -3,7 +3,7 @@
 import { Button, NativeSelect, Progress, Stack, Text } from "@mantine/core";
 import type { ApiReplicationExecution } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import type { ListState } from "../../components/list-state.ts";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -94,7 +94,9 @@ export function StopButton({
         <ConfirmDialog
           title={t("stopExecution", { id })}
           submitLabel={common("stop")}
-          submit={() => request("PUT", path`/replication/executions/${id}`)}
+          submit={() =>
+            send("PUT /replication/executions/:execution", { params: { execution: id } })
+          }
           onClose={() => setOpen(false)}
         >
           {t("stopWarning")} {trigger === "event_based" && t("stopEventWarning")}

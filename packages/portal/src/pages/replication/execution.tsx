@@ -1,15 +1,10 @@
 // One execution of a policy, with its tasks and their logs.
 
 import { Alert, Badge, Button, SimpleGrid, Stack, Text } from "@mantine/core";
-import type {
-  ApiReplicationExecution,
-  ApiReplicationPolicy,
-  ApiReplicationTask,
-} from "@sampan/registry/schema";
+import type { ApiReplicationExecution, ApiReplicationTask } from "@sampan/registry/schema";
 import { ListChecks } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useParams } from "react-router";
-import { path } from "../../api/client.ts";
 import { useJson, usePage } from "../../api/queries.ts";
 import { LogView } from "../../components/code.tsx";
 import { type Column, DataTable } from "../../components/data-table.tsx";
@@ -30,7 +25,8 @@ interface ExecutionProps {
 
 export function ExecutionPage(): ReactNode {
   const { execution: id = "" } = useParams();
-  const execution = useJson<ApiReplicationExecution>(path`/replication/executions/${id}`, {
+  const execution = useJson("GET /replication/executions/:execution", {
+    params: { execution: id },
     pollWhile: ({ status }) => isUnfinished(status),
   });
   return <Loaded query={execution}>{(found) => <Execution execution={found} />}</Loaded>;
@@ -41,7 +37,7 @@ function Execution({ execution }: ExecutionProps): ReactNode {
   const common = useCommonText();
   const { number } = useFormats();
   const { id, policy_id: policyId, status } = execution;
-  const policy = useJson<ApiReplicationPolicy>(path`/replication/policies/${policyId}`);
+  const policy = useJson("GET /replication/policies/:policy", { params: { policy: policyId } });
   const [isUndoing, setUndoing] = useState(false);
   const canUndo = Boolean(policy.data?.src_registry.id) && !isUnfinished(status);
   return (
@@ -114,8 +110,9 @@ function Tasks({ execution }: ExecutionProps): ReactNode {
   const list = useListState({ defaultSort: "id" });
   const status = list.get("status");
   const isLive = isUnfinished(execution.status);
-  const target = path`/replication/executions/${execution.id}/tasks`;
-  const tasks = usePage<ApiReplicationTask>(target, {
+  const params = { execution: execution.id };
+  const tasks = usePage("GET /replication/executions/:execution/tasks", {
+    params,
     query: { ...list.query, status },
     isLive,
   });
@@ -181,7 +178,11 @@ function Tasks({ execution }: ExecutionProps): ReactNode {
       />
       {logId && (
         <Dialog title={t("taskLog", { id: logId })} size="xl" onClose={() => showLog(null)}>
-          <LogView target={target + path`/${logId}/log`} isLive={isLive} />
+          <LogView
+            endpoint="GET /replication/executions/:execution/tasks/:task/log"
+            params={{ ...params, task: logId }}
+            isLive={isLive}
+          />
         </Dialog>
       )}
     </Section>

@@ -21,7 +21,7 @@ export function Executions({ policy }: { readonly policy: ApiReplicationPolicy }
   const common = useCommonText();
   const list = useListState({ defaultSort: "-id" });
   const status = list.get("status");
-  const executions = usePage<ApiReplicationExecution>("/replication/executions", {
+  const executions = usePage("GET /replication/executions", {
     query: { ...list.query, policy_id: policy.id, status },
     // An enabled policy can start at any time.
     pollWhile: ({ rows }) => policy.enabled || rows.some((row) => isUnfinished(row.status)),

@@ -1,11 +1,7 @@
 // The replication policies, each with its live state.
 
 import { Anchor, Button, Text } from "@mantine/core";
-import type {
-  ApiRegistry,
-  ApiReplicationPolicy,
-  ApiReplicationStatus,
-} from "@sampan/registry/schema";
+import type { ApiReplicationPolicy, ApiReplicationStatus } from "@sampan/registry/schema";
 import { ArrowLeftRight, Plus, Server } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
@@ -29,12 +25,12 @@ export function PoliciesPage(): ReactNode {
   const format = useFormats();
   const list = useListState({ defaultSort: "name" });
   const query = { ...list.query, name: list.search };
-  const policies = usePage<ApiReplicationPolicy>("/replication/policies", { query });
-  const statuses = usePage<ApiReplicationStatus>("/replication/status", {
+  const policies = usePage("GET /replication/policies", { query });
+  const statuses = usePage("GET /replication/status", {
     query,
     pollWhile: ({ rows }) => rows.some(({ enabled }) => enabled),
   });
-  const registries = usePage<ApiRegistry>("/registries", { query: { page_size: 1 } });
+  const registries = usePage("GET /registries", { query: { page_size: 1 } });
   const needsRegistry = registries.data?.total === 0;
   const [dialog, setDialog] = useState<"policy" | "registry" | null>(null);
   const close = (): void => setDialog(null);

@@ -5,8 +5,8 @@ import type { ApiReplicationPolicy } from "@sampan/registry/schema";
 import { Play } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { useNavigate } from "react-router";
-import { getJson, path, request } from "../../api/client.ts";
-import { queryClient, useAction } from "../../api/queries.ts";
+import { send } from "../../api/client.ts";
+import { keyOf, queryClient, useAction } from "../../api/queries.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
@@ -25,27 +25,29 @@ export function PolicyActions({ policy, isOwnPage = false }: PolicyActionsProps)
   const common = useCommonText();
   const navigate = useNavigate();
   const { id, name, enabled } = policy;
-  const target = path`/replication/policies/${id}`;
+  const params = { policy: id };
   const [dialog, setDialog] = useState<"edit" | "preview" | "delete" | null>(null);
   const close = (): void => setDialog(null);
-  const run = useAction(
-    () => request("POST", "/replication/executions", { body: { policy_id: id } }),
-    { success: t("runStarted", { name }) },
-  );
+  const run = useAction(() => send("POST /replication/executions", { body: { policy_id: id } }), {
+    success: t("runStarted", { name }),
+  });
   const toggle = useAction(
     async () => {
       // PUT replaces the whole policy, and the copy on screen may be old.
-      const current = await getJson<ApiReplicationPolicy>(target);
-      await request("PUT", target, { body: { ...current, enabled: !enabled } });
+      const current = await send("GET /replication/policies/:policy", { params });
+      await send("PUT /replication/policies/:policy", {
+        params,
+        body: { ...current, enabled: !enabled },
+      });
     },
     { success: t(enabled ? "policyDisabled" : "policyEnabled", { name }) },
   );
 
   async function remove(): Promise<void> {
-    await request("DELETE", target);
+    await send("DELETE /replication/policies/:policy", { params });
     if (!isOwnPage) return;
     // Otherwise the reload after the action could ask for the deleted policy.
-    queryClient.removeQueries({ queryKey: [target] });
+    queryClient.removeQueries({ queryKey: [keyOf("GET /replication/policies/:policy", params)] });
     await navigate("/admin/replication", { replace: true });
   }
 

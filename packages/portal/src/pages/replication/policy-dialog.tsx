@@ -5,7 +5,7 @@ import { useForm } from "@mantine/form";
 import type { ApiRegistry, ApiReplicationPolicy } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { getJson, path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { isValidSchedule, ScheduleInput } from "../../components/schedule-input.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
@@ -44,11 +44,11 @@ export function PolicyDialog({ policy, onClose }: PolicyDialogProps): ReactNode 
     if (value === "pull" && trigger === "event_based") form.setFieldValue("trigger", "manual");
   });
 
-  function submit(): Promise<Response> {
+  function submit(): Promise<unknown> {
     const body = policyRequest(form.values, policy);
     return policy
-      ? request("PUT", path`/replication/policies/${policy.id}`, { body })
-      : request("POST", "/replication/policies", { body });
+      ? send("PUT /replication/policies/:policy", { params: { policy: policy.id }, body })
+      : send("POST /replication/policies", { body });
   }
 
   function validate(): boolean {
@@ -135,7 +135,7 @@ async function listAllRegistries(): Promise<ApiRegistry[]> {
   const size = 100;
   for (let page = 1; all.length === (page - 1) * size; page++) {
     const query = { page, page_size: size, sort: "name" };
-    all.push(...(await getJson<ApiRegistry[]>("/registries", { query })));
+    all.push(...(await send("GET /registries", { query })));
   }
   return all;
 }

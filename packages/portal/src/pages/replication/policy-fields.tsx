@@ -14,7 +14,6 @@ import {
   TextInput,
 } from "@mantine/core";
 import type { UseFormReturnType } from "@mantine/form";
-import type { ApiLabel } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useJson } from "../../api/queries.ts";
 import { NumberField } from "../../components/number-field.tsx";
@@ -38,7 +37,7 @@ export function FilterFields({
   const t = useText();
   const common = useCommonText();
   const { direction, labels, excludedLabels, otherFilters } = form.values;
-  const known = useJson<ApiLabel[]>("/labels", { query: { scope: "g", page_size: 100 } });
+  const known = useJson("GET /labels", { query: { scope: "g", page_size: 100 } });
   const suggestions = direction === "push" ? known.data?.map(({ name }) => name) : [];
   const selection = (text: string, excludes = false) => ({ pattern: joinPatterns(text), excludes });
   const patterns = {
@@ -87,7 +86,7 @@ export function FilterFields({
             </>
           )}
         </SimpleGrid>
-        {direction === "push" && <RuleMatches base="/replication" rule={patterns} />}
+        {direction === "push" && <RuleMatches rule={patterns} />}
         {otherFilters.map((filter, index) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: two filters may be equal.
           <Group key={index} gap="xs" wrap="nowrap">

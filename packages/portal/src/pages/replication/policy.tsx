@@ -5,7 +5,6 @@ import type { ApiReplicationPolicy, ApiReplicationStatus } from "@sampan/registr
 import { CircleAlert } from "lucide-react";
 import type { ReactNode } from "react";
 import { useParams } from "react-router";
-import { path } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { PageHeader, Section, Stat } from "../../components/page.tsx";
@@ -26,13 +25,13 @@ import {
 
 export function PolicyPage(): ReactNode {
   const { policy: id = "" } = useParams();
-  const policy = useJson<ApiReplicationPolicy>(path`/replication/policies/${id}`);
+  const policy = useJson("GET /replication/policies/:policy", { params: { policy: id } });
   return <Loaded query={policy}>{(found) => <Policy policy={found} />}</Loaded>;
 }
 
 function Policy({ policy }: { readonly policy: ApiReplicationPolicy }): ReactNode {
   const t = useText();
-  const statuses = useJson<ApiReplicationStatus[]>("/replication/status", {
+  const statuses = useJson("GET /replication/status", {
     query: { policy_id: policy.id },
     pollWhile: () => policy.enabled,
   });

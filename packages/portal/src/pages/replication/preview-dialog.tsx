@@ -5,7 +5,8 @@ import type { ApiReplicationDryRun, ApiReplicationPolicy } from "@sampan/registr
 import { useQuery } from "@tanstack/react-query";
 import { CircleCheck, SearchX } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { keyOf } from "../../api/queries.ts";
 import { type Column, LocalTable } from "../../components/data-table.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
 import { pageSize } from "../../components/list-state.ts";
@@ -24,11 +25,11 @@ export interface PreviewDialogProps {
 
 export function PreviewDialog({ policy, onClose }: PreviewDialogProps): ReactNode {
   const t = useText();
-  const target = path`/replication/policies/${policy.id}/dry-run`;
+  const params = { policy: policy.id };
   // A dry run asks the other registry about every tag, so it runs once each time the dialog opens.
-  const preview = useQuery<ApiReplicationDryRun>({
-    queryKey: [target],
-    queryFn: async () => (await request("POST", target)).json(),
+  const preview = useQuery({
+    queryKey: [keyOf("POST /replication/policies/:policy/dry-run", params)],
+    queryFn: () => send("POST /replication/policies/:policy/dry-run", { params }),
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
     retry: false,

@@ -4,7 +4,7 @@ import { Badge, Button, Menu, Text } from "@mantine/core";
 import type { ApiRegistry } from "@sampan/registry/schema";
 import { Plus, Server } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -22,7 +22,7 @@ export function RegistriesPage(): ReactNode {
   const t = useRegistryText();
   const common = useCommonText();
   const list = useListState({ defaultSort: "name" });
-  const registries = usePage<ApiRegistry>("/registries", {
+  const registries = usePage("GET /registries", {
     query: { ...list.query, name: list.search },
   });
   const [isCreating, setCreating] = useState(false);
@@ -119,7 +119,7 @@ function RegistryMenu({ registry }: { readonly registry: ApiRegistry }): ReactNo
   const { id, name } = registry;
   const [dialog, setDialog] = useState<"edit" | "delete" | null>(null);
   const close = (): void => setDialog(null);
-  const test = useAction(() => request("POST", "/registries/ping", { body: { id } }), {
+  const test = useAction(() => send("POST /registries/ping", { body: { id } }), {
     success: t("testPassed"),
   });
   return (
@@ -137,7 +137,7 @@ function RegistryMenu({ registry }: { readonly registry: ApiRegistry }): ReactNo
           title={t("deleteRegistry", { name })}
           submitLabel={common("delete")}
           success={t("deleted", { name })}
-          submit={() => request("DELETE", path`/registries/${id}`)}
+          submit={() => send("DELETE /registries/:registry", { params: { registry: id } })}
           onClose={close}
         >
           {t("deleteWarning", { url: registry.url })}

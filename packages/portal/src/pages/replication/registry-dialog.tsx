@@ -17,7 +17,7 @@ import { useForm } from "@mantine/form";
 import type { ApiRegistry, ApiRegistryPing } from "@sampan/registry/schema";
 import { ChevronDown, ChevronRight, CircleCheck, PlugZap } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction } from "../../api/queries.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
@@ -49,7 +49,7 @@ const certificateInput = {
 export function RegistryDialog({ registry, onClose }: RegistryDialogProps): ReactNode {
   const t = useRegistryText();
   const common = useCommonText();
-  const test = useAction((body: ApiRegistryPing) => request("POST", "/registries/ping", { body }), {
+  const test = useAction((body: ApiRegistryPing) => send("POST /registries/ping", { body }), {
     showsError: true,
   });
   const required = (value: string): string | null => (value.trim() ? null : common("required"));
@@ -102,10 +102,11 @@ export function RegistryDialog({ registry, onClose }: RegistryDialogProps): Reac
       validate={() => !form.validate().hasErrors}
       submit={() =>
         registry
-          ? request("PUT", path`/registries/${registry.id}`, {
+          ? send("PUT /registries/:registry", {
+              params: { registry: registry.id },
               body: { ...registryChange(values), force },
             })
-          : request("POST", "/registries", { body: { ...registryRequest(values), force } })
+          : send("POST /registries", { body: { ...registryRequest(values), force } })
       }
     >
       <SimpleGrid cols={{ base: 1, xs: 2 }}>

@@ -19,22 +19,28 @@ import { emptiedText } from "./policy-changes.ts";
 import { TaskLog } from "./task-log.tsx";
 
 export interface ExecutionDialogProps {
-  /** The API path of the execution's tasks. */
-  readonly target: string;
+  /** The ID of the execution's policy. */
+  readonly policy: number;
   readonly execution: ApiRetentionExecution;
   readonly onClose: () => void;
 }
 
-export function ExecutionDialog({ target, execution, onClose }: ExecutionDialogProps): ReactNode {
+export function ExecutionDialog({ policy, execution, onClose }: ExecutionDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { number, bytes } = useFormats();
   const isLive = isUnfinished(execution.status);
   const list = useListState({ prefix: "tasks_" });
-  const tasks = usePage<ApiRetentionTask>(target, { query: list.query, isLive });
+  const params = { policy, execution: execution.id };
+  const tasks = usePage("GET /retentions/:policy/executions/:execution/tasks", {
+    params,
+    query: list.query,
+    isLive,
+  });
   const [logId, setLogId] = useState<number | null>(null);
   const logged = tasks.data?.rows.find(({ id }) => id === logId);
-  const log = usePlainText(`${target}/${logId}`, {
+  const log = usePlainText("GET /retentions/:policy/executions/:execution/tasks/:task", {
+    params: { ...params, task: logId ?? "" },
     enabled: logged !== undefined,
     isLive: isUnfinished(logged?.status),
   });

@@ -4,7 +4,7 @@ import { Anchor, Badge, Button, Group, Stack } from "@mantine/core";
 import type { ApiRetentionExecution, ApiRetentionPolicy } from "@sampan/registry/schema";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { request, send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -23,22 +23,30 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
   const t = useText();
   const common = useCommonText();
   const format = useFormats();
-  const target = `/retentions/${policy.id}/executions`;
+  const params = { policy: policy.id ?? 0 };
   const list = useListState();
-  const executions = usePage<ApiRetentionExecution>(target, {
+  const executions = usePage("GET /retentions/:policy/executions", {
+    params,
     query: list.query,
     pollWhile: ({ rows }) => rows.some(({ status }) => isUnfinished(status)),
   });
   const [openId, setOpenId] = useState<number | null>(null);
   const [isConfirming, setConfirming] = useState(false);
   const start = async (isDryRun: boolean): Promise<void> => {
-    const { headers } = await request("POST", target, { body: { dry_run: isDryRun } });
+    const { headers } = await request("POST /retentions/:policy/executions", {
+      params,
+      body: { dry_run: isDryRun },
+    });
     list.set({});
     setOpenId(Number(headers.get("Location")?.split("/").at(-1)));
   };
   const dryRun = useAction(() => start(true));
   const stop = useAction(
-    (id: number) => request("PATCH", `${target}/${id}`, { body: { action: "stop" } }),
+    (id: number) =>
+      send("PATCH /retentions/:policy/executions/:execution", {
+        params: { ...params, execution: id },
+        body: { action: "stop" },
+      }),
     { success: t("stopping") },
   );
   const columns: Column<ApiRetentionExecution>[] = [
@@ -126,7 +134,7 @@ export function Executions({ policy }: { readonly policy: ApiRetentionPolicy }):
       )}
       {opened && (
         <ExecutionDialog
-          target={`${target}/${opened.id}/tasks`}
+          policy={params.policy}
           execution={opened}
           onClose={() => {
             setOpenId(null);

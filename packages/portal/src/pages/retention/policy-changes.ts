@@ -2,14 +2,12 @@
 // fresh copy: a stale one would drop a rule that someone else added, and its artifacts with it.
 
 import {
-  type ApiProject,
   type ApiRetentionPolicy,
   type ApiRetentionRule,
-  type ApiSavedRetention,
   emptyRetentionPolicy,
   preferEmptied,
 } from "@sampan/registry/schema";
-import { getJson, path, request } from "../../api/client.ts";
+import { request, send } from "../../api/client.ts";
 import { notify } from "../../api/queries.ts";
 import { text } from "./messages.ts";
 
@@ -18,16 +16,17 @@ export async function changePolicy(
   name: string,
   change: (policy: ApiRetentionPolicy) => Partial<ApiRetentionPolicy>,
 ): Promise<void> {
-  const project = await getJson<ApiProject>(path`/projects/${name}`);
+  const project = await send("GET /projects/:project", { params: { project: name } });
   const id = project.metadata["retention_id"];
-  const target = id ? path`/retentions/${id}` : "/retentions";
   const policy = id
-    ? await getJson<ApiRetentionPolicy>(target)
+    ? await send("GET /retentions/:policy", { params: { policy: id } })
     : emptyRetentionPolicy(project.project_id);
-  const body = { ...policy, ...change(policy) };
-  const response = await request(id ? "PUT" : "POST", target, { body, headers: preferEmptied });
+  const options = { body: { ...policy, ...change(policy) }, headers: preferEmptied };
+  const response = id
+    ? await request("PUT /retentions/:policy", { params: { policy: id }, ...options })
+    : await request("POST /retentions", options);
   // A registry of an older release sends no body.
-  const saved = (await response.json().catch(() => null)) as ApiSavedRetention | null;
+  const saved = await response.json().catch(() => null);
   const names = saved?.emptied_repositories ?? [];
   if (names.length > 0) notify(emptiedText("Dry", names), "yellow");
   if (saved?.complete === false) notify(text("notAllChecked"), "yellow");

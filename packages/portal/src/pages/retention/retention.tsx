@@ -3,7 +3,6 @@
 import { Button, Group, Stack, Text } from "@mantine/core";
 import { type ApiRetentionPolicy, emptyRetentionPolicy } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Section } from "../../components/page.tsx";
@@ -18,7 +17,7 @@ import { SettingsDialog } from "./settings-dialog.tsx";
 export function RetentionPage(): ReactNode {
   const { project } = useProject();
   const id = project.metadata["retention_id"] ?? "";
-  const stored = useJson<ApiRetentionPolicy>(path`/retentions/${id}`, { enabled: id !== "" });
+  const stored = useJson("GET /retentions/:policy", { params: { policy: id }, enabled: id !== "" });
   if (id === "") return <Rules policy={emptyRetentionPolicy(project.project_id)} />;
   return (
     <Loaded query={stored}>

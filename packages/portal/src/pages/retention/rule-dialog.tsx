@@ -11,7 +11,6 @@ import {
 } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import {
-  type ApiLabel,
   type ApiRetentionRule,
   decodeRetentionRule,
   encodeRetentionRule,
@@ -21,7 +20,6 @@ import {
   retentionTemplates,
 } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
-import { path } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { ProjectContext } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -55,11 +53,11 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
   const common = useCommonText();
   const { name: project = "", project_id } = use(ProjectContext)?.project ?? {};
   const labels = [
-    useJson<ApiLabel[]>("/labels", {
+    useJson("GET /labels", {
       query: { scope: "p", project_id, page_size: 100 },
       enabled: !save,
     }),
-    useJson<ApiLabel[]>("/labels", { query: { scope: "g", page_size: 100 } }),
+    useJson("GET /labels", { query: { scope: "g", page_size: 100 } }),
   ].flatMap(({ data = [] }) => data.map(({ name }) => name));
   const stored = rule
     ? decodeRetentionRule(rule)
@@ -189,9 +187,7 @@ export function RuleDialog({ rule, save, onClose }: RuleDialogProps): ReactNode 
       {form.isValid() && (
         <Paper withBorder p="sm">
           <RuleSummary rule={edited} />
-          {project && (
-            <RuleMatches base={path`/projects/${project}`} rule={decodeRetentionRule(edited)} />
-          )}
+          {project && <RuleMatches project={project} rule={decodeRetentionRule(edited)} />}
         </Paper>
       )}
     </FormDialog>

@@ -4,7 +4,7 @@ import { Input, NativeSelect, Text, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import { type ApiRole, builtInRoleIds, withImpliedPermissions } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { PermissionCheckboxes } from "../people/permission-picker.tsx";
@@ -41,8 +41,8 @@ export function RoleDialog({ roles, role, isNew, onClose }: RoleDialogProps): Re
       validate={() => !form.validate().hasErrors}
       submit={() =>
         isNew
-          ? request("POST", "/roles", { body })
-          : request("PUT", path`/roles/${role.id}`, { body })
+          ? send("POST /roles", { body })
+          : send("PUT /roles/:role", { params: { role: role.id }, body })
       }
       onClose={onClose}
     >

@@ -1,7 +1,7 @@
 // What the security tabs of an artifact's page have in common.
 
 import type { ApiArtifact } from "@sampan/registry/schema";
-import { path, repositoryPath } from "../../api/client.ts";
+import { type ArtifactParams, artifactParams } from "../../api/params.ts";
 
 export interface ArtifactTabProps {
   /** Includes the project's name. */
@@ -9,8 +9,6 @@ export interface ArtifactTabProps {
   readonly artifact: ApiArtifact;
 }
 
-/** Returns the artifact's path in the API. */
-export function artifactTarget({ repository, artifact }: ArtifactTabProps): string {
-  const [project = "", ...rest] = repository.split("/");
-  return repositoryPath(project, rest.join("/")) + path`/artifacts/${artifact.digest}`;
+export function paramsOf({ repository, artifact }: ArtifactTabProps): ArtifactParams {
+  return artifactParams(repository, artifact.digest);
 }

@@ -3,7 +3,6 @@
 import { ActionIcon } from "@mantine/core";
 import { Trash2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { usePolicyText } from "./policy-messages.ts";
@@ -11,13 +10,12 @@ import { usePolicyText } from "./policy-messages.ts";
 export interface RemoveButtonProps {
   readonly name: string;
   readonly title: string;
-  /** The object's path in the API. */
-  readonly target: string;
+  readonly remove: () => Promise<unknown>;
   /** Says what will be lost. */
   readonly children: ReactNode;
 }
 
-export function RemoveButton({ name, title, target, children }: RemoveButtonProps): ReactNode {
+export function RemoveButton({ name, title, remove, children }: RemoveButtonProps): ReactNode {
   const t = usePolicyText();
   const common = useCommonText();
   const [isOpen, setOpen] = useState(false);
@@ -35,7 +33,7 @@ export function RemoveButton({ name, title, target, children }: RemoveButtonProp
         <ConfirmDialog
           title={title}
           submitLabel={common("remove")}
-          submit={() => request("DELETE", target)}
+          submit={remove}
           onClose={() => setOpen(false)}
         >
           {children}

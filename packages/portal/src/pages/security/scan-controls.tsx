@@ -3,7 +3,8 @@
 import { Button, Group } from "@mantine/core";
 import { Play, ScrollText, Square } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { type ArtifactParams, artifactPath } from "../../api/params.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { LogView } from "../../components/code.tsx";
@@ -12,20 +13,19 @@ import { isUnfinished } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 
 export interface ScanControlsProps {
-  /** The artifact's path in the API. */
-  readonly target: string;
+  readonly params: ArtifactParams;
   readonly type: "vulnerability" | "sbom";
   readonly latest: { readonly report_id: string; readonly scan_status: string } | undefined;
   readonly startLabel: string;
 }
 
-export function ScanControls({ target, type, latest, startLabel }: ScanControlsProps): ReactNode {
+export function ScanControls({ params, type, latest, startLabel }: ScanControlsProps): ReactNode {
   const common = useCommonText();
   const { can } = useProject();
   const [isLogOpen, setLogOpen] = useState(false);
   const body = { scan_type: type };
-  const start = useAction(() => request("POST", `${target}/scan`, { body }));
-  const stop = useAction(() => request("POST", `${target}/scan/stop`, { body }));
+  const start = useAction(() => send(`POST ${artifactPath}/scan`, { params, body }));
+  const stop = useAction(() => send(`POST ${artifactPath}/scan/stop`, { params, body }));
   const resource = type === "sbom" ? "sbom" : "scan";
   const isRunning = isUnfinished(latest?.scan_status);
   return (
@@ -61,7 +61,11 @@ export function ScanControls({ target, type, latest, startLabel }: ScanControlsP
       )}
       {isLogOpen && latest && (
         <Dialog title={common("log")} size="xl" onClose={() => setLogOpen(false)}>
-          <LogView target={target + path`/scan/${latest.report_id}/log`} isLive={isRunning} />
+          <LogView
+            endpoint={`GET ${artifactPath}/scan/:report/log`}
+            params={{ ...params, report: latest.report_id }}
+            isLive={isRunning}
+          />
         </Dialog>
       )}
     </Group>

@@ -3,6 +3,7 @@
 import { Badge, Button, Group, NativeSelect, SimpleGrid, Text } from "@mantine/core";
 import {
   type ApiEvent,
+  type ApiProject,
   auditOperations,
   auditResourceTypes,
   changeText,
@@ -10,7 +11,8 @@ import {
 import { useQuery } from "@tanstack/react-query";
 import { ChevronLeft, ChevronRight, Download, ScrollText, SearchX } from "lucide-react";
 import type { ReactNode } from "react";
-import { apiUrl, path } from "../../api/client.ts";
+import { apiUrl } from "../../api/client.ts";
+import { keyOf } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { type ListState, useListState } from "../../components/list-state.ts";
@@ -18,7 +20,7 @@ import { EmptyState } from "../../components/states.tsx";
 import { FilterBox } from "../../components/toolbar.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { auditFilter, searchAuditLog } from "./audit-search.ts";
+import { auditFilter, auditPath, searchAuditLog } from "./audit-search.ts";
 import { operationName, resourceTypeName } from "./audit-terms.ts";
 import { AuditHeader } from "./headers.tsx";
 import { useText } from "./messages.ts";
@@ -33,29 +35,16 @@ export function AuditLogPage(): ReactNode {
   return (
     <>
       <AuditHeader active="entries" />
-      <AuditLog target="/auditlog-exts" />
+      <AuditLog />
     </>
   );
 }
 
 export function ProjectAuditLogTab(): ReactNode {
-  const { project } = useProject();
-  // A link cannot send the header that marks a name of digits, so it uses the project's ID.
-  return (
-    <AuditLog
-      target={path`/projects/${project.name}/auditlog-exts`}
-      exportTarget={path`/projects/${project.project_id}/auditlog-exts`}
-    />
-  );
+  return <AuditLog project={useProject().project} />;
 }
 
-function AuditLog({
-  target,
-  exportTarget = target,
-}: {
-  target: string;
-  exportTarget?: string;
-}): ReactNode {
+function AuditLog({ project }: { project?: ApiProject }): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState();
@@ -65,9 +54,10 @@ function AuditLog({
     list.set({ page: next.slice(-cursorsMax).join("-") });
   const q = auditFilter(list);
   const start = cursors.at(-1) ?? null;
+  const key = keyOf(`GET ${auditPath(project?.name)}`, { project: project?.name ?? "" });
   const entries = useQuery({
-    queryKey: [target, "audit", q, start],
-    queryFn: ({ signal }) => searchAuditLog(target, { q, start, signal }),
+    queryKey: [key, "audit", q, start],
+    queryFn: ({ signal }) => searchAuditLog(project?.name, { q, start, signal }),
     placeholderData: (previous) => previous,
   });
   const before = entries.isPlaceholderData ? null : (entries.data?.before ?? null);
@@ -84,7 +74,7 @@ function AuditLog({
   return (
     <>
       <Filters list={list} />
-      <ExportLinks target={exportTarget} q={q} />
+      <ExportLinks projectId={project?.project_id} q={q} />
       <DataTable
         label={t("auditLog")}
         query={entries}
@@ -151,13 +141,19 @@ function AuditLog({
   );
 }
 
-/** These are links, so that the browser streams a large file to disk. */
-function ExportLinks({ target, q }: { target: string; q: string }): ReactNode {
+/**
+ * These are links, so that the browser streams a large file to disk. A link cannot send the header that
+ * marks a name of digits, so it uses the project's ID.
+ */
+function ExportLinks({ projectId, q }: { projectId?: number; q: string }): ReactNode {
   const t = useText();
   const link = (format: string, label: string): ReactNode => (
     <Button
       component="a"
-      href={apiUrl(`${target}/export`, { format, q })}
+      href={apiUrl(`GET ${auditPath(projectId)}/export`, {
+        params: { project: projectId ?? "" },
+        query: { format, q },
+      })}
       download
       variant="default"
       size="xs"

@@ -33,17 +33,26 @@ export function auditFilter(list: ListState): string {
     .join(",");
 }
 
+/** Without a project, it is the log of the whole system. */
+export function auditPath(project: string | number | undefined) {
+  return project === undefined ? "/auditlog-exts" : "/projects/:project/auditlog-exts";
+}
+
 /** Follows the registry's links until the page is full, the log ends or `requestsMax` is reached. */
 export async function searchAuditLog(
-  target: string,
+  project: string | undefined,
   { q, start, signal }: { q: string; start: string | null; signal: AbortSignal },
 ): Promise<AuditPage> {
   const rows: ApiEvent[] = [];
   let before = start;
   for (let count = 0; count < requestsMax && rows.length < pageSize; count += 1) {
     const query = { q, before, page: 1, page_size: pageSize - rows.length };
-    const response = await request("GET", target, { query, signal });
-    rows.push(...((await response.json()) as ApiEvent[]));
+    const response = await request(`GET ${auditPath(project)}`, {
+      params: { project: project ?? "" },
+      query,
+      signal,
+    });
+    rows.push(...(await response.json()));
     before =
       /[?&]before=(\d+)[^>]*>; rel="next"/.exec(response.headers.get("Link") ?? "")?.[1] ?? null;
     if (before === null) break;

@@ -1,16 +1,11 @@
 // Garbage collection: storage, the background collector, manual runs, the schedule and the history.
 
 import { Button, Progress, SimpleGrid, Stack, Table, Text } from "@mantine/core";
-import type {
-  ApiGcStatus,
-  ApiJobExecution,
-  ApiStatistic,
-  ApiVolumes,
-} from "@sampan/registry/schema";
+import type { ApiJobExecution } from "@sampan/registry/schema";
 import { Play } from "lucide-react";
 import { type ReactNode, useEffect, useState } from "react";
 import { noSessionRenewal } from "../../api/client.ts";
-import { queryClient, useJson } from "../../api/queries.ts";
+import { keyOf, queryClient, useJson } from "../../api/queries.ts";
 import { PageHeader, Section, Stat } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { usageColor } from "../../components/usage-color.ts";
@@ -20,8 +15,7 @@ import { GcRunDialog, GcScheduleDialog, gcTarget } from "./gc-dialogs.tsx";
 import { useText } from "./messages.ts";
 import { JobHistory, parametersOf, ScheduleSection, useJobHistory } from "./system-job.tsx";
 
-const statusTarget = "/system/gc/status";
-const figureTargets = [statusTarget, "/statistics", "/systeminfo/volumes"];
+const figures = ["GET /system/gc/status", "GET /statistics", "GET /systeminfo/volumes"] as const;
 /** A scheduled run reloads the figures, which must not keep an idle session alive. */
 const passive = { headers: noSessionRenewal };
 
@@ -34,8 +28,8 @@ export function GcPage(): ReactNode {
   const changedAt = history.data?.rows[0]?.update_time;
   useEffect(() => {
     if (changedAt === undefined) return;
-    for (const target of figureTargets)
-      void queryClient.invalidateQueries({ queryKey: [target] }, { cancelRefetch: false });
+    for (const endpoint of figures)
+      void queryClient.invalidateQueries({ queryKey: [keyOf(endpoint)] }, { cancelRefetch: false });
   }, [changedAt]);
 
   const freed = (job: ApiJobExecution): string => {
@@ -107,9 +101,9 @@ function Storage(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { bytes } = useFormats();
-  const statistics = useJson<ApiStatistic>("/statistics", passive);
-  const volumes = useJson<ApiVolumes>("/systeminfo/volumes", passive);
-  const status = useJson<ApiGcStatus>(statusTarget, passive).data;
+  const statistics = useJson("GET /statistics", passive);
+  const volumes = useJson("GET /systeminfo/volumes", passive);
+  const status = useJson("GET /system/gc/status", passive).data;
   return (
     <SimpleGrid cols={{ base: 1, xs: 3 }}>
       <Loaded query={statistics}>
@@ -154,7 +148,7 @@ function Collector(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { bytes, number, duration } = useFormats();
-  const status = useJson<ApiGcStatus>(statusTarget, passive);
+  const status = useJson("GET /system/gc/status", passive);
   const grace =
     status.data && t("gracePeriod", { duration: duration(status.data.grace_seconds * 1000) });
   return (

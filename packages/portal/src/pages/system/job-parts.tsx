@@ -2,7 +2,7 @@
 
 import { Button, Group } from "@mantine/core";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { LogView } from "../../components/code.tsx";
 import { ConfirmDialog, Dialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -72,12 +72,15 @@ export function JobActions({ id, canStop, onStop }: JobActionsProps): ReactNode 
   );
 }
 
-/** Shows `base/ID/log` once `JobActions` has opened it. */
+/** The routes of one job. Their parameter is called `job` or `id`. */
+type JobPath = "/jobservice/jobs/:job" | "/system/gc/:id" | "/system/purgeaudit/:id";
+
+/** Shows a job's log once `JobActions` has opened it. */
 export function LogDialog({
-  base,
+  path,
   isLive,
 }: {
-  base: string;
+  path: JobPath;
   isLive: (id: number) => boolean;
 }): ReactNode {
   const t = useText();
@@ -85,21 +88,18 @@ export function LogDialog({
   if (id === 0) return null;
   return (
     <Dialog title={t("logOf", { id })} size="xl" onClose={() => openLog(null)}>
-      <LogView target={`${base}/${id}/log`} isLive={isLive(id)} />
+      <LogView endpoint={`GET ${path}/log`} params={{ id, job: id }} isLive={isLive(id)} />
     </Dialog>
   );
 }
 
-export interface StopRequest {
+interface StopDialogProps {
+  readonly path: JobPath;
   readonly id: number;
-  readonly target: string;
+  readonly onClose: () => void;
 }
 
-export function StopDialog({
-  id,
-  target,
-  onClose,
-}: StopRequest & { onClose: () => void }): ReactNode {
+export function StopDialog({ path, id, onClose }: StopDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
   return (
@@ -107,7 +107,7 @@ export function StopDialog({
       title={t("stopJob", { id })}
       submitLabel={common("stop")}
       success={t("stopRequested")}
-      submit={() => request("PUT", target)}
+      submit={() => send(`PUT ${path}`, { params: { id, job: id } })}
       onClose={onClose}
     >
       {t("stopJobWarning")}

@@ -1,7 +1,7 @@
 // The running jobs, and the recent jobs of every type, with their logs.
 
 import { Anchor, NativeSelect, Stack, Text } from "@mantine/core";
-import type { ApiJob, ApiWorker } from "@sampan/registry/schema";
+import type { ApiJob } from "@sampan/registry/schema";
 import { ListChecks } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
@@ -18,7 +18,7 @@ import { JobsHeader } from "./headers.tsx";
 import { JobActions, jobTypeName, jobTypes, LogDialog, StopDialog } from "./job-parts.tsx";
 import { useText } from "./messages.ts";
 
-const base = "/jobservice/jobs";
+const path = "/jobservice/jobs/:job";
 const statuses = [
   ["Pending", "pending"],
   ["Running", "running"],
@@ -33,12 +33,15 @@ export function JobsPage(): ReactNode {
   const list = useListState();
   const [stopping, setStopping] = useState<number | null>(null);
   const filters = { job_type: list.get("type"), status: list.get("status") };
-  const jobs = usePage<ApiJob>(base, {
+  const jobs = usePage("GET /jobservice/jobs", {
     query: { ...list.query, ...filters },
     pollWhile: () => true,
   });
   // A long job may have left the list of recent ones, so the running jobs come from the workers.
-  const workers = usePage<ApiWorker>("/jobservice/pools/all/workers", { pollWhile: () => true });
+  const workers = usePage("GET /jobservice/pools/:pool/workers", {
+    params: { pool: "all" },
+    pollWhile: () => true,
+  });
   const running = workers.data?.rows.filter((worker) => worker.job_id !== undefined) ?? [];
   const isLive = (id: number): boolean =>
     running.some((worker) => worker.job_id === String(id)) ||
@@ -132,13 +135,9 @@ export function JobsPage(): ReactNode {
           />
         </Section>
       </Stack>
-      <LogDialog base={base} isLive={isLive} />
+      <LogDialog path={path} isLive={isLive} />
       {stopping !== null && (
-        <StopDialog
-          id={stopping}
-          target={`${base}/${stopping}`}
-          onClose={() => setStopping(null)}
-        />
+        <StopDialog id={stopping} path={path} onClose={() => setStopping(null)} />
       )}
     </>
   );

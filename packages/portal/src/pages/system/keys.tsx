@@ -3,7 +3,7 @@
 import { Button, Checkbox, Code, Stack, Text } from "@mantine/core";
 import { type ApiKey, type KeyKind, keyKinds } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { LocalTable } from "../../components/data-table.tsx";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -12,11 +12,9 @@ import { Loaded } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useText } from "./keys-messages.ts";
 
-const keysPath = "/system/keys";
-
 export function KeysPage(): ReactNode {
   const t = useText();
-  const keys = useJson<ApiKey[]>(keysPath, {
+  const keys = useJson("GET /system/keys", {
     pollWhile: (all) => all.some(({ state }) => state !== "active"),
   });
   return (
@@ -101,7 +99,7 @@ function RotateDialog({
     <FormDialog
       title={t("rotateTitle", { key: t(kind) })}
       submitLabel={t("rotate")}
-      submit={() => request("POST", `${keysPath}/${kind}/rotate`, { body: { revoke } })}
+      submit={() => send("POST /system/keys/:kind/rotate", { params: { kind }, body: { revoke } })}
       onClose={onClose}
     >
       <Text size="sm">{t("rotateHint")}</Text>

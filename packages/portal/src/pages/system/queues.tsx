@@ -3,7 +3,7 @@
 import { Badge, Button, Group } from "@mantine/core";
 import type { ApiJobQueue, ApiQueueAction } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -18,7 +18,7 @@ export function QueuesPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const format = useFormats();
-  const queues = usePage<ApiJobQueue>("/jobservice/queues", { pollWhile: () => true });
+  const queues = usePage("GET /jobservice/queues", { pollWhile: () => true });
   const [stopping, setStopping] = useState<ApiJobQueue | null>(null);
   return (
     <>
@@ -100,6 +100,6 @@ export function PauseButton({ queue, isPaused }: { queue: string; isPaused: bool
   );
 }
 
-function actOnQueue(queue: string, action: ApiQueueAction["action"]): Promise<Response> {
-  return request("PUT", path`/jobservice/queues/${queue}`, { body: { action } });
+function actOnQueue(queue: string, action: ApiQueueAction["action"]): Promise<unknown> {
+  return send("PUT /jobservice/queues/:queue", { params: { queue }, body: { action } });
 }

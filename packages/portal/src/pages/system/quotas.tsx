@@ -1,11 +1,11 @@
 // The storage quota and usage of every project, and the default for new projects.
 
 import { Anchor, Button, Group, Progress, Text } from "@mantine/core";
-import type { ApiConfiguration, ApiQuota } from "@sampan/registry/schema";
+import type { ApiQuota } from "@sampan/registry/schema";
 import { Gauge } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useJson, usePage } from "../../api/queries.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -24,11 +24,10 @@ export function QuotasPage(): ReactNode {
   const common = useCommonText();
   const { bytes } = useFormats();
   const list = useListState({ defaultSort: "-used.storage" });
-  const quotas = usePage<ApiQuota>("/quotas", {
+  const quotas = usePage("GET /quotas", {
     query: { ...list.query, name: list.search.trim() },
   });
-  const defaultLimit =
-    useJson<ApiConfiguration>("/configurations").data?.["storage_per_project"]?.value;
+  const defaultLimit = useJson("GET /configurations").data?.["storage_per_project"]?.value;
   const [editing, setEditing] = useState<ApiQuota | "default" | null>(null);
   const onClose = (): void => setEditing(null);
   const limit = (value: number): string => (value < 0 ? common("unlimited") : bytes(value));
@@ -108,7 +107,7 @@ export function QuotasPage(): ReactNode {
           limit={Number(defaultLimit)}
           used={0}
           save={(storage) =>
-            request("PUT", "/configurations", { body: { storage_per_project: storage } })
+            send("PUT /configurations", { body: { storage_per_project: storage } })
           }
           onClose={onClose}
         />

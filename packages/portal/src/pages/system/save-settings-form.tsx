@@ -3,8 +3,8 @@
 import { Button, Group, Paper, Stack, Text } from "@mantine/core";
 import type { ApiConfigurationChange } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { request } from "../../api/client.ts";
-import { queryClient, useAction } from "../../api/queries.ts";
+import { send } from "../../api/client.ts";
+import { keyOf, queryClient, useAction } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./settings-messages.ts";
@@ -28,9 +28,9 @@ export function SaveSettingsForm({
   const changeCount = Object.keys(change).length;
   const save = useAction(
     async () => {
-      await request("PUT", "/configurations", { body: change });
+      await send("PUT /configurations", { body: change });
       // The edits stay until the saved values have been read back.
-      await queryClient.invalidateQueries({ queryKey: ["/configurations"] });
+      await queryClient.invalidateQueries({ queryKey: [keyOf("GET /configurations")] });
       onReset();
     },
     { success: common("saved"), showsError: true },

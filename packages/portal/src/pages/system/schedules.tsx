@@ -29,8 +29,9 @@ export function SchedulesPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState();
-  const schedules = usePage<ApiSchedule>("/schedules", { query: list.query });
-  const isPaused = useJson<{ paused: boolean }>("/schedules/all/paused").data?.paused;
+  const schedules = usePage("GET /schedules", { query: list.query });
+  const isPaused = useJson("GET /schedules/:queue/paused", { params: { queue: "all" } }).data
+    ?.paused;
   const name = ({ vendor_type: type, vendor_id: id }: ApiSchedule): ReactNode => {
     const label = id > 0 ? t("ofRule", { job: jobTypeName(type), id }) : jobTypeName(type);
     const to = pages[type];

@@ -1,7 +1,6 @@
 // The settings that can change at run time, and the registry's version and health.
 
 import { Anchor, SimpleGrid, Stack } from "@mantine/core";
-import type { ApiConfiguration } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { useJson } from "../../api/queries.ts";
@@ -16,7 +15,7 @@ import { useText } from "./settings-messages.ts";
 export function SettingsPage(): ReactNode {
   const t = useText();
   const { info } = useSession();
-  const configuration = useJson<ApiConfiguration>("/configurations");
+  const configuration = useJson("GET /configurations");
   return (
     <>
       <PageHeader title={t("settings")} description={t("settingsDescription")} />

@@ -1,13 +1,12 @@
-// The schedule and history of a system job. Garbage collection and the audit log purge share one
-// API: `target` is `/system/gc` or `/system/purgeaudit`.
+// The schedule and history of a system job. Garbage collection and the audit log purge share one API.
 
 import { Badge, Button, Group, Stack, Text } from "@mantine/core";
 import type { ApiJobExecution } from "@sampan/registry/schema";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
-import { type Page, useJson, usePage, usePlainText } from "../../api/queries.ts";
+import { send } from "../../api/client.ts";
+import { type Page, useJson, useJsonOrNull, usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -22,11 +21,13 @@ import {
 import { EmptyState, Loaded } from "../../components/states.tsx";
 import { Duration, isUnfinished, StatusBadge, Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { JobActions, LogDialog, StopDialog, type StopRequest } from "./job-parts.tsx";
+import { JobActions, LogDialog, StopDialog } from "./job-parts.tsx";
 import { useText } from "./messages.ts";
 
+type JobTarget = "/system/gc" | "/system/purgeaudit";
+
 /** The members of `job_parameters`: what was requested and, once the job has ended, its results. */
-export interface JobParameters {
+export type JobParameters = {
   readonly dry_run?: boolean;
   readonly delete_untagged?: boolean;
   readonly freed_space?: number;
@@ -35,20 +36,20 @@ export interface JobParameters {
   readonly audit_retention_hour?: number;
   readonly include_event_types?: string;
   readonly purged_events?: number;
-}
+};
 
 export function parametersOf(job: ApiJobExecution | null): JobParameters {
   return JSON.parse(job?.job_parameters || "{}");
 }
 
-export function startJob(target: string, parameters: JobParameters): Promise<Response> {
-  return request("POST", `${target}/schedule`, {
+export function startJob(target: JobTarget, parameters: JobParameters): Promise<unknown> {
+  return send(`POST ${target}/schedule`, {
     body: { schedule: { type: "Manual" }, parameters },
   });
 }
 
 export interface ScheduleSectionProps {
-  readonly target: string;
+  readonly target: JobTarget;
   /** Says what each scheduled run does. */
   readonly describe: (parameters: JobParameters) => string;
   readonly dialog: (current: ApiJobExecution | null, onClose: () => void) => ReactNode;
@@ -58,11 +59,11 @@ export function ScheduleSection({ target, describe, dialog }: ScheduleSectionPro
   const t = useText();
   const format = useFormats();
   const [isEditing, setEditing] = useState(false);
-  // The body is empty if there is no schedule.
-  const text = usePlainText(`${target}/schedule`);
-  const current: ApiJobExecution | null = text.data ? JSON.parse(text.data) : null;
+  const stored = useJsonOrNull(`GET ${target}/schedule`);
+  const current = stored.data ?? null;
   const next = current?.schedule.next_scheduled_time;
-  const isPaused = useJson<{ paused: boolean }>("/schedules/all/paused").data?.paused;
+  const isPaused = useJson("GET /schedules/:queue/paused", { params: { queue: "all" } }).data
+    ?.paused;
   return (
     <Section
       title={t("schedule")}
@@ -70,14 +71,14 @@ export function ScheduleSection({ target, describe, dialog }: ScheduleSectionPro
         <Button
           variant="default"
           size="xs"
-          disabled={text.data === undefined}
+          disabled={stored.data === undefined}
           onClick={() => setEditing(true)}
         >
           {t("editSchedule")}
         </Button>
       }
     >
-      <Loaded query={text}>
+      <Loaded query={stored}>
         {() => (
           <Stack gap={2}>
             <Group gap="xs">
@@ -105,7 +106,7 @@ export function ScheduleSection({ target, describe, dialog }: ScheduleSectionPro
 }
 
 export interface ScheduleDialogProps {
-  readonly target: string;
+  readonly target: JobTarget;
   readonly current: ApiJobExecution | null;
   readonly parameters: JobParameters;
   readonly isValid?: boolean;
@@ -126,7 +127,7 @@ export function ScheduleDialog(props: ScheduleDialogProps): ReactNode {
       submitLabel={common("save")}
       success={common("saved")}
       validate={() => isNone || (isValidSchedule(schedule) && isValid)}
-      submit={() => request("PUT", `${target}/schedule`, { body: { schedule, parameters } })}
+      submit={() => send(`PUT ${target}/schedule`, { body: { schedule, parameters } })}
       onClose={onClose}
     >
       <ScheduleInput value={schedule} onChange={setSchedule} />
@@ -135,13 +136,13 @@ export function ScheduleDialog(props: ScheduleDialogProps): ReactNode {
   );
 }
 
-export function useJobHistory(target: string): UseQueryResult<Page<ApiJobExecution>> {
+export function useJobHistory(target: JobTarget): UseQueryResult<Page<ApiJobExecution>> {
   // Polls all the time, because a schedule can start a run.
-  return usePage<ApiJobExecution>(target, { query: useListState().query, pollWhile: () => true });
+  return usePage(`GET ${target}`, { query: useListState().query, pollWhile: () => true });
 }
 
 export interface JobHistoryProps {
-  readonly target: string;
+  readonly target: JobTarget;
   readonly history: UseQueryResult<Page<ApiJobExecution>>;
   /** The columns for a run's parameters and results. */
   readonly columns: readonly Column<ApiJobExecution>[];
@@ -151,7 +152,7 @@ export function JobHistory({ target, history, columns }: JobHistoryProps): React
   const t = useText();
   const common = useCommonText();
   const list = useListState();
-  const [stopping, setStopping] = useState<StopRequest | null>(null);
+  const [stopping, setStopping] = useState<number | null>(null);
   const isLive = (id: number): boolean =>
     isUnfinished(history.data?.rows.find((job) => job.id === id)?.job_status);
   return (
@@ -197,14 +198,16 @@ export function JobHistory({ target, history, columns }: JobHistoryProps): React
               <JobActions
                 id={id}
                 canStop={isUnfinished(job_status)}
-                onStop={() => setStopping({ id, target: `${target}/${id}` })}
+                onStop={() => setStopping(id)}
               />
             ),
           },
         ]}
       />
-      <LogDialog base={target} isLive={isLive} />
-      {stopping && <StopDialog {...stopping} onClose={() => setStopping(null)} />}
+      <LogDialog path={`${target}/:id`} isLive={isLive} />
+      {stopping !== null && (
+        <StopDialog path={`${target}/:id`} id={stopping} onClose={() => setStopping(null)} />
+      )}
     </Section>
   );
 }

@@ -5,7 +5,7 @@ import type { ApiAuditCheck } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import { ShieldAlert, ShieldCheck } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { getJson } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
 import { ErrorAlert } from "../../components/states.tsx";
@@ -63,7 +63,7 @@ async function verifyChain(
   let after = 0;
   let checked = 0;
   for (;;) {
-    const check = await getJson<ApiAuditCheck>("/audit/verify", { query: { after }, signal });
+    const check = await send("GET /audit/verify", { query: { after }, signal });
     checked += check.checked;
     onProgress(checked);
     if (check.done || check.last === null) return check;

@@ -1,17 +1,26 @@
 // Names an artifact that may no longer exist, and the cause of a change.
 
 import { Anchor, Group, Text } from "@mantine/core";
+import type { ItemOf } from "@sampan/registry/api";
 import type { ChangeCause } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
+import type { repositoryPath } from "../../api/params.ts";
 import { ShortDigest } from "../../components/values.tsx";
 import { tagHistoryLink } from "../../links.ts";
 import { text, useText } from "./messages.ts";
 
 const tagsShownMax = 3;
 
-export function causeText({ type, execution_id: id, remote }: ChangeCause): string {
-  const cause = text(`cause-${type}`) + (id === undefined ? "" : ` #${id}`);
+export type HistoryEntry = ItemOf<`GET ${typeof repositoryPath}/tags/:tag/history`>;
+
+export function causeText({
+  type,
+  execution_id: id,
+  remote,
+}: NonNullable<HistoryEntry["cause"]>): string {
+  // The route's schema does not list the types.
+  const cause = text(`cause-${type as ChangeCause["type"]}`) + (id === undefined ? "" : ` #${id}`);
   return remote ? text("remoteCause", { cause }) : cause;
 }
 

@@ -3,15 +3,14 @@
 import { Checkbox, Stack, Text } from "@mantine/core";
 import type { ApiHeldBlob, ApiPurged } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { ApiError, type Query, request } from "../../api/client.ts";
+import { ApiError } from "../../api/client.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, type DialogProps } from "../../components/dialogs.tsx";
 import type { Batch } from "../../components/selection.ts";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { artifactTarget } from "../artifact/artifact-queries.ts";
 import { useText } from "./messages.ts";
-import { reportPurges, sendPurge, type Undo, undoAll } from "./outcomes.tsx";
+import { reportPurges, type Undo, undoAll } from "./outcomes.tsx";
 import { PeriodNote, usePeriod } from "./period.tsx";
 import { offerUndo } from "./undo-offer.tsx";
 
@@ -19,9 +18,10 @@ export interface DeletionDialogProps<Row> extends DialogProps {
   readonly batch: Batch<Row>;
   /** Rows of a lower rank are deleted first. */
   readonly rank?: (row: Row) => number;
-  /** Returns the API path of what is deleted. */
-  readonly targetOf: (row: Row) => string;
-  readonly query?: Query;
+  /** Sends the deletion. Only a permanent one has a reply. */
+  readonly remove: (row: Row, query: { readonly permanent?: true }) => Promise<ApiPurged>;
+  /** Returns true if the row includes what holds the blob. A batch of one row does not need it. */
+  readonly includes?: (row: Row, blob: ApiHeldBlob) => boolean;
   readonly success: (count: number) => string;
   readonly isDisabled?: boolean;
   /** Returns null if the user may not undo the deletion. */
@@ -33,7 +33,7 @@ export interface DeletionDialogProps<Row> extends DialogProps {
 }
 
 export function DeletionDialog<Row>(props: DeletionDialogProps<Row>): ReactNode {
-  const { title, batch, rank, targetOf, query, success, undoOf, undoNote, onDeleted, onClose } =
+  const { title, batch, rank, remove, includes, success, undoOf, undoNote, onDeleted, onClose } =
     props;
   const t = useText();
   const common = useCommonText();
@@ -43,25 +43,20 @@ export function DeletionDialog<Row>(props: DeletionDialogProps<Row>): ReactNode 
   const isKept = Boolean(period.data?.retention_seconds) && !isPermanent;
   const submit = async (): Promise<void> => {
     const purges: ApiPurged[] = [];
-    const remove = async (row: Row): Promise<void> => {
-      if (isPermanent) purges.push(await sendPurge(targetOf(row), { ...query, permanent: true }));
-      else await request("DELETE", targetOf(row), { query });
+    const removeRow = async (row: Row): Promise<void> => {
+      if (isPermanent) purges.push(await remove(row, { permanent: true }));
+      else await remove(row, {});
     };
     const explain = (error: unknown): never => {
       const isUnanswered = error instanceof ApiError && [0, 502, 504].includes(error.status);
       throw isUnanswered ? new Error(t("mayBeDeleting")) : error;
     };
-    const deleted = await batch.run((row) => remove(row).catch(explain), rank);
+    const deleted = await batch.run((row) => removeRow(row).catch(explain), rank);
     await onDeleted?.(deleted);
     const count = deleted.length;
     const undos = deleted.flatMap((row) => undoOf(row) ?? []);
-    const isGone = ({ repository, manifest }: ApiHeldBlob): boolean =>
-      repository !== null &&
-      deleted
-        .slice(1)
-        .some((row) =>
-          `${artifactTarget(repository, manifest ?? "")}/`.startsWith(`${targetOf(row)}/`),
-        );
+    const isGone = (blob: ApiHeldBlob): boolean =>
+      deleted.slice(1).some((row) => includes?.(row, blob));
     if (isPermanent) reportPurges(purges, isGone);
     else if (isKept && undos.length > 0) offerUndo(success(count), undoAll(undos));
     else notify(success(count), "green");

@@ -2,7 +2,6 @@
 
 import "../browse/key-figures.css";
 import { Box } from "@mantine/core";
-import type { ApiTrashStatus } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useJson } from "../../api/queries.ts";
 import { Stat } from "../../components/page.tsx";
@@ -16,7 +15,9 @@ export function BinFigures(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { number, bytes, period } = useFormats();
-  const status = useJson<ApiTrashStatus>(`${useBin().target}/status`, {
+  const { base, params } = useBin();
+  const status = useJson(`GET ${base}/trash/status`, {
+    params,
     pollWhile: ({ complete }) => !complete,
   });
   return (

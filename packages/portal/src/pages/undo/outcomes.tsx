@@ -6,23 +6,14 @@ import type {
   ApiHeldBlob,
   ApiPurged,
   ApiRestored,
-  ApiRestoredProject,
   ApiRestoreJob,
-  TagRollback,
   TagRollbackRequest,
 } from "@sampan/registry/schema";
-import {
-  getJson,
-  noSessionRenewal,
-  path,
-  postJson,
-  type Query,
-  request,
-} from "../../api/client.ts";
+import { noSessionRenewal, send } from "../../api/client.ts";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { describeError, notify } from "../../api/queries.ts";
 import { isUnfinished } from "../../components/values.tsx";
 import { shortDigest } from "../artifact/artifact-facts.ts";
-import { repositoryTarget } from "../artifact/artifact-queries.ts";
 import { text } from "./messages.ts";
 
 const notesShownMax = 5;
@@ -81,9 +72,9 @@ export async function restoreEntry(
   entry: ApiEntryRestore,
   report = showOutcome,
 ): Promise<void> {
-  const { repository, digest, tags, conflicts, warnings } = await postJson<ApiRestored>(
-    path`/projects/${project}/trash/restore`,
-    entry,
+  const { repository, digest, tags, conflicts, warnings } = await send(
+    "POST /projects/:project/trash/restore",
+    { params: { project }, body: entry },
   );
   const name = repository + (tags.length === 1 ? `:${tags[0]}` : `@${shortDigest(digest)}`);
   report(text("restored", { name }), [...warnings, ...conflicts.map(conflictText)]);
@@ -95,20 +86,23 @@ export async function rollBack(
   to: TagRollbackRequest,
   report = showOutcome,
 ): Promise<void> {
-  const target = repositoryTarget(repository) + path`/tags/${tag}/rollback`;
-  const { digest, warnings = [] } = await postJson<TagRollback>(target, to);
+  const params = { ...repositoryParams(repository), tag };
+  const { digest, warnings = [] } = await send(`POST ${repositoryPath}/tags/:tag/rollback`, {
+    params,
+    body: to,
+  });
   report(text("rolledBack", { tag, digest: shortDigest(digest) }), warnings);
 }
 
 export async function restoreRepository(repository: string, report = showOutcome): Promise<void> {
-  await reportJob(repository, await postJson("/restores", { repository }), [], report);
+  await reportJob(repository, await send("POST /restores", { body: { repository } }), [], report);
 }
 
 export async function restoreProject(id: number): Promise<void> {
-  const { name, job, warnings } = await postJson<ApiRestoredProject>(
-    `/trash/projects/${id}/restore`,
-    {},
-  );
+  const { name, job, warnings } = await send("POST /trash/projects/:id/restore", {
+    params: { id },
+    body: {},
+  });
   await reportJob(name, job, warnings);
 }
 
@@ -121,7 +115,10 @@ async function reportJob(
   let job = started;
   while (isUnfinished(job.status)) {
     await new Promise((resolve) => setTimeout(resolve, jobPollMs));
-    job = await getJson(`/restores/${job.id}`, { headers: noSessionRenewal });
+    job = await send("GET /restores/:restore", {
+      params: { restore: job.id },
+      headers: noSessionRenewal,
+    });
   }
   const problems = job.problems.flatMap((step) => step.problem ?? step.conflicts.map(conflictText));
   const notes = [...warnings, ...job.warnings, ...problems];
@@ -129,12 +126,8 @@ async function reportJob(
   else report(text("partlyRestored", { name }), [text("seeJob", { id: job.id }), ...notes]);
 }
 
-export async function sendPurge(target: string, query?: Query): Promise<ApiPurged> {
-  return (await request("DELETE", target, { query })).json();
-}
-
-export async function purge(target: string, query?: Query): Promise<void> {
-  reportPurges([await sendPurge(target, query)]);
+export function reportPurge(purged: ApiPurged): void {
+  reportPurges([purged]);
 }
 
 /**

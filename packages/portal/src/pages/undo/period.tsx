@@ -5,7 +5,8 @@ import { useLocalStorage } from "@mantine/hooks";
 import type { ApiTrashPeriod } from "@sampan/registry/schema";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, use, useState } from "react";
-import { path, request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { type Owner, ownerOf } from "../../api/params.ts";
 import { useAction, useJson } from "../../api/queries.ts";
 import { ProjectContext, useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -17,9 +18,8 @@ import { useText } from "./messages.ts";
 
 const suggestedPeriod = "7d";
 
-export interface Bin {
+export interface Bin extends Owner {
   readonly level: "project" | "system";
-  readonly target: string;
   readonly canChange: boolean;
   savePeriod(period: string): Promise<unknown>;
 }
@@ -31,24 +31,25 @@ export function useBin(): Bin {
   if (scope === null) {
     return {
       level: "system",
-      target: "/system/trash",
+      ...ownerOf(undefined),
       canChange: isAdmin,
-      savePeriod: (period) =>
-        request("PUT", "/configurations", { body: { trash_retention: period } }),
+      savePeriod: (period) => send("PUT /configurations", { body: { trash_retention: period } }),
     };
   }
-  const project = path`/projects/${scope.project.name}`;
+  const { base, params } = ownerOf(scope.project.name);
   return {
     level: "project",
-    target: `${project}/trash`,
+    base,
+    params,
     canChange: scope.can("project:update") && !scope.project.registry_id,
     savePeriod: (period) =>
-      request("PUT", project, { body: { metadata: { trash_retention: period } } }),
+      send("PUT /projects/:project", { params, body: { metadata: { trash_retention: period } } }),
   };
 }
 
 export function usePeriod(): UseQueryResult<ApiTrashPeriod> {
-  return useJson<ApiTrashPeriod>(`${useBin().target}/period`);
+  const { base, params } = useBin();
+  return useJson(`GET ${base}/trash/period`, { params });
 }
 
 function keptMessage(seconds: number, guaranteedSeconds: number) {

@@ -4,7 +4,7 @@ import { Badge, Button, Checkbox, Group, Menu, Stack, Text } from "@mantine/core
 import type { ApiRestoreRequest, ApiTrashEntry } from "@sampan/registry/schema";
 import { ArchiveRestore, Trash2, Undo2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
@@ -18,8 +18,8 @@ import { shortDigest } from "../artifact/artifact-facts.ts";
 import { causeText, PastArtifact } from "./change-parts.tsx";
 import { BinFigures } from "./figures.tsx";
 import { useText } from "./messages.ts";
-import { purge, restoreEntry } from "./outcomes.tsx";
-import { TurnOnSuggestion, useBin } from "./period.tsx";
+import { reportPurge, restoreEntry } from "./outcomes.tsx";
+import { TurnOnSuggestion } from "./period.tsx";
 import { RestoreJobs } from "./restore-jobs.tsx";
 import { RestoreDialog, RestoreToTimeButton } from "./restore-plan.tsx";
 
@@ -33,9 +33,10 @@ export function ProjectBin(): ReactNode {
   const common = useCommonText();
   const { bytes } = useFormats();
   const { project, can, limitOf } = useProject();
-  const { target } = useBin();
+  const params = { project: project.name };
   const list = useListState();
-  const entries = usePage<ApiTrashEntry>(target, {
+  const entries = usePage("GET /projects/:project/trash", {
+    params,
     query: { ...list.query, search: list.search.trim() },
   });
   const [open, setOpen] = useState<OpenDialog | null>(null);
@@ -122,7 +123,11 @@ export function ProjectBin(): ReactNode {
         <ConfirmDialog
           title={t("purge")}
           submitLabel={t("purge")}
-          submit={() => purge(target + path`/entries/${open.entry.id}`)}
+          submit={() =>
+            send("DELETE /projects/:project/trash/entries/:id", {
+              params: { ...params, id: open.entry.id },
+            }).then(reportPurge)
+          }
           onClose={close}
         >
           <Entry entry={open.entry} />
@@ -135,7 +140,11 @@ export function ProjectBin(): ReactNode {
         <ConfirmDialog
           title={t("emptyBin")}
           submitLabel={t("purge")}
-          submit={() => purge(target, { all: true })}
+          submit={() =>
+            send("DELETE /projects/:project/trash", { params, query: { all: true } }).then(
+              reportPurge,
+            )
+          }
           onClose={close}
         >
           {t("emptyWarning", { name: project.name })} {t("cannotUndo")}

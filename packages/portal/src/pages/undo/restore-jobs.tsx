@@ -3,7 +3,7 @@
 import { Alert, Anchor, Button, Group, Progress, Stack, Text } from "@mantine/core";
 import type { ApiRestoreCounts, ApiRestoreJob, ApiRestoreRequest } from "@sampan/registry/schema";
 import { type ReactNode, useEffect, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { queryClient, useAction, useJson, usePage } from "../../api/queries.ts";
 import { LogView } from "../../components/code.tsx";
 import { type Column, DataTable } from "../../components/data-table.tsx";
@@ -45,7 +45,7 @@ export function RestoreJobs({ project }: { project?: string }): ReactNode {
   const selectionText = useSelectionText();
   const list = useListState({ prefix: "restores_" });
   const isRunning = ({ status }: ApiRestoreJob): boolean => isUnfinished(status);
-  const jobs = usePage<ApiRestoreJob>("/restores", {
+  const jobs = usePage("GET /restores", {
     query: { ...list.query, project },
     pollWhile: ({ rows }) => rows.some(isRunning),
   });
@@ -105,12 +105,15 @@ export function RestoreJobDialog({
   const t = useText();
   const common = useCommonText();
   const selectionText = useSelectionText();
-  const target = `/restores/${id}`;
-  const query = useJson<ApiRestoreJob>(target, { pollWhile: ({ status }) => isUnfinished(status) });
+  const params = { restore: id };
+  const query = useJson("GET /restores/:restore", {
+    params,
+    pollWhile: ({ status }) => isUnfinished(status),
+  });
   const isRunning = isUnfinished(query.data?.status);
   // A short job has ended by the first read.
   useReloadAfter(isRunning || query.data === undefined);
-  const stop = useAction(() => request("POST", `${target}/stop`));
+  const stop = useAction(() => send("POST /restores/:restore/stop", { params }));
   const [showsLog, setShowsLog] = useState(false);
   const sum = (counts: ApiRestoreCounts): number => Object.values(counts).reduce((a, b) => a + b);
   return (
@@ -146,7 +149,9 @@ export function RestoreJobDialog({
               warnings={[...warnings, ...job.warnings]}
               steps={job.problems}
             />
-            {showsLog && <LogView target={`${target}/log`} isLive={isRunning} />}
+            {showsLog && (
+              <LogView endpoint="GET /restores/:restore/log" params={params} isLive={isRunning} />
+            )}
             <Group justify="flex-end" gap="xs">
               {isRunning && (
                 <Button variant="default" loading={stop.isPending} onClick={() => stop.mutate()}>

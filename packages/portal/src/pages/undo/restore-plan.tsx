@@ -2,11 +2,12 @@
 
 import { Button, Checkbox, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
-import type { ApiRestoreJob, ApiRestorePlan, ApiRestoreRequest } from "@sampan/registry/schema";
+import type { ApiRestoreJob, ApiRestoreRequest } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import { History, Undo2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { postJson } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
+import { keyOf } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { Loaded } from "../../components/states.tsx";
@@ -33,8 +34,8 @@ export function RestoreDialog({ selection, asksTime, onClose }: RestoreDialogPro
   const body = { ...selection, ...(asksTime ? { at } : { overwrite }) };
   const isComplete = !asksTime || at !== "";
   const plan = useQuery({
-    queryKey: ["/restores/plan", body],
-    queryFn: ({ signal }) => postJson<ApiRestorePlan>("/restores/plan", body, signal),
+    queryKey: [keyOf("POST /restores/plan"), body],
+    queryFn: ({ signal }) => send("POST /restores/plan", { body, signal }),
     enabled: isComplete,
     // The plan must not change while the user reads it, and is not reused by a later dialog.
     staleTime: "static",
@@ -52,7 +53,7 @@ export function RestoreDialog({ selection, asksTime, onClose }: RestoreDialogPro
       isDestructive={deletes}
       isDisabled={!changes || at !== typedAt}
       submit={() =>
-        postJson<ApiRestoreJob>("/restores", { ...body, planned_at: plan.data?.planned_at })
+        send("POST /restores", { body: { ...body, planned_at: plan.data?.planned_at } })
       }
       onDone={setJob}
       onClose={onClose}

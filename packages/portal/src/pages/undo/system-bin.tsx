@@ -4,7 +4,7 @@ import { Button, Group, Menu, Stack, Text, TextInput } from "@mantine/core";
 import type { ApiDeletedProject, ApiRestoredProject } from "@sampan/registry/schema";
 import { FolderOpen, Trash2 } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { postJson } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
@@ -16,7 +16,7 @@ import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { BinFigures } from "./figures.tsx";
 import { useText } from "./messages.ts";
-import { purge } from "./outcomes.tsx";
+import { reportPurge } from "./outcomes.tsx";
 import { TurnOnSuggestion } from "./period.tsx";
 import { RestoreJobDialog, RestoreJobs } from "./restore-jobs.tsx";
 
@@ -24,7 +24,7 @@ export function SystemBin(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const list = useListState();
-  const projects = usePage<ApiDeletedProject>("/trash/projects", { query: list.query });
+  const projects = usePage("GET /trash/projects", { query: list.query });
   const [restoring, setRestoring] = useState<ApiDeletedProject | null>(null);
   const [purging, setPurging] = useState<ApiDeletedProject | null>(null);
   const actions = (project: ApiDeletedProject): ReactNode => (
@@ -84,7 +84,11 @@ export function SystemBin(): ReactNode {
         <ConfirmDialog
           title={t("purge")}
           submitLabel={t("purge")}
-          submit={() => purge(`/trash/projects/${purging.project_id}`)}
+          submit={() =>
+            send("DELETE /trash/projects/:id", { params: { id: purging.project_id } }).then(
+              reportPurge,
+            )
+          }
           onClose={() => setPurging(null)}
         >
           {t("purgeProjectWarning", { name: purging.name })} {t("cannotUndo")}
@@ -114,7 +118,7 @@ function RestoreProjectDialog({
       submitLabel={t("restore")}
       validate={() => body.name !== ""}
       submit={() =>
-        postJson<ApiRestoredProject>(`/trash/projects/${project.project_id}/restore`, body)
+        send("POST /trash/projects/:id/restore", { params: { id: project.project_id }, body })
       }
       onDone={setRestored}
       onClose={onClose}

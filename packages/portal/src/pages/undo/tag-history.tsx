@@ -1,11 +1,11 @@
 // The timeline of a tag, with rollback. The tag and its repository need not exist any more.
 
 import { Anchor, Badge, Button, Group, Paper, Text, Timeline } from "@mantine/core";
-import type { TagHistoryEntry } from "@sampan/registry/schema";
 import { ArrowRight, Plus, Tag, X } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link, useParams } from "react-router";
-import { ApiError, path } from "../../api/client.ts";
+import { ApiError } from "../../api/client.ts";
+import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Pages } from "../../components/data-table.tsx";
@@ -17,8 +17,7 @@ import { ShortDigest, useFormats } from "../../components/values.tsx";
 import { artifactLink, projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
 import { isRepositoryName, shortDigest } from "../artifact/artifact-facts.ts";
-import { repositoryTarget } from "../artifact/artifact-queries.ts";
-import { causeText } from "./change-parts.tsx";
+import { causeText, type HistoryEntry } from "./change-parts.tsx";
 import { useText } from "./messages.ts";
 import { rollBack } from "./outcomes.tsx";
 
@@ -35,11 +34,12 @@ export function TagHistoryPage(): ReactNode {
   const [name = "", tag = ""] = (useParams()["*"] ?? "").split(":");
   const repository = `${project.name}/${name}`;
   const enabled = isRepositoryName(repository) && /^\w/.test(tag);
-  const target = repositoryTarget(repository) + path`/tags/${tag}/history`;
+  const params = { ...repositoryParams(repository), tag };
   const list = useListState();
-  const history = usePage<TagHistoryEntry>(target, { query: list.query, enabled });
-  const newest = usePage<TagHistoryEntry>(target, { query: { ...list.query, page: 1 }, enabled })
-    .data?.rows[0];
+  const endpoint = `GET ${repositoryPath}/tags/:tag/history` as const;
+  const history = usePage(endpoint, { params, query: list.query, enabled });
+  const newest = usePage(endpoint, { params, query: { ...list.query, page: 1 }, enabled }).data
+    ?.rows[0];
   // `from` is fixed when the dialog opens, so that a rollback cannot replace a push that the user has not seen.
   const [rollback, setRollback] = useState<{ from: string; to: string; isInBin: boolean } | null>(
     null,
@@ -52,7 +52,7 @@ export function TagHistoryPage(): ReactNode {
       />
     );
   }
-  const actionFor = ({ digest, artifact }: TagHistoryEntry): ReactNode => {
+  const actionFor = ({ digest, artifact }: HistoryEntry): ReactNode => {
     if (!can("repository:push") || project.registry_id || !newest) return null;
     if (digest === null || digest === newest.digest || artifact === "gone") return null;
     return (
@@ -132,7 +132,7 @@ export function TagHistoryPage(): ReactNode {
 
 interface ChangeProps {
   readonly repository: string;
-  readonly entry: TagHistoryEntry;
+  readonly entry: HistoryEntry;
   readonly isCurrent: boolean;
 }
 

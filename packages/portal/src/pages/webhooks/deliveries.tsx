@@ -4,7 +4,7 @@ import { Anchor, Badge, Button, NativeSelect, Stack, Text } from "@mantine/core"
 import type { ApiWebhookExecution } from "@sampan/registry/schema";
 import { History } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { CodeBlock, LogView } from "../../components/code.tsx";
 import { type Column, DataTable } from "../../components/data-table.tsx";
@@ -18,20 +18,25 @@ import { useText } from "./messages.ts";
 import { hostOf } from "./target-form.ts";
 import { EventName, useWebhookScope } from "./webhook-parts.tsx";
 
-/** `target` is the API path of the webhook's executions. */
-export function Deliveries({ target }: { readonly target: string }): ReactNode {
+/** `policy` is the webhook's ID. */
+export function Deliveries({ policy }: { readonly policy: string }): ReactNode {
+  const scope = useWebhookScope();
+  const path = `${scope.base}/webhook/policies/:policy/executions` as const;
+  const params = { ...scope.params, policy };
   const t = useText();
   const common = useCommonText();
   const list = useListState();
   const status = list.get("status");
   const query = { ...list.query, q: status && `status=${status}` };
-  const deliveries = usePage<ApiWebhookExecution>(target, { query, isLive: true });
+  const deliveries = usePage(`GET ${path}`, { params, query, isLive: true });
   // New deliveries may push the open one off the page, so the dialog keeps its own copy.
   const [opened, setOpened] = useState<ApiWebhookExecution | null>(null);
   const [skippingId, setSkippingId] = useState<number | null>(null);
-  const redeliver = useAction((id: number) => request("POST", `${target}/${id}/redeliver`), {
-    success: t("queued"),
-  });
+  const redeliver = useAction(
+    (id: number) =>
+      send(`POST ${path}/:execution/redeliver`, { params: { ...params, execution: id } }),
+    { success: t("queued") },
+  );
   const columns: (Column<ApiWebhookExecution> | false)[] = [
     {
       title: t("delivery"),
@@ -62,7 +67,7 @@ export function Deliveries({ target }: { readonly target: string }): ReactNode {
       cell: (row) => row.extra_attrs.attempts,
     },
     { title: common("created"), visibleFrom: "sm", cell: (row) => <Time value={row.start_time} /> },
-    useWebhookScope().can("notification-policy:update") && {
+    scope.can("notification-policy:update") && {
       title: common("actions"),
       align: "right",
       cell: (row) => {
@@ -117,7 +122,8 @@ export function Deliveries({ target }: { readonly target: string }): ReactNode {
               {t("attempts")}
             </Text>
             <LogView
-              target={`${target}/${opened.id}/tasks/${opened.id}/log`}
+              endpoint={`GET ${path}/:execution/tasks/:task/log`}
+              params={{ ...params, execution: opened.id, task: opened.id }}
               isLive={isUnfinished(opened.status)}
             />
             <Text size="sm" fw={600}>
@@ -131,7 +137,9 @@ export function Deliveries({ target }: { readonly target: string }): ReactNode {
         <ConfirmDialog
           title={t("skipDelivery")}
           submitLabel={t("skipDelivery")}
-          submit={() => request("POST", `${target}/${skippingId}/stop`)}
+          submit={() =>
+            send(`POST ${path}/:execution/stop`, { params: { ...params, execution: skippingId } })
+          }
           onClose={() => setSkippingId(null)}
         >
           {t("skipWarning", { id: skippingId })}

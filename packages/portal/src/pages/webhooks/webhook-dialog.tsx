@@ -5,7 +5,7 @@ import { isNotEmpty, useForm } from "@mantine/form";
 import { type ApiWebhookPolicy, webhookTargetsMax } from "@sampan/registry/schema";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { useText } from "./messages.ts";
@@ -14,17 +14,15 @@ import { apiTarget, targetValues } from "./target-form.ts";
 import { useWebhookScope } from "./webhook-parts.tsx";
 
 export interface WebhookDialogProps {
-  /** The API path of the project's webhooks. */
-  readonly base: string;
   /** A webhook without an id is added. */
   readonly webhook: Partial<ApiWebhookPolicy>;
   readonly onClose: () => void;
 }
 
-export function WebhookDialog({ base, webhook, onClose }: WebhookDialogProps): ReactNode {
+export function WebhookDialog({ webhook, onClose }: WebhookDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { eventTypes } = useWebhookScope();
+  const { base, params, eventTypes } = useWebhookScope();
   const isNew = webhook.id === undefined;
   const form = useForm({
     initialValues: {
@@ -59,7 +57,12 @@ export function WebhookDialog({ base, webhook, onClose }: WebhookDialogProps): R
       success={common("saved")}
       validate={validate}
       submit={() =>
-        request(isNew ? "POST" : "PUT", isNew ? base : `${base}/${webhook.id}`, { body })
+        webhook.id === undefined
+          ? send(`POST ${base}/webhook/policies`, { params, body })
+          : send(`PUT ${base}/webhook/policies/:policy`, {
+              params: { ...params, policy: webhook.id },
+              body,
+            })
       }
       onClose={onClose}
     >

@@ -7,7 +7,7 @@ import {
   webhookEventTypes,
 } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
-import { path } from "../../api/client.ts";
+import { ownerOf } from "../../api/params.ts";
 import { ProjectContext } from "../../api/session.ts";
 import { projectLink } from "../../links.ts";
 import { useText } from "./messages.ts";
@@ -18,8 +18,7 @@ export function useWebhookScope() {
   const name = scope?.project.name;
   return {
     isSystem: name === undefined,
-    base:
-      name === undefined ? "/system/webhook/policies" : path`/projects/${name}/webhook/policies`,
+    ...ownerOf(name),
     link: `${name === undefined ? "/admin" : projectLink(name)}/webhooks`,
     eventTypes: name === undefined ? systemWebhookEventTypes : webhookEventTypes,
     can: (permission: `${string}:${string}`) => scope?.can(permission) ?? true,

@@ -19,23 +19,26 @@ import { WebhookDialog } from "./webhook-dialog.tsx";
 import { DeliveryState, EventBadges, useWebhookScope } from "./webhook-parts.tsx";
 
 export function WebhookPage(): ReactNode {
-  const { base } = useWebhookScope();
-  const target = `${base}/${encodeURIComponent(useParams()["webhook"] ?? "")}`;
+  const { base, params } = useWebhookScope();
+  const policy = useParams()["webhook"] ?? "";
   // An event can arrive at any time.
-  const query = useJson<ApiWebhookPolicy>(target, { isLive: true });
+  const query = useJson(`GET ${base}/webhook/policies/:policy`, {
+    params: { ...params, policy },
+    isLive: true,
+  });
   return (
     <Loaded query={query}>
       {(webhook) => (
         <Stack gap="xl">
-          <Overview base={base} webhook={webhook} />
-          <Deliveries target={`${target}/executions`} />
+          <Overview webhook={webhook} />
+          <Deliveries policy={policy} />
         </Stack>
       )}
     </Loaded>
   );
 }
 
-function Overview({ base, webhook }: { base: string; webhook: ApiWebhookPolicy }): ReactNode {
+function Overview({ webhook }: { webhook: ApiWebhookPolicy }): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { link, can } = useWebhookScope();
@@ -98,9 +101,7 @@ function Overview({ base, webhook }: { base: string; webhook: ApiWebhookPolicy }
           empty={null}
         />
       </Section>
-      {isEditing && (
-        <WebhookDialog base={base} webhook={webhook} onClose={() => setEditing(false)} />
-      )}
+      {isEditing && <WebhookDialog webhook={webhook} onClose={() => setEditing(false)} />}
     </div>
   );
 }

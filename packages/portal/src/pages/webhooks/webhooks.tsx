@@ -5,7 +5,7 @@ import type { ApiWebhookPolicy } from "@sampan/registry/schema";
 import { Plus, Webhook } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link, Outlet } from "react-router";
-import { request } from "../../api/client.ts";
+import { send } from "../../api/client.ts";
 import { useAction, usePage } from "../../api/queries.ts";
 import { type Column, DataTable } from "../../components/data-table.tsx";
 import { ConfirmDialog } from "../../components/dialogs.tsx";
@@ -32,9 +32,10 @@ export function SystemWebhooksLayout(): ReactNode {
 export function WebhooksPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { base, can, isSystem } = useWebhookScope();
+  const { base, params, can, isSystem } = useWebhookScope();
   const list = useListState({ defaultSort: "name" });
-  const webhooks = usePage<ApiWebhookPolicy>(base, {
+  const webhooks = usePage(`GET ${base}/webhook/policies`, {
+    params,
     query: list.query,
     pollWhile: ({ rows }) => rows.some(({ targets }) => targets.some(({ backlog }) => backlog > 0)),
   });
@@ -42,7 +43,10 @@ export function WebhooksPage(): ReactNode {
   const [deleting, setDeleting] = useState<ApiWebhookPolicy | null>(null);
   const toggle = useAction(
     (row: ApiWebhookPolicy) =>
-      request("PUT", `${base}/${row.id}`, { body: { ...row, enabled: !row.enabled } }),
+      send(`PUT ${base}/webhook/policies/:policy`, {
+        params: { ...params, policy: row.id },
+        body: { ...row, enabled: !row.enabled },
+      }),
     { success: common("saved") },
   );
   const canUpdate = can("notification-policy:update");
@@ -113,12 +117,16 @@ export function WebhooksPage(): ReactNode {
         rowKey={({ id }) => id}
         empty={<EmptyState icon={Webhook} title={t("noWebhooks")} hint={t("noWebhooksHint")} />}
       />
-      {editing && <WebhookDialog base={base} webhook={editing} onClose={() => setEditing(null)} />}
+      {editing && <WebhookDialog webhook={editing} onClose={() => setEditing(null)} />}
       {deleting && (
         <ConfirmDialog
           title={t("deleteWebhook")}
           submitLabel={t("deleteWebhook")}
-          submit={() => request("DELETE", `${base}/${deleting.id}`)}
+          submit={() =>
+            send(`DELETE ${base}/webhook/policies/:policy`, {
+              params: { ...params, policy: deleting.id },
+            })
+          }
           onClose={() => setDeleting(null)}
         >
           {t("deleteWarning", { name: deleting.name })}

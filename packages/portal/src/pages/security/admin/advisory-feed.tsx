@@ -1,10 +1,10 @@
 // The state of the advisory feed for each ecosystem, and a button that updates it.
 
 import { Badge, Button, Text } from "@mantine/core";
-import type { ApiAdvisoryEcosystem, ApiAdvisoryStatus } from "@sampan/registry/schema";
+import type { ApiAdvisoryEcosystem } from "@sampan/registry/schema";
 import { RefreshCw, Rss } from "lucide-react";
 import type { ReactNode } from "react";
-import { request } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
 import { useAction, useJson } from "../../../api/queries.ts";
 import { type Column, LocalTable } from "../../../components/data-table.tsx";
 import { Section } from "../../../components/page.tsx";
@@ -31,10 +31,10 @@ export function AdvisoryFeed({ isScanning }: { readonly isScanning: boolean }): 
   const t = useAdminText();
   const common = useCommonText();
   const format = useFormats();
-  const status = useJson<ApiAdvisoryStatus>("/system/advisories", {
+  const status = useJson("GET /system/advisories", {
     pollWhile: ({ ecosystems }) => isScanning || ecosystems.some(isUpdating),
   });
-  const update = useAction(() => request("POST", "/system/advisories/update", { body: {} }), {
+  const update = useAction(() => send("POST /system/advisories/update", { body: {} }), {
     success: t("updateQueued"),
   });
   const columns: Column<ApiAdvisoryEcosystem>[] = [

@@ -26,7 +26,7 @@ type DangerousImage = NonNullable<ApiSecuritySummary["dangerous_artifacts"]>[num
 
 export function OverviewPage(): ReactNode {
   const t = useAdminText();
-  const summary = useJson<ApiSecuritySummary>("/security/summary", {
+  const summary = useJson("GET /security/summary", {
     query: { with_dangerous_cve: true, with_dangerous_artifact: true },
   });
   const empty = (

@@ -4,8 +4,8 @@ import { Button, Divider, Group, Progress, Stack, Text } from "@mantine/core";
 import type { ApiScanAllSchedule, ApiScanAllStats } from "@sampan/registry/schema";
 import { Play, Square } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { request } from "../../../api/client.ts";
-import { useAction, useJson, usePlainText } from "../../../api/queries.ts";
+import { send } from "../../../api/client.ts";
+import { useAction, useJson, useJsonOrNull } from "../../../api/queries.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
 import { Section } from "../../../components/page.tsx";
 import {
@@ -20,20 +20,17 @@ import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { useAdminText } from "../admin-messages.ts";
 import { AdvisoryFeed } from "./advisory-feed.tsx";
 
-const scheduleTarget = "/system/scanAll/schedule";
-
 export function ScanAllPage(): ReactNode {
   const t = useAdminText();
   const common = useCommonText();
-  const stats = useJson<ApiScanAllStats>("/scans/all/metrics", {
+  const stats = useJson("GET /scans/all/metrics", {
     pollWhile: ({ ongoing }) => ongoing,
   });
-  // The body is empty if there is no schedule, as in Harbor.
-  const schedule = usePlainText(scheduleTarget);
+  const schedule = useJsonOrNull("GET /system/scanAll/schedule");
   const start = useAction(() =>
-    request("POST", scheduleTarget, { body: { schedule: { type: "Manual" } } }),
+    send("POST /system/scanAll/schedule", { body: { schedule: { type: "Manual" } } }),
   );
-  const stop = useAction(() => request("POST", "/system/scanAll/stop"));
+  const stop = useAction(() => send("POST /system/scanAll/stop"));
   const isScanning = stats.data?.ongoing === true;
   const action = isScanning ? (
     <Button
@@ -58,9 +55,7 @@ export function ScanAllPage(): ReactNode {
       <Section title={t("scanAll")} description={t("scanAllHint")} actions={action}>
         <Loaded query={stats}>{(data) => <ScanProgress stats={data} />}</Loaded>
         <Divider my="md" />
-        <Loaded query={schedule}>
-          {(text) => <ScheduleRow stored={text === "" ? null : JSON.parse(text)} />}
-        </Loaded>
+        <Loaded query={schedule}>{(stored) => <ScheduleRow stored={stored} />}</Loaded>
       </Section>
       <AdvisoryFeed isScanning={isScanning} />
     </Stack>
@@ -152,7 +147,7 @@ function ScheduleDialog({
       submitLabel={common("save")}
       success={common("saved")}
       validate={() => isValidSchedule(schedule)}
-      submit={() => request("PUT", scheduleTarget, { body: { schedule } })}
+      submit={() => send("PUT /system/scanAll/schedule", { body: { schedule } })}
       onClose={onClose}
     >
       <ScheduleInput value={schedule} onChange={setSchedule} />

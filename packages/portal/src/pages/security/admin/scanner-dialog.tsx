@@ -4,7 +4,7 @@ import { Checkbox, NativeSelect, PasswordInput, Text, TextInput } from "@mantine
 import { isNotEmpty, useForm } from "@mantine/form";
 import type { ApiScanner, ApiScannerRequest } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path, request } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { useAdminText } from "../admin-messages.ts";
@@ -60,8 +60,8 @@ export function ScannerDialog({ scanner, onClose }: ScannerDialogProps): ReactNo
       validate={() => !form.validate().hasErrors}
       submit={() =>
         scanner
-          ? request("PUT", path`/scanners/${scanner.uuid}`, { body })
-          : request("POST", "/scanners", { body })
+          ? send("PUT /scanners/:scanner", { params: { scanner: scanner.uuid }, body })
+          : send("POST /scanners", { body })
       }
       onClose={onClose}
     >

@@ -5,7 +5,7 @@ import type { ApiScanner } from "@sampan/registry/schema";
 import { useQuery } from "@tanstack/react-query";
 import { Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { getJson, path, request } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
 import { useAction, usePage } from "../../../api/queries.ts";
 import { type Column, DataTable } from "../../../components/data-table.tsx";
 import { ConfirmDialog } from "../../../components/dialogs.tsx";
@@ -24,11 +24,12 @@ export function ScannersPage(): ReactNode {
   const t = useAdminText();
   const common = useCommonText();
   const list = useListState();
-  const scanners = usePage<ApiScanner>("/scanners", { query: list.query });
+  const scanners = usePage("GET /scanners", { query: list.query });
   const [editing, setEditing] = useState<ApiScanner | "new" | null>(null);
   const [deleting, setDeleting] = useState<ApiScanner | null>(null);
   const makeDefault = useAction(
-    (uuid: string) => request("PATCH", path`/scanners/${uuid}`, { body: { is_default: true } }),
+    (uuid: string) =>
+      send("PATCH /scanners/:scanner", { params: { scanner: uuid }, body: { is_default: true } }),
     { success: common("saved") },
   );
   const columns: Column<ApiScanner>[] = [
@@ -105,7 +106,7 @@ export function ScannersPage(): ReactNode {
         <ConfirmDialog
           title={t("deleteScanner")}
           submitLabel={common("delete")}
-          submit={() => request("DELETE", path`/scanners/${deleting.uuid}`)}
+          submit={() => send("DELETE /scanners/:scanner", { params: { scanner: deleting.uuid } })}
           onClose={() => setDeleting(null)}
         >
           {t("deleteScannerHint", { name: deleting.name })}
@@ -122,7 +123,7 @@ function Health({ scanner }: { scanner: ApiScanner }): ReactNode {
   const { uuid, disabled, update_time: updated } = scanner;
   const checked = useQuery({
     queryKey: ["scanner-health", uuid, updated],
-    queryFn: ({ signal }) => getJson<ApiScanner>(path`/scanners/${uuid}`, { signal }),
+    queryFn: ({ signal }) => send("GET /scanners/:scanner", { params: { scanner: uuid }, signal }),
     // "static" skips the reload after an action, which would ask for a scanner that was just deleted.
     staleTime: "static",
     gcTime: 0,

@@ -45,7 +45,7 @@ export function SearchPage(): ReactNode {
   const t = useAdminText();
   const artifactText = useArtifactText();
   const list = useListState();
-  const findings = usePage<ApiVulnerabilityItem>("/security/vul", {
+  const findings = usePage("GET /security/vul", {
     query: { page: list.page, page_size: pageSize, q: filterOf(list), with_tag: true },
   });
   const columns: Column<ApiVulnerabilityItem>[] = [

@@ -3,14 +3,13 @@
 import { Alert, Checkbox, Radio, Stack, Text, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import {
-  type ApiCveAllowlist,
   allowlistChangeOf,
   allowlistReasonCharsMax,
   isEnforced,
   projectSetting,
 } from "@sampan/registry/schema";
 import { type ReactNode, useRef } from "react";
-import { request } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
 import { useJson } from "../../../api/queries.ts";
 import { useProject, useSession } from "../../../api/session.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
@@ -21,7 +20,7 @@ import { useArtifactText } from "../artifact-messages.ts";
 import { usePolicyText } from "../policy-messages.ts";
 import { dayOf, endOfDay, entriesInForce, hasExpired } from "./allowlist-input.ts";
 import { useAllowlistText } from "./allowlist-messages.ts";
-import { changeProjectAllowlist, systemTarget, usesSystemAllowlist } from "./allowlist-requests.ts";
+import { changeProjectAllowlist, usesSystemAllowlist } from "./allowlist-requests.ts";
 
 const defaultLifeS = 30 * 86_400;
 
@@ -44,7 +43,7 @@ export function AllowFindingDialog({
   const needsSystem =
     isEnforced(minimums, "prevent_vul") &&
     projectSetting(minimums?.metadata, "reuse_sys_cve_allowlist");
-  const system = useJson<ApiCveAllowlist>(systemTarget, { enabled: usesSystem || isAdmin });
+  const system = useJson("GET /system/CVEAllowlist", { enabled: usesSystem || isAdmin });
   const dateInput = useRef<HTMLInputElement>(null);
   const form = useForm({
     initialValues: {
@@ -71,7 +70,7 @@ export function AllowFindingDialog({
     const entry = { id, reason, expiresS: endOfDay(day) };
     const body = allowlistChangeOf([], [...(switches && copies ? inherited : []), entry]);
     return scope === "system"
-      ? request("PATCH", systemTarget, { body })
+      ? send("PATCH /system/CVEAllowlist", { body })
       : changeProjectAllowlist(project, body);
   };
   return (

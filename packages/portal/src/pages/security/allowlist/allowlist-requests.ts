@@ -1,9 +1,7 @@
 // Changes the allowlist of the system or of a project.
 
 import { type ApiAllowlistChange, type ApiProject, projectSetting } from "@sampan/registry/schema";
-import { path, request } from "../../../api/client.ts";
-
-export const systemTarget = "/system/CVEAllowlist";
+import { send } from "../../../api/client.ts";
 
 export function usesSystemAllowlist(project: ApiProject): boolean {
   return projectSetting(project.metadata, "reuse_sys_cve_allowlist");
@@ -14,9 +12,10 @@ export async function changeProjectAllowlist(
   project: ApiProject,
   change: ApiAllowlistChange | null,
 ): Promise<void> {
-  const target = path`/projects/${project.name}`;
-  if (change !== null) await request("PATCH", `${target}/CVEAllowlist`, { body: change });
+  const params = { project: project.name };
+  if (change !== null)
+    await send("PATCH /projects/:project/CVEAllowlist", { params, body: change });
   if (usesSystemAllowlist(project) === (change === null)) return;
   const metadata = { reuse_sys_cve_allowlist: String(change === null) };
-  await request("PUT", target, { body: { metadata } });
+  await send("PUT /projects/:project", { params, body: { metadata } });
 }

@@ -7,7 +7,7 @@ import {
   allowlistEntriesOf,
 } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
-import { request } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
 import { useJson } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { type Column, LocalTable } from "../../../components/data-table.tsx";
@@ -19,11 +19,11 @@ import { usePolicyText } from "../policy-messages.ts";
 import { AllowlistDialog } from "./allowlist-dialog.tsx";
 import { hasExpired } from "./allowlist-input.ts";
 import { useAllowlistText } from "./allowlist-messages.ts";
-import { changeProjectAllowlist, systemTarget, usesSystemAllowlist } from "./allowlist-requests.ts";
+import { changeProjectAllowlist, usesSystemAllowlist } from "./allowlist-requests.ts";
 
 export function SystemAllowlistPage(): ReactNode {
   const t = usePolicyText();
-  const system = useJson<ApiCveAllowlist>(systemTarget);
+  const system = useJson("GET /system/CVEAllowlist");
   const [isEditing, setEditing] = useState(false);
   return (
     <Loaded query={system}>
@@ -41,7 +41,7 @@ export function SystemAllowlistPage(): ReactNode {
           {isEditing && (
             <AllowlistDialog
               allowlist={allowlist}
-              save={(body) => request("PATCH", systemTarget, { body })}
+              save={async (body) => body && send("PATCH /system/CVEAllowlist", { body })}
               onClose={() => setEditing(false)}
             />
           )}
@@ -56,7 +56,7 @@ export function ProjectAllowlist(): ReactNode {
   const { project, can } = useProject();
   const [isEditing, setEditing] = useState(false);
   const usesSystem = usesSystemAllowlist(project);
-  const system = useJson<ApiCveAllowlist>(systemTarget, { enabled: usesSystem });
+  const system = useJson("GET /system/CVEAllowlist", { enabled: usesSystem });
   const own = project.cve_allowlist ?? {};
   return (
     <Section

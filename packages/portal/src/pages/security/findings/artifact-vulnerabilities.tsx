@@ -1,16 +1,17 @@
 // The vulnerabilities tab of an artifact: the state of its scan, and the report.
 
 import { Alert, List, Loader, Paper, Stack, Text } from "@mantine/core";
-import type { ApiArtifact, ApiReport, ApiScanSummary } from "@sampan/registry/schema";
+import type { ApiReport, ApiScanSummary } from "@sampan/registry/schema";
 import { CircleAlert, ScanSearch, ShieldQuestion } from "lucide-react";
 import type { ReactNode } from "react";
+import { artifactPath } from "../../../api/params.ts";
 import { useJson } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { Section } from "../../../components/page.tsx";
 import { EmptyState, Loaded } from "../../../components/states.tsx";
 import { isUnfinished, useFormats } from "../../../components/values.tsx";
 import { useArtifactText } from "../artifact-messages.ts";
-import { type ArtifactTabProps, artifactTarget } from "../artifact-tab.ts";
+import { type ArtifactTabProps, paramsOf } from "../artifact-tab.ts";
 import { ScanControls } from "../scan-controls.tsx";
 import { scanOf } from "./findings.ts";
 import { FindingsTable } from "./findings-table.tsx";
@@ -18,8 +19,9 @@ import { ReportExport } from "./report-export.tsx";
 import { SeverityBadges } from "./severity.tsx";
 
 export function ArtifactVulnerabilities(props: ArtifactTabProps): ReactNode {
-  const target = artifactTarget(props);
-  const current = useJson<ApiArtifact>(target, {
+  const params = paramsOf(props);
+  const current = useJson(`GET ${artifactPath}`, {
+    params,
     query: { with_scan_overview: true, with_tag: false, with_accessory: false },
     pollWhile: (artifact) => isUnfinished(scanOf(artifact)?.scan_status),
   });
@@ -40,7 +42,7 @@ function Scan({
   const { can } = useProject();
   const controls = (
     <ScanControls
-      target={artifactTarget(image)}
+      params={paramsOf(image)}
       type="vulnerability"
       latest={scan}
       startLabel={t(scan ? "scanAgain" : "scan")}
@@ -122,9 +124,9 @@ function ScanStatus({ scan }: { scan: ApiScanSummary }): ReactNode {
 
 function Report(image: ArtifactTabProps): ReactNode {
   const t = useArtifactText();
-  const reports = useJson<Record<string, ApiReport>>(
-    `${artifactTarget(image)}/additions/vulnerabilities`,
-  );
+  const reports = useJson(`GET ${artifactPath}/additions/vulnerabilities`, {
+    params: paramsOf(image),
+  });
   return (
     <Loaded query={reports}>
       {(byType) => {

@@ -3,15 +3,10 @@
 import { Alert, Autocomplete, Button, Group, Loader, Text, TextInput } from "@mantine/core";
 import { isNotEmpty, useForm } from "@mantine/form";
 import { useDebouncedValue } from "@mantine/hooks";
-import {
-  type ApiProject,
-  type ApiScanExport,
-  type ApiScanExportRequest,
-  scanExportDataType,
-} from "@sampan/registry/schema";
+import { type ApiScanExportRequest, scanExportDataType } from "@sampan/registry/schema";
 import { Download } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { getJson, path, request } from "../../../api/client.ts";
+import { request, send } from "../../../api/client.ts";
 import { useAction, useJson, usePage } from "../../../api/queries.ts";
 import { Dialog, FormDialog } from "../../../components/dialogs.tsx";
 import { Loaded } from "../../../components/states.tsx";
@@ -62,12 +57,12 @@ function ExportDialog({
   });
   const name = form.values.project.trim();
   const [typed] = useDebouncedValue(name, 250);
-  const suggestions = usePage<ApiProject>("/projects", {
+  const suggestions = usePage("GET /projects", {
     query: { name: typed, page_size: 8 },
     enabled: project === undefined,
   });
   const start = async (): Promise<number> => {
-    const { project_id: id } = await getJson<ApiProject>(path`/projects/${name}`);
+    const { project_id: id } = await send("GET /projects/:project", { params: { project: name } });
     const body: ApiScanExportRequest = {
       projects: [id],
       repositories: patternsOf(form.values.repositories),
@@ -75,7 +70,7 @@ function ExportDialog({
       cveIds: patternsOf(form.values.cveIds).replace(/\bcve-/gi, "CVE-"),
     };
     const headers = { "X-Scan-Data-Type": scanExportDataType };
-    return (await (await request("POST", "/export/cve", { body, headers })).json()).id;
+    return (await send("POST /export/cve", { body, headers })).id;
   };
   if (started !== null) {
     return (
@@ -129,10 +124,16 @@ function ExportDialog({
 
 function ExportProgress({ id, fileName }: { id: number; fileName: string }): ReactNode {
   const t = useAdminText();
-  const execution = useJson<ApiScanExport>(`/export/cve/execution/${id}`, {
+  const execution = useJson("GET /export/cve/execution/:execution", {
+    params: { execution: id },
     pollWhile: ({ status }) => isUnfinished(status),
   });
-  const save = useAction(() => download(`/export/cve/download/${id}`, fileName));
+  const save = useAction(() =>
+    download(
+      request("GET /export/cve/download/:execution", { params: { execution: id } }),
+      fileName,
+    ),
+  );
   return (
     <Loaded query={execution}>
       {({ status, status_text: message, file_present: hasFile }) => {

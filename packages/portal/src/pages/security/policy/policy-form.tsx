@@ -13,7 +13,6 @@ import {
   Text,
 } from "@mantine/core";
 import {
-  type ApiSigner,
   type ApiSystemPolicy,
   initialPolicySettings,
   isEnforced,
@@ -25,8 +24,9 @@ import {
 } from "@sampan/registry/schema";
 import { TriangleAlert } from "lucide-react";
 import { type ReactNode, use, useState } from "react";
-import { path, request } from "../../../api/client.ts";
-import { queryClient, useAction, usePage } from "../../../api/queries.ts";
+import { send } from "../../../api/client.ts";
+import { ownerOf } from "../../../api/params.ts";
+import { keyOf, queryClient, useAction, usePage } from "../../../api/queries.ts";
 import { ProjectContext } from "../../../api/session.ts";
 import { NumberField } from "../../../components/number-field.tsx";
 import { Section } from "../../../components/page.tsx";
@@ -52,7 +52,9 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
   const t = usePolicyText();
   const common = useCommonText();
   const { project, can = () => true } = use(ProjectContext) ?? {};
-  const target = project ? path`/projects/${project.name}` : `/system/policies/${system?.name}`;
+  const { base, params } = ownerOf(project?.name);
+  const path =
+    project || !system ? "/projects/:project" : (`/system/policies/${system.name}` as const);
   const isReadOnly = !can("project:update");
   const [changes, setChanges] = useState<Partial<Record<Setting, string>>>({});
   const saved: Partial<Record<string, string>> = {
@@ -70,10 +72,11 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
     async () => {
       const { scanner, ...metadata } = { ...system?.policy.metadata, ...changes };
       if (scanner !== undefined)
-        await request("PUT", `${target}/scanner`, { body: { uuid: scanner } });
-      if (Object.keys(metadata).length > 0) await request("PUT", target, { body: { metadata } });
+        await send("PUT /projects/:project/scanner", { params, body: { uuid: scanner } });
+      if (Object.keys(metadata).length > 0)
+        await send(`PUT ${path}`, { params, body: { metadata } });
       // Otherwise the switches would show their old values until the project has been read again.
-      await queryClient.invalidateQueries({ queryKey: [target] });
+      await queryClient.invalidateQueries({ queryKey: [keyOf(`GET ${path}`, params)] });
       setChanges({});
     },
     { success: common("saved") },
@@ -95,7 +98,8 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
   const isMinimum = system?.name === "minimums";
   const scansOnPush = isOn("auto_scan") || isEnforced(project?.minimums, "auto_scan");
   const needsSignature = isOn("enable_content_trust_cosign") || isOn("enable_content_trust");
-  const signers = usePage<ApiSigner>(project ? `${target}/signers` : "/system/signers", {
+  const signers = usePage(`GET ${base}/signers`, {
+    params,
     query: { page_size: 1 },
     enabled: needsSignature && can("member:list"),
   });

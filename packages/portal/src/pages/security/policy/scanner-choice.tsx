@@ -1,9 +1,8 @@
 // Shows a project's scanner, and lets its administrators choose another.
 
 import { NativeSelect } from "@mantine/core";
-import { type ApiScanner, isEnforced } from "@sampan/registry/schema";
+import { isEnforced } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { path } from "../../../api/client.ts";
 import { describeError, useJson, usePage } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { usePolicyText } from "../policy-messages.ts";
@@ -17,11 +16,12 @@ export interface ScannerChoiceProps {
 export function ScannerChoice({ value, onChange }: ScannerChoiceProps): ReactNode {
   const t = usePolicyText();
   const { project, can } = useProject();
-  const target = path`/projects/${project.name}/scanner`;
+  const params = { project: project.name };
   const isFixed = isEnforced(project.minimums, "prevent_vul");
   const canChoose = can("scanner:create") && !isFixed;
-  const current = useJson<ApiScanner>(target);
-  const candidates = usePage<ApiScanner>(`${target}/candidates`, {
+  const current = useJson("GET /projects/:project/scanner", { params });
+  const candidates = usePage("GET /projects/:project/scanner/candidates", {
+    params,
     query: { page_size: 100 },
     enabled: canChoose,
   });

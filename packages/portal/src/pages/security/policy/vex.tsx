@@ -5,7 +5,7 @@ import { useForm } from "@mantine/form";
 import { type ApiVexDocument, projectSetting } from "@sampan/registry/schema";
 import { FileCheck, Plus } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path, request } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
 import { usePage } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { type Column, DataTable } from "../../../components/data-table.tsx";
@@ -27,8 +27,8 @@ export function VexDocuments(): ReactNode {
   const { project, can } = useProject();
   const [isAdding, setAdding] = useState(false);
   const list = useListState();
-  const target = path`/projects/${project.name}/vex`;
-  const documents = usePage<ApiVexDocument>(target, { query: list.query });
+  const params = { project: project.name };
+  const documents = usePage("GET /projects/:project/vex", { params, query: list.query });
   const isIgnored =
     Boolean(documents.data?.total) && !projectSetting(project.metadata, "prevent_vul_vex");
   const columns: (Column<ApiVexDocument> | false)[] = [
@@ -44,7 +44,15 @@ export function VexDocuments(): ReactNode {
       title: common("actions"),
       align: "right",
       cell: (row) => (
-        <RemoveButton name={row.document_id} title={t("removeVex")} target={`${target}/${row.id}`}>
+        <RemoveButton
+          name={row.document_id}
+          title={t("removeVex")}
+          remove={() =>
+            send("DELETE /projects/:project/vex/:document", {
+              params: { ...params, document: row.id },
+            })
+          }
+        >
           {t("removeVexHint", { name: row.document_id })}
         </RemoveButton>
       ),
@@ -84,12 +92,12 @@ export function VexDocuments(): ReactNode {
         rowKey={(row) => row.id}
         empty={<EmptyState icon={FileCheck} title={t("noVex")} />}
       />
-      {isAdding && <AddVexDialog target={target} onClose={() => setAdding(false)} />}
+      {isAdding && <AddVexDialog project={project.name} onClose={() => setAdding(false)} />}
     </Section>
   );
 }
 
-function AddVexDialog({ target, onClose }: { target: string; onClose: () => void }): ReactNode {
+function AddVexDialog({ project, onClose }: { project: string; onClose: () => void }): ReactNode {
   const t = usePolicyText();
   const common = useCommonText();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
@@ -97,8 +105,11 @@ function AddVexDialog({ target, onClose }: { target: string; onClose: () => void
     initialValues: { text: "" },
     validate: { text: (text) => (isJsonObject(text) ? null : t("invalidJson")) },
   });
-  const add = async (): Promise<ApiVexDocument> =>
-    (await request("POST", target, { body: JSON.parse(form.values.text) })).json();
+  const add = async () =>
+    send("POST /projects/:project/vex", {
+      params: { project },
+      body: JSON.parse(form.values.text),
+    });
   if (warnings.length > 0) {
     return (
       <Dialog title={t("vexWarnings")} size="lg" onClose={onClose}>

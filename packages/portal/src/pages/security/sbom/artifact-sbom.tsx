@@ -1,10 +1,12 @@
 // The SBOM tab of an artifact: generates the SBOM, lists its packages and downloads it.
 
 import { Alert, Badge, Button, Group, Loader, Paper, Stack, Text } from "@mantine/core";
-import type { ApiArtifact, SbomFormat } from "@sampan/registry/schema";
+import type { SbomFormat } from "@sampan/registry/schema";
 import { CircleAlert, Download, Layers, PackageSearch } from "lucide-react";
 import { type ReactNode, useMemo } from "react";
 import { Link, useLocation } from "react-router";
+import { request } from "../../../api/client.ts";
+import { artifactPath } from "../../../api/params.ts";
 import { useAction, useJson } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { type Column, LocalTable } from "../../../components/data-table.tsx";
@@ -16,7 +18,7 @@ import { isUnfinished, ShortDigest } from "../../../components/values.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { artifactLink } from "../../../links.ts";
 import { useArtifactText } from "../artifact-messages.ts";
-import { type ArtifactTabProps, artifactTarget } from "../artifact-tab.ts";
+import { type ArtifactTabProps, paramsOf } from "../artifact-tab.ts";
 import { download } from "../download.ts";
 import { compareText } from "../findings/findings.ts";
 import { ScanControls } from "../scan-controls.tsx";
@@ -24,7 +26,8 @@ import { useSbomText } from "./sbom-messages.ts";
 import { commentOf, packagesOf, type SbomPackage } from "./spdx.ts";
 
 export function ArtifactSbom(props: ArtifactTabProps): ReactNode {
-  const current = useJson<ApiArtifact>(artifactTarget(props), {
+  const current = useJson(`GET ${artifactPath}`, {
+    params: paramsOf(props),
     query: { with_sbom_overview: true, with_tag: false },
     pollWhile: (artifact) => isUnfinished(artifact.sbom_overview?.scan_status),
   });
@@ -44,7 +47,7 @@ function Sbom(props: ArtifactTabProps): ReactNode {
   const isIndex = references.length > 0;
   const controls = (
     <ScanControls
-      target={artifactTarget(props)}
+      params={paramsOf(props)}
       type="sbom"
       latest={latest}
       startLabel={t(latest || spdx ? "generateAgain" : "generate")}
@@ -123,7 +126,7 @@ function Packages(props: ArtifactTabProps & { readonly controls: ReactNode }): R
   const sbomText = useSbomText();
   const common = useCommonText();
   const list = useListState({ defaultSort: "name" });
-  const sbom = useJson<unknown>(`${artifactTarget(props)}/sbom`);
+  const sbom = useJson(`GET ${artifactPath}/sbom`, { params: paramsOf(props) });
   const all = useMemo(() => packagesOf(sbom.data), [sbom.data]);
   const comment = commentOf(sbom.data);
   const wanted = list.search.trim().toLowerCase();
@@ -211,7 +214,10 @@ function Downloads(props: ArtifactTabProps): ReactNode {
   const { repository, artifact } = props;
   const stem = `${repository.replaceAll("/", "-")}-${artifact.digest.split(":")[1]?.slice(0, 12)}`;
   const save = useAction((format: SbomFormat) =>
-    download(`${artifactTarget(props)}/sbom`, `${stem}.${formats[format].extension}`, { format }),
+    download(
+      request(`GET ${artifactPath}/sbom`, { params: paramsOf(props), query: { format } }),
+      `${stem}.${formats[format].extension}`,
+    ),
   );
   // Harbor's accessory types have no name for a CycloneDX document.
   const hasCycloneDx = artifact.accessories?.some(({ type }) => type === "subject.accessory");

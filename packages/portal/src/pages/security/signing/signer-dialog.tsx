@@ -3,7 +3,8 @@
 import { Group, Radio, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import type { ReactNode } from "react";
-import { request } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
+import { ownerOf } from "../../../api/params.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { FileTextarea } from "../file-textarea.tsx";
@@ -32,12 +33,13 @@ const initialValues: SignerValues = {
 };
 
 export interface SignerDialogProps {
-  /** The API path of the list of signers. */
-  readonly target: string;
+  /** Without a project, the signer is added to the system's list. */
+  readonly project?: string;
   readonly onClose: () => void;
 }
 
-export function SignerDialog({ target, onClose }: SignerDialogProps): ReactNode {
+export function SignerDialog({ project, onClose }: SignerDialogProps): ReactNode {
+  const { base, params } = ownerOf(project);
   const t = usePolicyText();
   const common = useCommonText();
   const form = useForm({
@@ -60,7 +62,7 @@ export function SignerDialog({ target, onClose }: SignerDialogProps): ReactNode 
       submitLabel={common("add")}
       success={t("signerAdded")}
       validate={() => !form.validate().hasErrors}
-      submit={() => request("POST", target, { body: signerRequestOf(form.values) })}
+      submit={() => send(`POST ${base}/signers`, { params, body: signerRequestOf(form.values) })}
       onClose={onClose}
     >
       <TextInput

@@ -4,7 +4,8 @@ import { Badge, Button, Group, Text } from "@mantine/core";
 import type { ApiSigner } from "@sampan/registry/schema";
 import { Plus, Signature } from "lucide-react";
 import { type ReactNode, useState } from "react";
-import { path } from "../../../api/client.ts";
+import { send } from "../../../api/client.ts";
+import { ownerOf } from "../../../api/params.ts";
 import { usePage } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { CopyButton } from "../../../components/code.tsx";
@@ -21,33 +22,26 @@ import { useWithdrawnHint } from "./withdrawn-hint.ts";
 
 export function ProjectSignersPage(): ReactNode {
   const { project, can } = useProject();
-  return (
-    <Signers
-      scope="project"
-      project={project.name}
-      target={path`/projects/${project.name}/signers`}
-      canUpdate={can("project:update")}
-    />
-  );
+  return <Signers scope="project" project={project.name} canUpdate={can("project:update")} />;
 }
 
 export function SystemSignersPage(): ReactNode {
-  return <Signers scope="system" target="/system/signers" canUpdate />;
+  return <Signers scope="system" canUpdate />;
 }
 
 interface SignersProps {
   readonly scope: ApiSigner["scope"];
   readonly project?: string;
-  readonly target: string;
   readonly canUpdate: boolean;
 }
 
-function Signers({ scope, project, target, canUpdate }: SignersProps): ReactNode {
+function Signers({ scope, project, canUpdate }: SignersProps): ReactNode {
   const t = usePolicyText();
   const common = useCommonText();
   const [isAdding, setAdding] = useState(false);
   const list = useListState();
-  const signers = usePage<ApiSigner>(target, { query: list.query });
+  const { base, params } = ownerOf(project);
+  const signers = usePage(`GET ${base}/signers`, { params, query: list.query });
   const withdrawnHint = useWithdrawnHint(project, signers.data?.total === 0);
   const isSystem = scope === "system";
   const columns: (Column<ApiSigner> | false)[] = [
@@ -74,7 +68,9 @@ function Signers({ scope, project, target, canUpdate }: SignersProps): ReactNode
           <RemoveButton
             name={row.name}
             title={t("removeSigner")}
-            target={target + path`/${row.name}`}
+            remove={() =>
+              send(`DELETE ${base}/signers/:signer`, { params: { ...params, signer: row.name } })
+            }
           >
             {t("removeSignerHint", { name: row.name })}
             {signers.data?.total === 1 && (
@@ -113,7 +109,7 @@ function Signers({ scope, project, target, canUpdate }: SignersProps): ReactNode
           />
         }
       />
-      {isAdding && <SignerDialog target={target} onClose={() => setAdding(false)} />}
+      {isAdding && <SignerDialog project={project} onClose={() => setAdding(false)} />}
     </Section>
   );
 }

@@ -1,15 +1,14 @@
 // Explains an empty list of signers that denies every image.
 
-import type { ApiWithdrawnTrust } from "@sampan/registry/schema";
-import { path } from "../../../api/client.ts";
+import { ownerOf } from "../../../api/params.ts";
 import { useJson } from "../../../api/queries.ts";
 import { usePolicyText } from "../policy-messages.ts";
 
 /** Returns null if any signature passes. Without a project, the hint is about the system's list. */
 export function useWithdrawnHint(project: string | undefined, isEmpty: boolean): string | null {
   const t = usePolicyText();
-  const owner = project === undefined ? "/system" : path`/projects/${project}`;
-  const { data } = useJson<ApiWithdrawnTrust>(`${owner}/withdrawn-trust`, { enabled: isEmpty });
+  const { base, params } = ownerOf(project);
+  const { data } = useJson(`GET ${base}/withdrawn-trust`, { params, enabled: isEmpty });
   if (data?.accepts_any_signature !== false) return null;
   const flag = project !== undefined && data.formats.length > 0 ? ` --project ${project}` : "";
   return t("withdrawnHint", { command: `sampan trust reset${flag}` });
