@@ -1,0 +1,76 @@
+// Reads and deletes the records in a range of any length.
+
+import { errorCode } from "@sampan/env";
+import type { Range, Reader, Transaction } from "@sampan/kv/txn";
+import { scanPages } from "./scan-pages.ts";
+import { oneSnapshot } from "./snapshot.ts";
+import type { Row, Table } from "./table.ts";
+
+const limit = 1_000;
+
+export interface ListOptions {
+  /** A record of a newer release still throws, so that the work is left to that release. */
+  readonly skipsDamaged?: boolean;
+}
+
+/** Yields the records in key order, reading one page at a time. */
+export async function* scanValues<Id, Value>(
+  reader: Reader,
+  table: Table<Id, Value>,
+  range = table.range(),
+  { skipsDamaged = false }: ListOptions = {},
+): AsyncGenerator<Value> {
+  for await (const entries of scanPages(oneSnapshot(reader), range, { limit })) {
+    for (const { value } of entries) {
+      try {
+        yield table.decode(value);
+      } catch (error) {
+        if (!skipsDamaged || errorCode(error) !== "corrupt") throw error;
+      }
+    }
+  }
+}
+
+export async function listValues<Id, Value>(
+  reader: Reader,
+  table: Table<Id, Value>,
+  range = table.range(),
+  options?: ListOptions,
+): Promise<Value[]> {
+  const values: Value[] = [];
+  for await (const value of scanValues(reader, table, range, options)) values.push(value);
+  return values;
+}
+
+export async function listIds<Id, Value>(
+  reader: Reader,
+  table: Table<Id, Value>,
+  range = table.range(),
+): Promise<Id[]> {
+  const ids: Id[] = [];
+  for await (const entries of scanPages(oneSnapshot(reader), range, { limit, keysOnly: true })) {
+    ids.push(...entries.map(({ key }) => table.idOf(key)));
+  }
+  return ids;
+}
+
+/** Returns the first readable row that matches. It scans the table, which only a repair is worth. */
+export async function findRow<Id, Value>(
+  reader: Reader,
+  table: Table<Id, Value>,
+  matches: (row: Row<Id, Value>) => boolean,
+  range = table.range(),
+): Promise<Row<Id, Value> | null> {
+  for await (const rows of table.readable.pages(oneSnapshot(reader), range, { limit })) {
+    const found = rows.find(matches);
+    if (found !== undefined) return found;
+  }
+  return null;
+}
+
+/** Deletes one page of the range. Returns true if more may remain. */
+export async function deletePage(transaction: Transaction, range: Range): Promise<boolean> {
+  const entries = await transaction.scan(range, { limit, keysOnly: true });
+  for (const { key } of entries) transaction.delete(key);
+  return entries.length === limit;
+}
