@@ -1,55 +1,46 @@
 // The durable positions of event consumers (consumer.ts).
-//
-//   SV consumers 1 name:text    the sequence number of the last event that the consumer has passed
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
-import { textSegment } from "../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../meta/keys.ts";
-import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
-import { scanPages } from "../meta/scan-pages.ts";
-import { oneSnapshot } from "../meta/snapshot.ts";
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import { text } from "../meta/key-formats.ts";
+import { json, table } from "../meta/table.ts";
+import { scanValues } from "../meta/table-scans.ts";
 import { countLogged, readHead } from "./log.ts";
+import { skipEvents } from "./tables.ts";
 
-const cursorVersion = 1;
-const pageCursors = 1_000;
-
-function cursorKey(name: string): Key {
-  return bytes(featurePrefix("consumers", 1) + textSegment(name));
-}
+/** The last event that each consumer has passed. After its deletion, a handler commits nothing more. */
+export const cursors = table({
+  prefix: ["consumers", 1],
+  key: text,
+  value: json<{ readonly seq: number }>(),
+  name: "the position in the event log of",
+  // No event may take effect twice. The unused number makes the consumer resynchronise instead.
+  async repair({ transaction }) {
+    const { seq } = await readHead(transaction);
+    await skipEvents(transaction, 1);
+    return { seq };
+  },
+});
 
 /** Returns the cursor's sequence number, or null if there is no cursor with this name. */
 export async function findCursor(reader: Reader, name: string): Promise<number | null> {
-  const value = await reader.get(cursorKey(name));
-  return value === null ? null : decodeCursor(value);
-}
-
-function decodeCursor(value: Uint8Array): number {
-  return decodeJson<{ readonly seq: number }>(value, cursorVersion).seq;
+  return (await cursors.get(reader, name))?.seq ?? null;
 }
 
 /** Returns the last event that every consumer has passed, or infinity if there are no consumers. */
 export async function lowestCursor(reader: Reader): Promise<number> {
   let lowest = Number.POSITIVE_INFINITY;
-  const range = under(featurePrefix("consumers", 1));
-  for await (const entries of scanPages(oneSnapshot(reader), range, { limit: pageCursors })) {
-    lowest = Math.min(lowest, ...entries.map(({ value }) => decodeCursor(value)));
-  }
+  for await (const { seq } of scanValues(reader, cursors)) lowest = Math.min(lowest, seq);
   return lowest;
 }
 
 export function putCursor(transaction: Transaction, name: string, seq: number): void {
-  transaction.put(cursorKey(name), encodeJson(cursorVersion, { seq }));
+  cursors.put(transaction, name, { seq });
 }
 
 /** Creates the cursor at the end of the log, unless it exists. */
 export async function createCursor(transaction: Transaction, name: string): Promise<void> {
   if ((await findCursor(transaction, name)) !== null) return;
   putCursor(transaction, name, (await readHead(transaction)).seq);
-}
-
-/** After this commits, the consumer's handler commits nothing more in any process. */
-export function deleteCursor(transaction: Transaction, name: string): void {
-  transaction.delete(cursorKey(name));
 }
 
 /**

@@ -7,17 +7,24 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
 import { projectOf } from "../core/project-name.ts";
-import { type EventTerm, eventTermKey, eventTermRange, projectStartKey } from "../meta/keys.ts";
-import { RecordReader, RecordWriter } from "../meta/record-bytes.ts";
+import { text } from "../meta/key-formats.ts";
+import { table } from "../meta/table.ts";
+import { varint } from "../meta/value-formats.ts";
 import { auditTermsOf } from "./audit-terms.ts";
 import { lowestCursor } from "./cursors.ts";
 import type { LogEvent, OutboxEvent } from "./event.ts";
 import { isExcluded } from "./exclusions.ts";
+import { readHead } from "./log.ts";
+import { type EventTerm, eventTermRange, eventTermRows, listedTerm } from "./tables.ts";
 
-export const listedTerm: EventTerm = { kind: "listed", word: "" };
-
-const startVersion = 1;
-const noBytes = Buffer.alloc(0);
+/** The first sequence number after the last deletion of each project name. */
+export const projectStarts = table({
+  prefix: "SZ",
+  key: text,
+  value: varint,
+  name: "the start of the audit log of project",
+  repair: async ({ transaction }) => (await readHead(transaction)).seq + 1,
+});
 
 /** Returns null if the event does not belong to a single project. */
 export function projectOfEvent(event: OutboxEvent): ProjectName | null {
@@ -41,7 +48,8 @@ export function termsOf(event: OutboxEvent): EventTerm[] {
 
 /** Call it in the transaction that assigns the event's sequence number. */
 export function indexEvent(transaction: Transaction, event: LogEvent): void {
-  for (const term of termsOf(event)) transaction.put(eventTermKey(term, event.seq), noBytes);
+  for (const { kind, word } of termsOf(event))
+    eventTermRows.put(transaction, { kind, word, seq: event.seq }, true);
   if (event.type === "project.deleted") endProjectLog(transaction, event.project, event.seq);
 }
 
@@ -55,14 +63,12 @@ export function endProjectLog(
   project: ProjectName,
   lastSeq: number,
 ): void {
-  const writer = new RecordWriter(startVersion);
-  writer.varint(lastSeq + 1);
-  transaction.put(projectStartKey(project), writer.finish());
+  projectStarts.put(transaction, project, lastSeq + 1);
 }
 
 /** Call it in the transaction that purges the event. */
 export function unindexEvent(transaction: Transaction, event: LogEvent): void {
-  for (const term of termsOf(event)) transaction.delete(eventTermKey(term, event.seq));
+  for (const term of termsOf(event)) eventTermRows.delete(transaction, { ...term, seq: event.seq });
 }
 
 /** Forgets where a project's log starts, once the purge of these events has left none before it. */
@@ -77,7 +83,7 @@ export async function dropProjectStarts(
     const earlier = eventTermRange({ kind: "project", word }, { first: 1, last: start - 1 });
     if ((await transaction.scan(earlier, { limit: 1, keysOnly: true })).length > 0) continue;
     // An excluded event is not in the index, and must not reach the webhooks of a later project.
-    if ((await lowestCursor(transaction)) >= start - 1) transaction.delete(projectStartKey(word));
+    if ((await lowestCursor(transaction)) >= start - 1) projectStarts.delete(transaction, word);
   }
 }
 
@@ -89,8 +95,6 @@ export async function firstSeqsOf(
   reader: Reader,
   projects: readonly ProjectName[],
 ): Promise<ReadonlyMap<ProjectName, number>> {
-  const values = await reader.getMany(projects.map(projectStartKey));
-  const firstSeqOf = (value: Uint8Array | null) =>
-    value === null ? 1 : new RecordReader(value, startVersion).varint();
-  return new Map(projects.map((project, index) => [project, firstSeqOf(values[index] ?? null)]));
+  const starts = await projectStarts.getMany(reader, projects);
+  return new Map(projects.map((project, index) => [project, starts[index] ?? 1]));
 }

@@ -2,12 +2,10 @@
 // the event log, with a mark and without index entries, until all of them have read it.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { findSetting, putSetting } from "../meta/settings.ts";
+import { setting } from "../meta/table.ts";
 import { eventTypeOf } from "./audit-terms.ts";
 import type { OutboxEvent } from "./event.ts";
-
-const exclusionsSetting = "audit-exclusions";
-const listingSetting = "audit-listing";
+import { eventTermRows, listedTerm } from "./tables.ts";
 
 /** The configuration items that exclude events. A change to them is never excluded. */
 export const exclusionItems = ["disabled_audit_log_event_types", "skip_audit_log_database"];
@@ -19,19 +17,25 @@ export interface Exclusions {
   readonly sinceMs: number;
 }
 
-export function putExclusions(transaction: Transaction, exclusions: Exclusions): void {
-  putSetting(transaction, exclusionsSetting, exclusions);
-}
+/** It is absent if no exclusions were ever set. */
+export const auditExclusions = setting<Exclusions>("audit-exclusions", {
+  name: "the exclusions from the audit log",
+  // Until the configuration is saved again, the audit log keeps every event.
+  repair: ({ nowMs }) => ({ disabledTypes: [], isForwardOnly: false, sinceMs: nowMs }),
+});
 
-/** Returns null if no exclusions were ever set. */
-export function findExclusions(reader: Reader): Promise<Exclusions | null> {
-  return findSetting<Exclusions>(reader, exclusionsSetting);
-}
+export const listingStart = setting<{ readonly seq: number }>("audit-listing", {
+  name: "the first event that may be excluded from the audit log",
+  async repair({ transaction }) {
+    const range = eventTermRows.range(listedTerm);
+    const [oldest] = await eventTermRows.scanIds(transaction, range, { limit: 1, reverse: true });
+    return oldest === undefined ? null : { seq: oldest.seq };
+  },
+});
 
 /** Call it before marking the events from `seq` on. */
 export async function startListing(transaction: Transaction, seq: number): Promise<void> {
-  if ((await findListingStart(transaction)) === null)
-    putSetting(transaction, listingSetting, { seq });
+  if ((await findListingStart(transaction)) === null) listingStart.put(transaction, null, { seq });
 }
 
 /**
@@ -39,7 +43,7 @@ export async function startListing(transaction: Transaction, seq: number): Promi
  * the events that are indexed under `listedTerm`.
  */
 export async function findListingStart(reader: Reader): Promise<number | null> {
-  return (await findSetting<{ readonly seq: number }>(reader, listingSetting))?.seq ?? null;
+  return (await listingStart.get(reader, null))?.seq ?? null;
 }
 
 export function markEvent(event: OutboxEvent, exclusions: Exclusions): OutboxEvent {

@@ -3,11 +3,8 @@
 // here. The sequencer orders the rows later.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { outboxKey } from "../meta/keys.ts";
-import { decodeJson, encodeJson } from "../meta/record-bytes.ts";
 import type { EventBody, OutboxEvent } from "./event.ts";
-
-const eventVersion = 1;
+import { outboxRows } from "./tables.ts";
 
 export interface Outbox {
   add(event: EventBody): void;
@@ -37,13 +34,5 @@ export function addEvents(transaction: Transaction, events: readonly OutboxEvent
 function putRow(transaction: Transaction, event: OutboxEvent): void {
   const n = rowCounts.get(transaction) ?? 0;
   rowCounts.set(transaction, n + 1);
-  transaction.put(outboxKey(transaction.startTs, n), encodeEvent(event));
-}
-
-export function encodeEvent(event: OutboxEvent): Uint8Array {
-  return encodeJson(eventVersion, event);
-}
-
-export function decodeEvent(bytes: Uint8Array): OutboxEvent {
-  return decodeJson<OutboxEvent>(bytes, eventVersion);
+  outboxRows.put(transaction, { startTs: transaction.startTs, n }, event);
 }

@@ -3,13 +3,11 @@
 
 import type { Env } from "@sampan/env";
 import { ok } from "@sampan/env";
-import type { Entry, Store, Transaction } from "@sampan/kv/txn";
-import { eventsRange } from "../meta/keys.ts";
+import type { Store, Transaction } from "@sampan/kv/txn";
 import { runTransaction } from "../meta/outcome.ts";
 import type { ChainLink, LogEvent } from "./event.ts";
 import { dropProjectStarts, unindexEvent } from "./event-index.ts";
-import { type Gap, putGap } from "./gaps.ts";
-import { decodeEntry, readEntry } from "./log.ts";
+import { eventsAfter, type Gap, loggedEvents, putGap } from "./tables.ts";
 
 export interface EventPurge {
   /** Limits the purge to events with an earlier time. To purge by age, use a span of ages.ts. */
@@ -65,14 +63,18 @@ async function purgePage(
   const gone = new Set<number>();
   for (;;) {
     const result = await runTransaction<Page, never>(store, async (transaction) => {
-      const entries = await transaction.scan(eventsRange(after), { limit: pageEvents });
-      const events = entries.map(({ key, value }) => readEntry(key, value));
+      const rows = await loggedEvents.scan(transaction, eventsAfter(after), { limit: pageEvents });
+      const events = rows.map(({ id, value }): LogEvent => ({ ...value.event, seq: id }));
       const old = events.filter(({ seq, occurredMs }) => seq <= last && occurredMs < beforeMs);
-      const meant = new Set(old.filter((event) => purge.isMeant(event)));
+      const meant = old.filter((event) => purge.isMeant(event));
       for (const { seq } of meant) gone.add(seq);
-      if (!purge.dryRun) await remove(transaction, { entries, events, meant });
+      const seqs = new Set(meant.map(({ seq }) => seq));
+      const links = rows.flatMap(({ id, value }) =>
+        seqs.has(id) ? { seq: id, hash: value.hash } : [],
+      );
+      if (!purge.dryRun) await remove(transaction, meant, links);
       const reached = events.at(-1)?.seq ?? after;
-      const isLast = entries.length < pageEvents || old.length === 0 || reached >= last;
+      const isLast = rows.length < pageEvents || old.length === 0 || reached >= last;
       return ok({ purged: gone.size, after: reached, isLast });
     });
     if (result.ok) return result.value;
@@ -82,22 +84,15 @@ async function purgePage(
 
 async function remove(
   transaction: Transaction,
-  page: {
-    readonly entries: readonly Entry[];
-    readonly events: readonly LogEvent[];
-    readonly meant: ReadonlySet<LogEvent>;
-  },
+  events: readonly LogEvent[],
+  links: readonly ChainLink[],
 ): Promise<void> {
-  const gone: ChainLink[] = [];
-  for (const [index, event] of page.events.entries()) {
-    const entry = page.entries[index];
-    if (!page.meant.has(event) || entry === undefined) continue;
-    gone.push(decodeEntry(entry.key, entry.value));
-    transaction.delete(entry.key);
+  for (const event of events) {
+    loggedEvents.delete(transaction, event.seq);
     unindexEvent(transaction, event);
   }
-  for (const gap of gapsOf(gone)) await putGap(transaction, gap);
-  await dropProjectStarts(transaction, [...page.meant]);
+  for (const gap of gapsOf(links)) await putGap(transaction, gap);
+  await dropProjectStarts(transaction, events);
 }
 
 /** Merges consecutive events into one gap. */

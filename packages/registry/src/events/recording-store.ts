@@ -11,9 +11,9 @@ import type {
   Timestamp,
   Transaction,
 } from "@sampan/kv/txn";
-import { keyPrefixes } from "../meta/keys.ts";
 import type { EventSource, OutboxEvent } from "./event.ts";
-import { addEvents, decodeEvent, encodeEvent } from "./outbox.ts";
+import { addEvents } from "./outbox.ts";
+import { outboxRows } from "./tables.ts";
 
 export interface Recorder {
   readonly source: EventSource;
@@ -51,7 +51,7 @@ export function recordingStore(store: Store, recorder: Recorder): Store {
   };
 }
 
-const outboxPrefix = Buffer.from(keyPrefixes.outbox, "latin1");
+const outboxPrefix = Buffer.from(outboxRows.prefix, "latin1");
 
 /**
  * The old state must be read after a pessimistic lock, which has to come first, and before any write.
@@ -105,7 +105,7 @@ class RecordingTransaction implements Transaction {
       this.#before === null ? undefined : readState?.(this.#inner),
     );
     const before = this.#before === null ? undefined : await this.#before;
-    const written = this.#rows.map(({ value }) => decodeEvent(value));
+    const written = this.#rows.map(({ value }) => outboxRows.decode(value));
     const events = describe?.(written, before, after) ?? written;
     for (const [index, event] of events.entries()) {
       // The actor of a scan's end is the account that started it, which need not be this client.
@@ -115,7 +115,7 @@ class RecordingTransaction implements Transaction {
           : { ...event, source: { ...source, ...event.source } };
       const row = this.#rows[index];
       if (row === undefined) addEvents(this.#inner, [completed]);
-      else this.#inner.put(row.key, encodeEvent(completed));
+      else this.#inner.put(row.key, outboxRows.encode(completed));
     }
     return events.length > 0;
   }

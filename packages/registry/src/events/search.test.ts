@@ -9,9 +9,9 @@ import { nowMs, withMeta } from "../meta/testing/meta-world.ts";
 import type { LogEvent, OutboxEvent } from "./event.ts";
 import { indexEvent, termsOf } from "./event-index.ts";
 import { appendEvents, readHead } from "./log.ts";
-import { encodeEvent } from "./outbox.ts";
 import { purgeEventsBefore } from "./purge.ts";
 import { comparedMax, type EventSearch, searchEvents } from "./search.ts";
+import { outboxRows } from "./tables.ts";
 
 const everything: EventSearch = {
   terms: [],
@@ -39,7 +39,7 @@ async function fill({ calm }: MetaWorld, count: number): Promise<LogEvent[]> {
     const page = all.slice(from, from + 500);
     await calm.transact(async (transaction) => {
       const head = await readHead(transaction);
-      appendEvents(transaction, head, page.map(encodeEvent));
+      appendEvents(transaction, head, page.map(outboxRows.encode));
       for (const event of page) indexEvent(transaction, event);
     });
   }

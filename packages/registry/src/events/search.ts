@@ -5,13 +5,20 @@
 
 import type { Range, Reader, Snapshot, Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
-import { type EventTerm, eventKey, eventsRange, eventTermRange, readKey } from "../meta/keys.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { LogEvent } from "./event.ts";
-import { firstSeqsOf, listedTerm, termsOf } from "./event-index.ts";
+import { firstSeqsOf, termsOf } from "./event-index.ts";
 import { findListingStart, isExcluded } from "./exclusions.ts";
-import { findDenseStart } from "./gaps.ts";
 import { readEntry, readHead } from "./log.ts";
+import {
+  type EventTerm,
+  eventsAfter,
+  eventTermRange,
+  eventTermRows,
+  findGap,
+  listedTerm,
+  loggedEvents,
+} from "./tables.ts";
 
 /** The maximum number of events that one search reads and filters. */
 export const comparedMax = 2_000;
@@ -85,19 +92,16 @@ async function readOldest(reader: Reader, { span, term }: Lead): Promise<LogEven
   const limit = comparedTogether;
   if (term === undefined) {
     const rows = await reader.scan(
-      { start: eventKey(span.first), end: eventKey(span.last + 1) },
+      { start: loggedEvents.key(span.first), end: loggedEvents.key(span.last + 1) },
       { limit },
     );
     return rows.map(({ key, value }) => readEntry(key, value));
   }
-  const rows = await reader.scan(eventTermRange(term, span), {
-    limit,
-    reverse: true,
-    keysOnly: true,
-  });
+  const options = { limit, reverse: true };
+  const ids = await eventTermRows.scanIds(reader, eventTermRange(term, span), options);
   return readNumbered(
     reader,
-    rows.map(({ key }) => indexedNumber(key)),
+    ids.map(({ seq }) => seq),
   );
 }
 
@@ -110,9 +114,9 @@ interface Lead {
 /** Relies on events being in time order, which holds as far as the processes' clocks agree. */
 async function spanOf(reader: Snapshot, search: EventFilter): Promise<Span> {
   const head = await readHead(reader);
-  const [oldest] = await reader.scan(eventsRange(0), { limit: 1, keysOnly: true });
+  const [oldest] = await loggedEvents.scanIds(reader, eventsAfter(0), { limit: 1 });
   const all: Span = {
-    first: oldest === undefined ? head.seq + 1 : Number(readKey(oldest.key).u64()),
+    first: oldest ?? head.seq + 1,
     last: search.before === null ? head.seq : Math.min(head.seq, search.before - 1),
   };
   const { fromMs, toMs } = search;
@@ -133,7 +137,7 @@ async function firstAt(reader: Reader, span: Span, ms: number): Promise<number> 
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     // If the event was purged, the next remaining one supplies the time.
-    const [entry] = await reader.scan(eventsRange(middle - 1), { limit: 1 });
+    const [entry] = await reader.scan(eventsAfter(middle - 1), { limit: 1 });
     const event = entry === undefined ? null : readEntry(entry.key, entry.value);
     if (event === null || event.occurredMs >= ms) high = middle;
     else low = event.seq + 1;
@@ -165,14 +169,19 @@ async function numbersAt(
   if (term === undefined) return listedNumbersAt(reader, span, page);
   const range: Range = eventTermRange(term, span);
   const { total, keys } = await reader.count(range, page);
-  return { total, numbers: keys.map(indexedNumber) };
+  return { total, numbers: keys.map((key) => eventTermRows.idOf(key).seq) };
 }
 
-function indexedNumber(key: Uint8Array): number {
-  const segments = readKey(key);
-  segments.u8();
-  segments.text();
-  return segments.falling();
+/** Returns where the last run without a gap starts, among the events from `first` to `last`. */
+async function findDenseStart(reader: Reader, first: number, last: number): Promise<number> {
+  // A binary search whose first probe settles the case without gaps.
+  let [low, high] = [first, last + 1];
+  for (let probe = first; low < high; probe = Math.floor((low + high) / 2)) {
+    const gap = await findGap(reader, probe);
+    if (gap === null || gap.first > last) high = probe;
+    else low = gap.last.seq + 1;
+  }
+  return high;
 }
 
 /** Reads the index of listed events, and then the older part of the log, which has no exclusions. */
@@ -201,7 +210,7 @@ async function eventNumbersAt(
 ): Promise<Numbers> {
   const denseStart = await findDenseStart(reader, first, last);
   const dense = last - denseStart + 1;
-  const range: Range = { start: eventKey(first), end: eventKey(denseStart) };
+  const range: Range = { start: loggedEvents.key(first), end: loggedEvents.key(denseStart) };
   const sparse =
     denseStart === first ? 0 : (await reader.count(range, { skip: 0, limit: 0 })).total;
   const total = dense + sparse;
@@ -210,17 +219,13 @@ async function eventNumbersAt(
   const newer = Array.from({ length }, (_, i) => last - skip - i);
   if (length === count) return { total, numbers: newer };
   const { keys } = await reader.count(range, { skip: total - skip - count, limit: count - length });
-  return { total, numbers: [...newer, ...keys.map((key) => Number(readKey(key).u64())).reverse()] };
+  return { total, numbers: [...newer, ...keys.map(loggedEvents.idOf).reverse()] };
 }
 
 /** Reads the events, skipping those that were purged. */
 async function readNumbered(reader: Reader, numbers: readonly number[]): Promise<LogEvent[]> {
-  const keys = numbers.map(eventKey);
-  const values = keys.length === 0 ? [] : await reader.getMany(keys);
-  return keys.flatMap((key, index) => {
-    const value = values[index] ?? null;
-    return value === null ? [] : [readEntry(key, value)];
-  });
+  const stored = await loggedEvents.getMany(reader, numbers);
+  return numbers.flatMap((seq, index) => (stored[index] ? [{ ...stored[index].event, seq }] : []));
 }
 
 async function rarest(

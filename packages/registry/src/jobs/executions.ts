@@ -4,35 +4,27 @@
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type Attempt, type CommitFailure, runTransaction } from "../meta/outcome.ts";
-import { findSetting, lineUpForNumber, putSetting } from "../meta/settings.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { type Actor, emitJobEvent } from "./actor.ts";
-import {
-  allTasksRange,
-  executionKey,
-  executionOfKey,
-  logPiecesRange,
-  tasksRange,
-  type Vendor,
-  vendorExecutionKey,
-  vendorExecutionsRange,
-} from "./job-keys.ts";
 import { executionStatus, isFinal, noTasks } from "./jobs.core.ts";
 import {
   type Attributes,
   addTask,
   attributesBytesMax,
   changeTask,
-  decode,
   type Execution,
-  findExecution,
-  findLease,
-  findTask,
-  putExecution,
-  putLease,
+  type JobNumbers,
+  jobExecutions,
+  jobLeases,
+  jobNumbers,
+  jobTasks,
+  logPiecesRange,
   type Task,
   type Trigger,
-} from "./records.ts";
+  tasksRange,
+  type Vendor,
+  vendorExecutions,
+} from "./records.store.ts";
 
 export interface ExecutionRequest {
   readonly vendor: Vendor;
@@ -61,7 +53,7 @@ export function startExecution(
 ): Promise<Result<Execution, CommitFailure>> {
   const { vendor, actor, nowMs } = request;
   return runTransaction(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     const own = attempt.mayBeDone ? await findOwn(transaction, vendor, attempt) : null;
     if (own !== null) return ok(own);
     const asked = { resource: "job", operation: "create", name: vendor.type } as const;
@@ -96,8 +88,8 @@ export async function addExecution(
     endMs: tasks.length === 0 ? nowMs : null,
     birthTs: String(transaction.startTs),
   };
-  putExecution(transaction, execution);
-  transaction.put(vendorExecutionKey(vendor, execution.id), Buffer.alloc(0));
+  jobExecutions.put(transaction, execution.id, execution);
+  vendorExecutions.put(transaction, { ...vendor, execution: execution.id }, true);
   for (const [index, task] of tasks.entries()) {
     assertSmall(task.parameters);
     addTask(transaction, newTask(task, { id: ids.tasks + index, execution: execution.id, nowMs }));
@@ -132,17 +124,16 @@ function assertSmall(attributes: Attributes): void {
   assert(bytes <= attributesBytesMax, "the caller bounds what is asked of a job");
 }
 
-export const numbersSetting = "job-numbers";
-
-export interface JobNumbers {
-  readonly executions: number;
-  readonly tasks: number;
-  readonly schedules: number;
+/** Call it first in a transaction that takes IDs. A retry then waits for a pessimistic lock on them. */
+export async function lineUpForJobNumbers(
+  transaction: Transaction,
+  { isRetry }: Pick<Attempt, "isRetry">,
+): Promise<void> {
+  if (isRetry) await transaction.lock([jobNumbers.key(null)], { hot: true });
 }
 
 export async function readNextNumbers(reader: Reader): Promise<JobNumbers> {
-  const found = await findSetting<JobNumbers>(reader, numbersSetting);
-  return found ?? { executions: 1, tasks: 1, schedules: 1 };
+  return (await jobNumbers.get(reader, null)) ?? { executions: 1, tasks: 1, schedules: 1 };
 }
 
 /** Allocates the given number of ids of each kind, and returns the first of each. */
@@ -151,7 +142,7 @@ export async function takeNumbers(
   wanted: Partial<JobNumbers>,
 ): Promise<JobNumbers> {
   const next = await readNextNumbers(transaction);
-  putSetting(transaction, numbersSetting, {
+  jobNumbers.put(transaction, null, {
     executions: next.executions + (wanted.executions ?? 0),
     tasks: next.tasks + (wanted.tasks ?? 0),
     schedules: next.schedules + (wanted.schedules ?? 0),
@@ -167,47 +158,45 @@ async function findOwn(
   vendor: Vendor,
   attempt: Attempt,
 ): Promise<Execution | null> {
-  const range = vendorExecutionsRange(vendor);
-  const newest = await reader.scan(range, { limit: ownLookedAtMax, reverse: true, keysOnly: true });
-  const executions = await executionsAt(reader, newest);
+  const executions = await listExecutions(reader, vendor, { limit: ownLookedAtMax });
   return executions.find(({ birthTs }) => attempt.isOurs(BigInt(birthTs))) ?? null;
-}
-
-async function executionsAt(
-  reader: Reader,
-  entries: readonly { readonly key: Uint8Array }[],
-): Promise<Execution[]> {
-  const values = await reader.getMany(entries.map(({ key }) => executionKey(executionOfKey(key))));
-  return values.flatMap((value) => decode<Execution>(value) ?? []);
 }
 
 /** The listing limit. Histories are swept long before they reach it. */
 const listedMax = 5_000;
 
-/** Lists the executions of one vendor, or of all vendors of a type, newest first. */
+/**
+ * Lists the executions of one vendor, or of all vendors of a type, newest first. An unreadable one is
+ * left out, unless `isStrict` makes it throw.
+ */
 export async function listExecutions(
   reader: Reader,
   of: Vendor | { readonly type: string },
-  limit = listedMax,
+  { limit = listedMax, isStrict = false } = {},
 ): Promise<Execution[]> {
-  const entries = await reader.scan(vendorExecutionsRange(of), {
+  const rows = await vendorExecutions.scanIds(reader, vendorExecutions.range(of), {
     limit,
     reverse: true,
-    keysOnly: true,
   });
-  return (await executionsAt(reader, entries)).sort((a, b) => b.id - a.id);
+  const reads = isStrict ? jobExecutions : jobExecutions.readable;
+  const found = await reads.getMany(
+    reader,
+    rows.map(({ execution }) => execution),
+  );
+  return found.filter((each) => each !== null).sort((a, b) => b.id - a.id);
 }
 
 export async function listTasks(reader: Reader, execution: Execution): Promise<Task[]> {
-  const { firstTask, taskCount } = execution;
-  const entries = await reader.scan(tasksRange(firstTask, taskCount), { limit: tasksMax });
-  return entries.flatMap(({ value }) => decode<Task>(value) ?? []);
+  const range = tasksRange(execution.firstTask, execution.taskCount);
+  return (await jobTasks.readable.scan(reader, range, { limit: tasksMax })).map(
+    ({ value }) => value,
+  );
 }
 
 /** Returns the newest tasks of all job types, newest first. */
 export async function listRecentTasks(reader: Reader, limit: number): Promise<Task[]> {
-  const entries = await reader.scan(allTasksRange(), { limit, reverse: true });
-  return entries.flatMap(({ value }) => decode<Task>(value) ?? []);
+  const rows = await jobTasks.readable.scan(reader, jobTasks.range(), { limit, reverse: true });
+  return rows.map(({ value }) => value);
 }
 
 /** Stops pending tasks, and signals running ones, in any process, to stop soon. */
@@ -217,12 +206,12 @@ export function stopExecution(
   by: Actor,
 ): Promise<Result<Execution, { readonly code: "execution-unknown" } | CommitFailure>> {
   return runTransaction(store, async (transaction) => {
-    const execution = await findExecution(transaction, id);
+    const execution = await jobExecutions.get(transaction, id);
     if (execution === null) return err({ code: "execution-unknown" as const });
     if (isFinal(execution.status)) return ok(execution);
     const { type: name } = execution.vendor;
     await stopAll(transaction, { tasks: await listTasks(transaction, execution), name }, by);
-    return ok((await findExecution(transaction, id)) ?? execution);
+    return ok((await jobExecutions.get(transaction, id)) ?? execution);
   });
 }
 
@@ -233,7 +222,7 @@ export function stopTasks(
   by: Actor,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const found = await Promise.all(ids.map((id) => findTask(transaction, id)));
+    const found = await Promise.all(ids.map((id) => jobTasks.get(transaction, id)));
     const tasks = found.flatMap((task) => task ?? []);
     const name = [...new Set(tasks.map(({ kind }) => kind))].join(",");
     await stopAll(transaction, { tasks, name }, by);
@@ -258,9 +247,9 @@ async function stopTask(transaction: Transaction, task: Task, nowMs: number): Pr
     await changeTask(transaction, task, { status: "Stopped", updateMs: nowMs, endMs: nowMs });
     return true;
   }
-  const lease = task.status === "Running" ? await findLease(transaction, task.id) : null;
+  const lease = task.status === "Running" ? await jobLeases.get(transaction, task.id) : null;
   if (lease === null || lease.isStopping) return false;
-  putLease(transaction, { ...lease, isStopping: true });
+  jobLeases.put(transaction, task.id, { ...lease, isStopping: true });
   return true;
 }
 
@@ -291,8 +280,8 @@ async function sweepStep(store: Store, execution: Execution): Promise<boolean> {
       for (const { key } of entries) transaction.delete(key);
       if (entries.length > 0) return ok(true);
     }
-    transaction.delete(executionKey(id));
-    transaction.delete(vendorExecutionKey(vendor, id));
+    jobExecutions.delete(transaction, id);
+    vendorExecutions.delete(transaction, { ...vendor, execution: id });
     return ok(false);
   });
   return result.ok && result.value;

@@ -1,7 +1,8 @@
 // The public API of the job queue.
 
+export { runLoops } from "../meta/loop-runner.ts";
 export { type CronExpression, parseCron } from "./cron.ts";
 export { startExecution, stopExecution } from "./executions.ts";
 export type { JobContext, JobKind } from "./job-kind.ts";
-export { type Execution, findExecution } from "./records.ts";
+export { type Execution, jobExecutions } from "./records.store.ts";
 export { createJobWorker, type JobWorker } from "./worker.ts";

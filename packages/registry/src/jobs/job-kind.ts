@@ -6,7 +6,7 @@ import type { CommitFailure } from "../meta/outcome.ts";
 import type { Actor } from "./actor.ts";
 import type { JobLog } from "./job-log.ts";
 import type { Backlog } from "./queues.ts";
-import type { Attributes } from "./records.ts";
+import type { Attributes } from "./records.store.ts";
 
 export interface JobKind {
   /** The name of its queue and its vendor type, in Harbor's terms, such as GARBAGE_COLLECTION. */

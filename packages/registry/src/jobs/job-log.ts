@@ -2,7 +2,7 @@
 // piece is rewritten under the same key while it grows, so a repeated write is harmless.
 
 import type { Clock } from "@sampan/env";
-import type { LogPiece } from "./records.ts";
+import type { LogPiece } from "./records.store.ts";
 
 /** UTF-16 units; a piece may be three times as many bytes. */
 export const pieceCharsMax = 16 * 1024;

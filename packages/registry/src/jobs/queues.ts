@@ -5,15 +5,13 @@ import type { Reader, Store } from "@sampan/kv/txn";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
 import { type Actor, emitJobEvent } from "./actor.ts";
 import { stopAll } from "./executions.ts";
-import { pausedKey, readWaitingKey, waitingRange } from "./job-keys.ts";
-import { findTask } from "./records.ts";
+import { jobTasks, pausedQueues, waitingTasks } from "./records.store.ts";
 
 /** The scheduler's queue. While it is paused, no schedule starts an execution. */
 export const schedulerQueue = "SCHEDULER";
 
-/** A queue is paused if its key exists. */
 export async function isPaused(reader: Reader, kind: string): Promise<boolean> {
-  return (await reader.get(pausedKey(kind))) !== null;
+  return (await pausedQueues.get(reader, kind)) !== null;
 }
 
 /** Pauses or resumes a queue. Running tasks continue. */
@@ -25,8 +23,8 @@ export function setPaused(
   return runTransaction<null, never>(store, async (transaction) => {
     if ((await isPaused(transaction, kind)) === paused) return ok(null);
     emitJobEvent(transaction, by, { resource: "job", operation: "update", name: kind });
-    if (paused) transaction.put(pausedKey(kind), Uint8Array.of(1));
-    else transaction.delete(pausedKey(kind));
+    if (paused) pausedQueues.put(transaction, kind, true);
+    else pausedQueues.delete(transaction, kind);
     return ok(null);
   });
 }
@@ -50,9 +48,9 @@ export async function queueStatus(
   kind: string,
   nowMs: number,
 ): Promise<QueueStatus> {
-  const range = waitingRange(kind, null);
+  const range = waitingTasks.range({ kind });
   const entries = await reader.scan(range, { limit: countedMax, keysOnly: true });
-  const dueMs = entries[0] === undefined ? nowMs : readWaitingKey(entries[0].key).dueMs;
+  const dueMs = entries[0] === undefined ? nowMs : waitingTasks.idOf(entries[0].key).dueMs;
   return {
     kind,
     count: entries.length,
@@ -70,14 +68,13 @@ export async function stopWaiting(
   by: Actor,
 ): Promise<Result<null, CommitFailure>> {
   for (;;) {
-    const options = { limit: stoppedTogetherMax, keysOnly: true };
+    const options = { limit: stoppedTogetherMax };
     const step = await runTransaction<number, never>(store, async (transaction) => {
-      const entries = await transaction.scan(waitingRange(kind, null), options);
-      const ids = entries.map(({ key }) => readWaitingKey(key).task);
-      const found = await Promise.all(ids.map((id) => findTask(transaction, id)));
+      const ids = await waitingTasks.scanIds(transaction, waitingTasks.range({ kind }), options);
+      const found = await Promise.all(ids.map(({ task }) => jobTasks.get(transaction, task)));
       const tasks = found.flatMap((task) => task ?? []);
       await stopAll(transaction, { tasks, name: kind }, by);
-      return ok(entries.length);
+      return ok(ids.length);
     });
     if (!step.ok) return step;
     if (step.value < stoppedTogetherMax) return ok(null);

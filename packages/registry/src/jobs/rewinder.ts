@@ -3,11 +3,9 @@
 
 import { type Clock, isFuture, ok, skewMsMax } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { keyAfter } from "../meta/keys.ts";
 import { runTransaction } from "../meta/outcome.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import { readWaitingKey, waitingKey, waitingRange } from "./job-keys.ts";
-import { changeTask, findTask } from "./records.ts";
+import { snapshotPerRead, withSnapshot } from "../meta/snapshot.ts";
+import { changeTask, jobTasks, waitingTasks } from "./records.store.ts";
 import { checkCron, listSchedules, moveSchedule } from "./schedules.ts";
 
 /** A step of this process's clock is handled at once, so this is for the clocks of others. */
@@ -63,15 +61,12 @@ export class Rewinder {
 
   /** A task that was last changed in the future starts its wait again. */
   async #rewindTasks(kind: string, nowMs: number): Promise<void> {
-    const { end } = waitingRange(kind, null);
-    for (let start = waitingKey(kind, nowMs + skewMsMax, 0); ; ) {
-      const entries = await withSnapshot(this.#store, (reader) =>
-        reader.scan({ start, end }, { limit: tasksTogether, keysOnly: true }),
-      );
-      const last = entries.at(-1);
-      if (last === undefined) return;
+    const start = waitingTasks.key({ kind, dueMs: nowMs + skewMsMax, task: 0 });
+    const range = { ...waitingTasks.range({ kind }), start };
+    const options = { limit: tasksTogether, keysOnly: true };
+    for await (const rows of waitingTasks.pages(snapshotPerRead(this.#store), range, options)) {
       await runTransaction<null, never>(this.#store, async (transaction) => {
-        const reads = entries.map(({ key }) => findTask(transaction, readWaitingKey(key).task));
+        const reads = rows.map(({ id }) => jobTasks.get(transaction, id.task));
         for (const task of await Promise.all(reads)) {
           if (task?.status !== "Pending" || !isFuture(task.updateMs, nowMs)) continue;
           const dueMs = nowMs + Math.max(0, task.dueMs - task.updateMs);
@@ -79,7 +74,6 @@ export class Rewinder {
         }
         return ok(null);
       });
-      start = keyAfter(last.key);
     }
   }
 }

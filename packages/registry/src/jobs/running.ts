@@ -7,7 +7,7 @@ import { withSnapshot } from "../meta/snapshot.ts";
 import { FinalJobError, type JobKind, JobPostponed } from "./job-kind.ts";
 import { JobLog } from "./job-log.ts";
 import { giveUpMs, renewMs, retryWaitMs } from "./jobs.core.ts";
-import type { Attributes, Lease, LogPiece } from "./records.ts";
+import type { Attributes, Lease, LogPiece } from "./records.store.ts";
 import { type Ending, endRun, type Run, readLease, renewRun } from "./runs.ts";
 
 export interface RunDeps {

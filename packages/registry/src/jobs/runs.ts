@@ -4,30 +4,23 @@
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
-import {
-  leasesRange,
-  logPieceKey,
-  logPiecesRange,
-  pausedKey,
-  pieceOfKey,
-  readWaitingKey,
-  waitingRange,
-} from "./job-keys.ts";
 import { type LeaseSeen, lossesMax } from "./jobs.core.ts";
 import { isPaused } from "./queues.ts";
 import {
   type Attributes,
   changeTask,
-  decode,
-  findLease,
-  findTask,
+  jobLeases,
+  jobLogs,
+  jobTasks,
   type Lease,
   type LogPiece,
-  putLease,
-  putLogPiece,
+  logPiecesRange,
+  pausedQueues,
   type Task,
   type TaskChange,
-} from "./records.ts";
+  waitingRange,
+  waitingTasks,
+} from "./records.store.ts";
 
 export interface Run {
   readonly task: Task;
@@ -40,8 +33,8 @@ export interface Run {
 export const leasesMax = 1_024;
 
 export async function listLeases(reader: Reader): Promise<Lease[]> {
-  const entries = await reader.scan(leasesRange(), { limit: leasesMax });
-  return entries.flatMap(({ value }) => decode<Lease>(value) ?? []);
+  const rows = await jobLeases.scan(reader, jobLeases.range(), { limit: leasesMax });
+  return rows.map(({ value }) => value);
 }
 
 export interface QueueLimits {
@@ -66,12 +59,12 @@ export function claimTask(
     const isOpen = !(await isPaused(transaction, kind));
     if (!isOpen || leases.length >= runsMax) return ok(null);
     const range = waitingRange(kind, by.nowMs);
-    const [first] = await transaction.scan(range, { limit: 1, keysOnly: true });
-    const task = first && (await findTask(transaction, readWaitingKey(first.key).task));
+    const [first] = await waitingTasks.scanIds(transaction, range, { limit: 1 });
+    const task = first && (await jobTasks.get(transaction, first.task));
     if (task === undefined || task === null) return ok(null);
     // Serializes concurrent claims, which could otherwise both count the leases and exceed the
     // limit.
-    await transaction.lock([pausedKey(kind)]);
+    await transaction.lock([pausedQueues.key(kind)]);
     return ok(await begin(transaction, task, by));
   });
 }
@@ -98,19 +91,19 @@ async function begin(
     beatMs: nowMs,
     birthTs: String(transaction.startTs),
   };
-  putLease(transaction, lease);
+  jobLeases.put(transaction, lease.task, lease);
   return { task: running, lease, firstPiece: await nextPiece(transaction, task.id) };
 }
 
 async function runOf(reader: Reader, lease: Lease): Promise<Run | null> {
-  const task = await findTask(reader, lease.task);
+  const task = await jobTasks.get(reader, lease.task);
   return task && { task, lease, firstPiece: await nextPiece(reader, task.id) };
 }
 
 async function nextPiece(reader: Reader, task: number): Promise<number> {
-  const options = { limit: 1, reverse: true, keysOnly: true };
-  const [last] = await reader.scan(logPiecesRange(task, 1), options);
-  return last === undefined ? 0 : pieceOfKey(last.key) + 1;
+  const options = { limit: 1, reverse: true };
+  const [last] = await jobLogs.scanIds(reader, logPiecesRange(task, 1), options);
+  return last === undefined ? 0 : last.piece + 1;
 }
 
 /** The progress or final report of a run. */
@@ -133,7 +126,7 @@ export function renewRun(
     const found = await readLease(transaction, lease);
     if (found === null) return ok(null);
     const renewed = { ...found, beat: found.beat + 1, beatMs: nowMs, quietMs };
-    putLease(transaction, renewed);
+    jobLeases.put(transaction, lease.task, renewed);
     putPieces(transaction, lease.task, pieces);
     return ok(renewed);
   });
@@ -141,7 +134,7 @@ export function renewRun(
 
 /** Returns the current lease, or null if it was lost. */
 export async function readLease(reader: Reader, lease: Lease): Promise<Lease | null> {
-  const found = await findLease(reader, lease.task);
+  const found = await jobLeases.get(reader, lease.task);
   return found !== null && isSameRun(found, lease) ? found : null;
 }
 
@@ -172,7 +165,7 @@ export function endRun(
 ): Promise<Result<boolean, CommitFailure>> {
   return runTransaction<boolean, never>(store, async (transaction, attempt) => {
     const found = await readLease(transaction, lease);
-    const task = await findTask(transaction, lease.task);
+    const task = await jobTasks.get(transaction, lease.task);
     const isLate = ending.type === "lost" && found?.beat !== lease.beat;
     if (found === null || task === null || isLate) return ok(attempt.mayBeDone);
     const change = changeAfter(task, { ending, isStopping: found.isStopping, nowMs });
@@ -211,10 +204,10 @@ function changeAfter(
 
 function putPieces(transaction: Transaction, task: number, pieces: readonly LogPiece[]): void {
   for (const piece of pieces) {
-    putLogPiece(transaction, task, piece);
+    jobLogs.put(transaction, { task, piece: piece.number }, piece.text);
     // The first piece records the request and is always retained; of the rest, the newest are.
     const oldest = piece.number - logPiecesMax + 1;
-    if (oldest > 0) transaction.delete(logPieceKey(task, oldest));
+    if (oldest > 0) jobLogs.delete(transaction, { task, piece: oldest });
   }
 }
 
@@ -225,14 +218,13 @@ export const logPiecesMax = 64;
 
 /** Returns a task's log as text, with a marker line where pieces were dropped. */
 export async function readLog(reader: Reader, task: number): Promise<string> {
-  const entries = await reader.scan(logPiecesRange(task, 1), { limit: logPiecesMax + 1 });
+  const rows = await jobLogs.scan(reader, logPiecesRange(task, 1), { limit: logPiecesMax + 1 });
   let next = 0;
   const texts: string[] = [];
-  for (const { key, value } of entries) {
-    const number = pieceOfKey(key);
-    if (number !== next) texts.push("[older lines were dropped]\n");
-    texts.push(Buffer.from(value).toString("utf8"));
-    next = number + 1;
+  for (const { id, value } of rows) {
+    if (id.piece !== next) texts.push("[older lines were dropped]\n");
+    texts.push(value);
+    next = id.piece + 1;
   }
   return texts.join("");
 }

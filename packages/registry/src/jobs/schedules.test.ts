@@ -6,7 +6,7 @@ import { strictStorm } from "@sampan/kv/txn/strict";
 import { failure, persist, value } from "../meta/testing/meta-world.ts";
 import { listExecutions, stopExecution } from "./executions.ts";
 import { queueStatus, schedulerQueue, setPaused, stopWaiting } from "./queues.ts";
-import type { Schedule } from "./records.ts";
+import type { Schedule } from "./records.store.ts";
 import { listSchedules, removeSchedule, setSchedule } from "./schedules.ts";
 import { type JobWorld, testVendor, withJobs } from "./testing/job-world.ts";
 

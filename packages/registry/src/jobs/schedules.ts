@@ -5,28 +5,21 @@
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
-import { lineUpForNumber } from "../meta/settings.ts";
 import { type Actor, emitJobEvent } from "./actor.ts";
 import { parseCron } from "./cron.ts";
-import { addExecution, numbersSetting, takeNumbers } from "./executions.ts";
-import {
-  momentKey,
-  momentsRange,
-  scheduleKey,
-  schedulesRange,
-  type Vendor,
-  vendorOfMomentKey,
-} from "./job-keys.ts";
+import { addExecution, lineUpForJobNumbers, takeNumbers } from "./executions.ts";
 import { isFinal, nextFromMs } from "./jobs.core.ts";
 import { isPaused, schedulerQueue } from "./queues.ts";
 import {
   type Attributes,
-  decode,
-  findExecution,
-  findSchedule,
-  putSchedule,
+  deleteSchedule,
+  jobExecutions,
+  jobSchedules,
+  momentsRange,
   type Schedule,
-} from "./records.ts";
+  scheduleMoments,
+  type Vendor,
+} from "./records.store.ts";
 
 export interface ScheduleRequest extends Actor {
   readonly vendor: Vendor;
@@ -47,8 +40,8 @@ export async function setSchedule(
   const cron = checkCron(wanted.cron, nowMs);
   if (!cron.ok) return cron;
   return runTransaction(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
-    const found = await findSchedule(transaction, wanted.vendor);
+    await lineUpForJobNumbers(transaction, attempt);
+    const found = await jobSchedules.get(transaction, wanted.vendor);
     if (found !== null && attempt.isOurs(BigInt(found.changeTs))) return ok(found);
     const operation = found === null ? "create" : "update";
     const asked = { resource: "schedule", operation, name: wanted.vendor.type } as const;
@@ -75,8 +68,8 @@ export async function writeSchedule(
 ): Promise<Schedule> {
   const checked = checkCron(wanted.cron, nowMs);
   assert(checked.ok, "the caller checks the cron expression");
-  const found = await findSchedule(transaction, wanted.vendor);
-  if (found !== null) transaction.delete(momentKey(found.nextMs, found.vendor));
+  const found = await jobSchedules.get(transaction, wanted.vendor);
+  if (found !== null) deleteMoment(transaction, found);
   const schedule: Schedule = {
     ...wanted,
     ...checked.value,
@@ -90,12 +83,6 @@ export async function writeSchedule(
   return schedule;
 }
 
-/** Like `removeSchedule`, but in the caller's transaction and without an audit event. */
-export async function deleteSchedule(transaction: Transaction, vendor: Vendor): Promise<void> {
-  const found = await findSchedule(transaction, vendor);
-  if (found !== null) remove(transaction, found);
-}
-
 function nextMoment(cron: string, afterMs: number): Result<number, CronFailure> {
   const parsed = parseCron(cron);
   if (!parsed.ok) return err({ code: "cron-invalid", message: parsed.error });
@@ -105,8 +92,13 @@ function nextMoment(cron: string, afterMs: number): Result<number, CronFailure> 
 }
 
 function putMoment(transaction: Transaction, schedule: Schedule): void {
-  putSchedule(transaction, schedule);
-  transaction.put(momentKey(schedule.nextMs, schedule.vendor), Buffer.alloc(0));
+  const { vendor, nextMs } = schedule;
+  jobSchedules.put(transaction, vendor, schedule);
+  scheduleMoments.put(transaction, { dueMs: nextMs, vendor }, true);
+}
+
+function deleteMoment(transaction: Transaction, { vendor, nextMs }: Schedule): void {
+  scheduleMoments.delete(transaction, { dueMs: nextMs, vendor });
 }
 
 /** Sets the next run time, unless the schedule has changed since it was read. */
@@ -116,9 +108,9 @@ export function moveSchedule(
   nextMs: number,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const found = await findSchedule(transaction, read.vendor);
+    const found = await jobSchedules.get(transaction, read.vendor);
     if (found?.changeTs !== read.changeTs || found.nextMs !== read.nextMs) return ok(null);
-    transaction.delete(momentKey(found.nextMs, found.vendor));
+    deleteMoment(transaction, found);
     putMoment(transaction, { ...found, nextMs });
     return ok(null);
   });
@@ -131,35 +123,29 @@ export function removeSchedule(
   by: Actor,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const found = await findSchedule(transaction, vendor);
-    if (found === null) return ok(null);
-    remove(transaction, found);
+    if (!(await deleteSchedule(transaction, vendor))) return ok(null);
     emitJobEvent(transaction, by, { resource: "schedule", operation: "delete", name: vendor.type });
     return ok(null);
   });
-}
-
-function remove(transaction: Transaction, { vendor, nextMs }: Schedule): void {
-  transaction.delete(momentKey(nextMs, vendor));
-  transaction.delete(scheduleKey(vendor));
 }
 
 /** The listing limit. */
 const listedMax = 10_000;
 
 export async function listSchedules(reader: Reader): Promise<Schedule[]> {
-  const entries = await reader.scan(schedulesRange(), { limit: listedMax });
-  return entries.flatMap(({ value }) => decode<Schedule>(value) ?? []);
+  const rows = await jobSchedules.readable.scan(reader, jobSchedules.range(), { limit: listedMax });
+  return rows.map(({ value }) => value);
 }
 
 const momentsTogetherMax = 64;
 
 /** Returns one page of the vendors whose schedules are due, oldest first. */
 export async function listMoments(reader: Reader, nowMs: number): Promise<Vendor[]> {
-  const options = { limit: momentsTogetherMax, keysOnly: true };
-  const entries = await reader.scan(momentsRange(nowMs), options);
-  if (entries.length === 0 || (await isPaused(reader, schedulerQueue))) return [];
-  return entries.map(({ key }) => vendorOfMomentKey(key));
+  const due = await scheduleMoments.scanIds(reader, momentsRange(nowMs), {
+    limit: momentsTogetherMax,
+  });
+  if (due.length === 0 || (await isPaused(reader, schedulerQueue))) return [];
+  return due.map(({ vendor }) => vendor);
 }
 
 /**
@@ -172,10 +158,10 @@ export function beginScheduled(
   nowMs: number,
 ): Promise<Result<number | null, CommitFailure>> {
   return runTransaction<number | null, never>(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
-    const schedule = await findSchedule(transaction, vendor);
+    await lineUpForJobNumbers(transaction, attempt);
+    const schedule = await jobSchedules.get(transaction, vendor);
     if (schedule === null || schedule.nextMs > nowMs) return ok(null);
-    const before = await findExecution(transaction, schedule.lastExecution);
+    const before = await jobExecutions.get(transaction, schedule.lastExecution);
     const waits = before !== null && !isFinal(before.status) && before.counts.Running === 0;
     const { kind, parameters } = schedule;
     const execution = waits
@@ -197,8 +183,8 @@ export function beginScheduled(
 }
 
 function moveOn(transaction: Transaction, schedule: Schedule, nowMs: number): void {
-  transaction.delete(momentKey(schedule.nextMs, schedule.vendor));
+  deleteMoment(transaction, schedule);
   const next = nextMoment(schedule.cron, nextFromMs(schedule.nextMs, nowMs));
   if (next.ok) putMoment(transaction, { ...schedule, nextMs: next.value });
-  else remove(transaction, schedule);
+  else jobSchedules.delete(transaction, schedule.vendor);
 }

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { createCursor, deleteCursor } from "../../events/cursors.ts";
+import { createCursor, cursors } from "../../events/cursors.ts";
 import { isExcluded } from "../../events/exclusions.ts";
 import { readEvents } from "../../events/log.ts";
 import { check } from "../../management/testing/api-world.ts";
@@ -53,7 +53,7 @@ check(
     };
     await expectLists();
     deepEqual([await countAfterSweep(), await countAfterSweep()], [1, 1]);
-    await store.transact(async (transaction) => deleteCursor(transaction, "slow"));
+    await store.transact(async (transaction) => cursors.delete(transaction, "slow"));
     equal(await countAfterSweep(), 0);
     await expectLists();
   },

@@ -1,17 +1,19 @@
 // Stores how long a new installation keeps pulls in the audit log. This is not the setting's default
 // value, so that resetting it, as `sampan apply` can, never starts a purge in an older installation.
 
-import type { Reader, Transaction } from "@sampan/kv/txn";
-import { findSetting, putSetting } from "../../meta/settings.ts";
+import type { Transaction } from "@sampan/kv/txn";
+import { setting } from "../../meta/table.ts";
 import { defaultPullRetentionMs } from "./pull-retention.core.ts";
 
-export const pullDefaultSetting = "audit-pull-default";
+/** Harbor's name for the job type and the vendor of its schedule. */
+export const purgeAuditLog = "PURGE_AUDIT_LOG";
+
+/** Without it, pulls stay until an administrator sets their retention. */
+export const pullDefault = setting<{ readonly keptMs: number }>("audit-pull-default", {
+  name: "the default retention of pulls in the audit log",
+  repair: "delete",
+});
 
 export function installPullRetention(transaction: Transaction): void {
-  putSetting(transaction, pullDefaultSetting, { keptMs: defaultPullRetentionMs });
-}
-
-export async function findPullDefault(reader: Reader): Promise<number | null> {
-  const stored = await findSetting<{ readonly keptMs: number }>(reader, pullDefaultSetting);
-  return stored?.keptMs ?? null;
+  pullDefault.put(transaction, null, { keptMs: defaultPullRetentionMs });
 }

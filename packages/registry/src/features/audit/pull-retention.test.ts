@@ -3,14 +3,14 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { computeDigest } from "@sampan/oci/model";
 import { createCursor } from "../../events/cursors.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { eventGaps } from "../../events/tables.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { auditEntries, drainOutbox } from "../../management/testing/audit-entries.ts";
 import { findingsOf } from "../../management/testing/findings.ts";
-import { keyPrefixes, settingKey } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import { sweepPulls } from "./pull-retention.job.ts";
-import { pullDefaultSetting } from "./pull-retention.store.ts";
+import { pullDefault } from "./pull-retention.store.ts";
 
 const dayMs = 86_400_000;
 
@@ -50,16 +50,14 @@ check(
     equal(await pullsAfter(api, 2), 1);
     deepEqual((await auditEntries(api, "")).slice(0, -1), others);
     equal(await pullsAfter(api, 89), 0);
-    equal((await withSnapshot(api.store, (at) => entriesOf(at, keyPrefixes.eventGap))).length, 1);
+    equal((await withSnapshot(api.store, (at) => entriesOf(at, eventGaps.prefix))).length, 1);
   },
 );
 
 check(
   "an older installation keeps its pulls, and has a finding until a period is chosen",
   async (api) => {
-    await api.store.transact(async (transaction) =>
-      transaction.delete(settingKey(pullDefaultSetting)),
-    );
+    await api.store.transact(async (transaction) => pullDefault.delete(transaction, null));
     await pull(api, 1);
     for (const text of ["0", "off", "90", "1h", "-1d", ""]) {
       equal(await configure(api, { audit_pull_retention: text }), 400, text);

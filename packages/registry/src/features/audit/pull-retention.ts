@@ -2,11 +2,10 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import { parseEventTypes } from "../../events/audit-terms.ts";
-import { findSchedule } from "../../jobs/records.ts";
+import { jobSchedules } from "../../jobs/records.store.ts";
 import { readFullConfiguration } from "../configuration/configuration.store.ts";
 import { parsePullRetention } from "./pull-retention.core.ts";
-import { findPullDefault } from "./pull-retention.store.ts";
-import { purgeAuditLog } from "./purge-audit-log.job.ts";
+import { pullDefault, purgeAuditLog } from "./pull-retention.store.ts";
 
 /**
  * Returns milliseconds, or infinity if an administrator keeps pulls or has scheduled their purge.
@@ -15,8 +14,8 @@ import { purgeAuditLog } from "./purge-audit-log.job.ts";
 export async function readPullRetention(reader: Reader): Promise<number | null> {
   const [configuration, installed, schedule] = await Promise.all([
     readFullConfiguration(reader),
-    findPullDefault(reader),
-    findSchedule(reader, { type: purgeAuditLog, id: 0 }),
+    pullDefault.get(reader, null),
+    jobSchedules.get(reader, { type: purgeAuditLog, id: 0 }),
   ]);
   const chosen = parsePullRetention(configuration.audit_pull_retention);
   if (chosen !== "default") return chosen;
@@ -25,5 +24,5 @@ export async function readPullRetention(reader: Reader): Promise<number | null> 
     Number(audit_retention_hour) > 0 &&
     dry_run !== true &&
     parseEventTypes(include_event_types).has("pull_artifact");
-  return isScheduled ? Number.POSITIVE_INFINITY : installed;
+  return isScheduled ? Number.POSITIVE_INFINITY : (installed?.keptMs ?? null);
 }

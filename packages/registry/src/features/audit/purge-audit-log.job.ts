@@ -9,8 +9,7 @@ import type { JobKind } from "../../jobs/job-kind.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findForwarded } from "./forwarding.store.ts";
-
-export const purgeAuditLog = "PURGE_AUDIT_LOG";
+import { purgeAuditLog } from "./pull-retention.store.ts";
 
 const hourMs = 3_600_000;
 

@@ -1,6 +1,4 @@
 // The record through which registries compare their clocks, and hand their history to the next run.
-//
-//   featurePrefix("clocks", 1)   `ClocksRecord` as JSON
 
 import {
   type ClockHistory,
@@ -12,13 +10,12 @@ import {
 } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { readEvents, readHead } from "../../events/log.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
-import { decodeJson, encodeJson, ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { single } from "../../meta/key-formats.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 import { adminId } from "../system/installation.store.ts";
 import { findUserById } from "../users/users.store.ts";
 
-const recordVersion = 1;
-const prefix = featurePrefix("clocks", 1);
 /** Beyond this, the oldest readings are dropped. */
 const readingsMax = 64;
 
@@ -35,10 +32,18 @@ export interface ClocksRecord {
   readonly corrections: readonly Correction[];
 }
 
-/** An unreadable record counts as absent, and is replaced by the next reading. */
+export const clockReadings = table({
+  prefix: ["clocks", 1],
+  key: single,
+  value: json<ClocksRecord>(),
+  name: "the clocks of the registries",
+  // The next reading replaces it.
+  ifDamaged: "absent",
+  repair: "delete",
+});
+
 export async function readClocks(reader: Reader): Promise<ClocksRecord> {
-  const value = await reader.get(bytes(prefix));
-  const record = readable(value, (each) => decodeJson<ClocksRecord>(each, recordVersion));
+  const record = await clockReadings.get(reader, null);
   return record !== null && isValid(record) ? record : { readings: [], corrections: [] };
 }
 
@@ -48,8 +53,7 @@ function isValid({ readings, corrections }: ClocksRecord): boolean {
 }
 
 export function putClocks(transaction: Transaction, { readings, corrections }: ClocksRecord): void {
-  const record = { readings: readings.slice(-readingsMax), corrections };
-  transaction.put(bytes(prefix), encodeJson(recordVersion, record));
+  clockReadings.put(transaction, null, { readings: readings.slice(-readingsMax), corrections });
 }
 
 /** For a store without a record: it was in use until its last event. Returns null if it is new. */

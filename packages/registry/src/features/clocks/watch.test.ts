@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { trustedTime } from "@sampan/env";
 import { bindChecks, clockLeap, runChecks } from "@sampan/env/health";
 import { appendEvents, readHead } from "../../events/log.ts";
-import { encodeEvent } from "../../events/outbox.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
 import { readClocks } from "./clocks.store.ts";
 import { type ReferenceClock, watchClocks } from "./index.ts";
@@ -57,7 +57,7 @@ function check(name: string, body: (site: ReturnType<typeof createSite>) => Prom
 }
 
 async function logEvent(calm: MetaWorld["calm"], occurredMs: number): Promise<void> {
-  const event = encodeEvent({
+  const event = outboxRows.encode({
     type: "managed",
     resource: "health-mute",
     operation: "create",

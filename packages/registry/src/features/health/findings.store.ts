@@ -1,22 +1,15 @@
 // The stored findings, through which each registry reports those of all. A check without findings has
 // no record, so a healthy installation writes nothing.
-//
-//   featurePrefix("health", 1) ‖ instance ‖ check   `CheckRecord` as JSON
 
 import { ok, type Result } from "@sampan/env";
 import type { Finding } from "@sampan/env/health";
-import type { Key, Snapshot, Store } from "@sampan/kv/txn";
+import type { Snapshot, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { fields, text } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { json, table } from "../../meta/table.ts";
 import { compareWithStored, type StoredFinding } from "./changes.core.ts";
-
-const recordVersion = 1;
-const prefix = featurePrefix("health", 1);
 
 /** The `instance` of a check whose result is the same on every registry. */
 export const everyInstance = "*";
@@ -31,19 +24,22 @@ export interface CheckRecord {
   readonly writtenMs: number;
 }
 
-function keyOf({ instance, check }: CheckRecord): Key {
-  return bytes(prefix + textSegment(instance) + textSegment(check));
-}
-
-/** An unreadable record counts as absent, and is replaced by the next finding of its check. */
-function decode(value: Uint8Array | null): CheckRecord | null {
-  return readable(value, (each) => decodeJson<CheckRecord>(each, recordVersion));
-}
+export const checkRecords = table({
+  prefix: ["health", 1],
+  key: fields({ instance: text, check: text }),
+  value: json<CheckRecord>(),
+  name: "the findings of the health check",
+  // The next finding of the check replaces it.
+  ifDamaged: "absent",
+  repair: "delete",
+});
 
 export async function listCheckRecords(reader: Snapshot): Promise<CheckRecord[]> {
   const records: CheckRecord[] = [];
-  for await (const page of scanPages(oneSnapshot(reader), under(prefix), { limit: 100 })) {
-    records.push(...page.flatMap(({ value }) => decode(value) ?? []));
+  for await (const page of checkRecords.pages(oneSnapshot(reader), checkRecords.range(), {
+    limit: 100,
+  })) {
+    records.push(...page.map(({ value }) => value));
   }
   return records;
 }
@@ -54,12 +50,11 @@ export function saveCheckRecord(
   record: CheckRecord,
   mayAnnounce: (finding: Finding) => boolean,
 ): Promise<Result<null, CommitFailure>> {
-  const key = keyOf(record);
   return runTransaction<null, never>(store, async (transaction) => {
-    const stored = decode(await transaction.get(key))?.findings ?? [];
+    const stored = (await checkRecords.get(transaction, record))?.findings ?? [];
     const { findings, changes } = compareWithStored(record.findings, stored, mayAnnounce);
-    if (findings.length === 0) transaction.delete(key);
-    else transaction.put(key, encodeJson(recordVersion, { ...record, findings }));
+    if (findings.length === 0) checkRecords.delete(transaction, record);
+    else checkRecords.put(transaction, record, { ...record, findings });
     const outbox = createOutbox(transaction, { actor: "system", occurredMs: record.writtenMs });
     for (const { state, finding } of changes) {
       outbox.add({

@@ -3,8 +3,7 @@ import test from "node:test";
 import type { HealthCheck, Severity } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { overriding } from "../../blobs/overriding.ts";
-import { decodeEvent } from "../../events/outbox.ts";
-import { outboxRange } from "../../meta/keys.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { type MetaWorld, value, withMeta } from "../../meta/testing/meta-world.ts";
 import { listCheckRecords } from "./findings.store.ts";
 import { RegistryHealth } from "./health.job.ts";
@@ -31,9 +30,9 @@ function createScene(meta: MetaWorld) {
     return new RegistryHealth(meta.env, deps, { instance, instanceName: instance });
   }
   async function announced() {
-    const rows = await meta.read((reader) => reader.scan(outboxRange(0n), { limit: 100 }));
+    const rows = await meta.read((reader) => reader.scan(outboxRows.range(), { limit: 100 }));
     return rows
-      .map((row) => decodeEvent(row.value))
+      .map((row) => outboxRows.decode(row.value))
       .flatMap((it) => (it.type === "managed" && it.finding ? `${it.operation} ${it.name}` : []));
   }
   return { ...meta, clock: meta.env.clock, faults, webhook, start, announced };

@@ -1,26 +1,29 @@
 // The mutes of findings. They share one record, and each change drops those that have expired.
-//
-//   featurePrefix("health", 2)   `{ mutes }` as JSON
 
 import { err, isDueAt, ok, type Result } from "@sampan/env";
 import type { Mute, MuteTarget } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
-import { bytes, featurePrefix } from "../../meta/keys.ts";
+import { single } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 
 export const mutesMax = 200;
-const recordVersion = 1;
-const key = bytes(featurePrefix("health", 2));
 
 /** With its length, a mute from a clock that was ahead can be recognized. It ends with the correction. */
 type StoredMute = Mute & { readonly forMs: number };
 
+export const healthMutes = table({
+  prefix: ["health", 2],
+  key: single,
+  value: json<{ readonly mutes: readonly StoredMute[] }>(),
+  name: "the mutes of health findings",
+  ifDamaged: "absent",
+  repair: "delete",
+});
+
 export async function readMutes(reader: Reader, nowMs: number): Promise<StoredMute[]> {
-  const decode = (value: Uint8Array): StoredMute[] =>
-    decodeJson<{ mutes: StoredMute[] }>(value, recordVersion).mutes;
-  return (readable(await reader.get(key), decode) ?? []).filter(
+  return ((await healthMutes.get(reader, null))?.mutes ?? []).filter(
     ({ untilMs, forMs }) => !isDueAt(untilMs, forMs, nowMs),
   );
 }
@@ -46,7 +49,7 @@ export function changeMute(
     if (mute !== null) mutes.push({ check, object, actor, ...mute, forMs: mute.untilMs - nowMs });
     else if (!before.some(isReplaced)) return mayBeDone ? ok(null) : err({ code: "not-muted" });
     if (mutes.length > mutesMax) return err({ code: "too-many" });
-    transaction.put(key, encodeJson(recordVersion, { mutes }));
+    healthMutes.put(transaction, null, { mutes });
     createOutbox(transaction, { actor, occurredMs: nowMs }).add({
       type: "managed",
       resource: "health-mute",

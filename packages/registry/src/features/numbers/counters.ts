@@ -1,7 +1,8 @@
 // Reads and moves all counters whose numbers are seen outside the store.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { readHead, skipEvents } from "../../events/log.ts";
+import { readHead } from "../../events/log.ts";
+import { skipEvents } from "../../events/tables.ts";
 import { readNextNumbers, takeNumbers } from "../../jobs/executions.ts";
 import { lastNumber, reserveNumber, sequences } from "../../meta/settings.ts";
 import type { Numbers } from "./numbers.core.ts";
