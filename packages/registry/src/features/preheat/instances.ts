@@ -6,16 +6,15 @@ import type { Actor } from "../../jobs/actor.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { takeId } from "../imported-ids/ids.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
-import { putRecord } from "../replication/records.store.ts";
 import { builtIn, type Instance } from "./instance.core.ts";
 import {
   audit,
-  changeLockKey,
+  changeLock,
   findInstance,
-  instanceKey,
   listInstances,
   listPolicies,
   type PreheatFailure,
+  preheatInstances,
 } from "./records.store.ts";
 
 const instancesMax = 100;
@@ -32,7 +31,7 @@ export function saveInstance(
 ): Promise<Outcome> {
   const { name, endpoint } = fields;
   return runTransaction<null, PreheatFailure>(store, async (transaction, attempt) => {
-    await transaction.lock([changeLockKey()]);
+    await transaction.lock([changeLock.key(null)]);
     const all = await listInstances(transaction);
     const isSaved = all.some((each) => each.name === name && each.updatedMs === by.nowMs);
     if (attempt.mayBeDone && isSaved) return ok(null);
@@ -54,7 +53,7 @@ export function saveInstance(
     }
     const oldDefault = others.find((each) => each.isDefault && each.id !== builtIn.id);
     if (fields.isDefault && oldDefault !== undefined) {
-      putRecord(transaction, instanceKey(oldDefault.id), { ...oldDefault, isDefault: false });
+      preheatInstances.put(transaction, oldDefault.id, { ...oldDefault, isDefault: false });
     }
     const instance: Instance = {
       ...fields,
@@ -62,7 +61,7 @@ export function saveInstance(
       createdMs: before?.createdMs ?? by.nowMs,
       updatedMs: by.nowMs,
     };
-    putRecord(transaction, instanceKey(instance.id), instance);
+    preheatInstances.put(transaction, instance.id, instance);
     const operation = id === null ? "create" : "update";
     audit(transaction, by, { resource, operation, name, project: null });
     return ok(null);
@@ -71,7 +70,7 @@ export function saveInstance(
 
 export function deleteInstance(store: Store, { id, name }: Instance, by: Actor): Promise<Outcome> {
   return runTransaction<null, PreheatFailure>(store, async (transaction) => {
-    await transaction.lock([changeLockKey()]);
+    await transaction.lock([changeLock.key(null)]);
     if ((await findInstance(transaction, id)) === null) return ok(null);
     for (const user of await listPolicies(transaction, null)) {
       if (user.instanceId !== id) continue;
@@ -81,7 +80,7 @@ export function deleteInstance(store: Store, { id, name }: Instance, by: Actor):
       const message = `preheat instance ${name} is used by ${policy}; change or delete it first`;
       return err({ code: "precondition", message });
     }
-    transaction.delete(instanceKey(id));
+    preheatInstances.delete(transaction, id);
     audit(transaction, by, { resource, operation: "delete", name, project: null });
     return ok(null);
   });

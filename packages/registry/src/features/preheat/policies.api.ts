@@ -48,7 +48,10 @@ export const policyRoutes = [
     schema: { params: projectParams, query: listQuery, reply: arrayOf(preheatPolicySchema) },
     async handle(context, request) {
       const [policies, instances] = await read(context, (reader) =>
-        Promise.all([listPolicies(reader, projectIn(request).id), listInstances(reader)]),
+        Promise.all([
+          listPolicies(reader, projectIn(request).id, { skipsDamaged: true }),
+          listInstances(reader),
+        ]),
       );
       const items = policies.map((policy) => apiPolicy(policy, instances));
       const fields = [
@@ -160,7 +163,9 @@ export async function policyIn(
   request: ApiRequest<PolicyParams>,
 ): Promise<Result<Policy, ApiReply>> {
   const { policy } = request.params;
-  const all = await read(context, (reader) => listPolicies(reader, projectIn(request).id));
+  const all = await read(context, (reader) =>
+    listPolicies(reader, projectIn(request).id, { skipsDamaged: true }),
+  );
   const found = all.find(({ name }) => name === policy);
   return found ? ok(found) : err(failed("not-found", `preheat policy ${policy} not found`));
 }

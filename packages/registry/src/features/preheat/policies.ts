@@ -4,27 +4,27 @@
 import { type Env, err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { EventConsumer } from "../../events/consumer.ts";
-import { createCursor, deleteCursor } from "../../events/cursors.ts";
+import { createCursor, cursors } from "../../events/cursors.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import { addExecution, listExecutions } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
-import { checkCron, deleteSchedule, writeSchedule } from "../../jobs/schedules.ts";
+import { deleteSchedule } from "../../jobs/records.store.ts";
+import { checkCron, writeSchedule } from "../../jobs/schedules.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { takeId } from "../imported-ids/ids.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
-import { putRecord } from "../replication/records.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import type { Outcome } from "./instances.ts";
 import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
 import {
   audit,
-  changeLockKey,
+  changeLock,
   cursorName,
   findInstance,
   findPolicy,
   listPolicies,
   type PreheatFailure,
-  policyKey,
+  preheatPolicies,
   scheduleJob,
   sweepJob,
   vendorOf,
@@ -45,8 +45,8 @@ export function savePolicy(store: Store, change: PolicyChange, by: Actor): Promi
   const { nowMs } = by;
   return runTransaction<null, PreheatFailure>(store, async (transaction, attempt) => {
     // The project's lock keeps a new policy from outliving a project that is being deleted.
-    await transaction.lock([changeLockKey(), projectKey(project)]);
-    const all = await listPolicies(transaction, projectId);
+    await transaction.lock([changeLock.key(null), projectRecords.key(project)]);
+    const all = await listPolicies(transaction, projectId, { skipsDamaged: true });
     const namesake = all.find((each) => each.name === name);
     if (attempt.mayBeDone && namesake?.updatedMs === nowMs) return ok(null);
     const before = all.find((each) => each.id === id);
@@ -69,7 +69,7 @@ export function savePolicy(store: Store, change: PolicyChange, by: Actor): Promi
       createdMs: before?.createdMs ?? nowMs,
       updatedMs: nowMs,
     };
-    putRecord(transaction, policyKey(policy), policy);
+    preheatPolicies.put(transaction, policy, policy);
     await armTrigger(transaction, policy);
     audit(transaction, by, { resource, operation: before ? "update" : "create", name, project });
     return ok(null);
@@ -93,9 +93,12 @@ async function problemOf(
 async function armTrigger(transaction: Transaction, policy: Policy): Promise<void> {
   const { id, projectId, trigger } = policy;
   if (followsEvents(policy)) await createCursor(transaction, cursorName(policy));
-  else deleteCursor(transaction, cursorName(policy));
+  else cursors.delete(transaction, cursorName(policy));
   const vendor = { type: scheduleJob, id };
-  if (!policy.enabled || trigger.type !== "scheduled") return deleteSchedule(transaction, vendor);
+  if (!policy.enabled || trigger.type !== "scheduled") {
+    await deleteSchedule(transaction, vendor);
+    return;
+  }
   const job = { vendor, kind: scheduleJob, parameters: { id, projectId } };
   const when = { type: "Custom", cron: trigger.cron, nowMs: policy.updatedMs };
   await writeSchedule(transaction, { ...job, ...when });
@@ -144,7 +147,7 @@ export async function removePolicy(
   policy: Policy,
   nowMs: number,
 ): Promise<void> {
-  transaction.delete(policyKey(policy));
+  preheatPolicies.delete(transaction, policy);
   await armTrigger(transaction, { ...policy, enabled: false });
   await addExecution(transaction, {
     vendor: { type: sweepJob, id: 0 },

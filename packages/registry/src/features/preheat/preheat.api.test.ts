@@ -5,7 +5,7 @@ import test from "node:test";
 import type { Digest } from "@sampan/oci/model";
 import { buildModel } from "@sampan/oci/testing";
 import { listExecutions } from "../../jobs/executions.ts";
-import { putSchedule } from "../../jobs/records.ts";
+import { jobSchedules } from "../../jobs/records.store.ts";
 import { beginScheduled, listSchedules } from "../../jobs/schedules.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -162,7 +162,10 @@ test("a scheduled run can be stopped, and deleting the project removes everythin
   ok(schedule);
   // This makes the schedule due now.
   const due = { ...schedule, nextMs: 0 };
-  await runTransaction(store, async (at) => ({ ok: true, value: putSchedule(at, due) }));
+  await runTransaction(store, async (at) => ({
+    ok: true,
+    value: jobSchedules.put(at, due.vendor, due),
+  }));
   ok((await beginScheduled(store, schedule.vendor, Date.now())).ok);
   await until(() => provider.posts.length > 0);
   const [{ id, trigger }] = await get(`${policies}/p/executions?q=status=Running`);

@@ -1,16 +1,15 @@
-// The keys and reads of preheating. Executions and tasks are those of the shared job queue.
-//
-//   SV preheat 1 instance:u32             an instance
-//   SV preheat 2 project:u32 policy:u32   a policy
-//   SV preheat 3                          no value; every change to an instance or policy locks it
+// The records of preheating. Executions and tasks are those of the shared job queue.
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import { cursors } from "../../events/cursors.ts";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { deleteSchedule } from "../../jobs/records.store.ts";
+import { fields, single, u32 } from "../../meta/key-formats.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
-import { findRecord, listRecords } from "../replication/records.store.ts";
+import { empty, json, type Repair, table } from "../../meta/table.ts";
+import { type ListOptions, listValues } from "../../meta/table-scans.ts";
+import { projectIds } from "../projects/tables.store.ts";
 import { builtIn, type Instance } from "./instance.core.ts";
 import type { Policy } from "./policy.core.ts";
 
@@ -24,33 +23,86 @@ export type PolicyRef = Pick<Policy, "id" | "projectId">;
 export const vendorOf = ({ id }: PolicyRef) => ({ type: preheatJob, id });
 export const cursorName = ({ id }: PolicyRef): string => `preheat-${id}`;
 
-const instances = featurePrefix("preheat", 1);
-const policies = featurePrefix("preheat", 2);
+export const preheatInstances = table({
+  prefix: ["preheat", 1],
+  key: u32,
+  value: json<Instance>(),
+  name: "the preheat instance",
+  // Its policies still name it, and do nothing while it is disabled.
+  repair: ({ nowMs }, id): Instance => ({
+    ...builtIn,
+    ...disabled(id, nowMs),
+    vendor: "dragonfly",
+    endpoint: `http://damaged-${id}.invalid`,
+  }),
+});
 
-export const instanceKey = (id: number): Key => bytes(instances + u32Segment(id));
-export const policyKey = ({ projectId, id }: PolicyRef): Key =>
-  bytes(policies + u32Segment(projectId) + u32Segment(id));
-export const changeLockKey = (): Key => bytes(featurePrefix("preheat", 3));
+export const preheatPolicies = table({
+  prefix: ["preheat", 2],
+  key: fields({ projectId: u32, id: u32 }),
+  value: json<Policy>(),
+  name: ({ id }) => `the preheat policy ${id}`,
+  repair: disabledPolicy,
+});
+
+/** It has no record. Every change to an instance or a policy locks its key. */
+export const changeLock = table({
+  prefix: ["preheat", 3],
+  key: single,
+  value: empty,
+  name: "the lock of preheating",
+  repair: "delete",
+});
+
+function disabled(id: number, nowMs: number) {
+  const times = { createdMs: nowMs, updatedMs: nowMs };
+  return { id, name: `damaged-${id}`, description: "", enabled: false, ...times };
+}
+
+async function disabledPolicy(
+  { transaction, nowMs }: Repair,
+  ref: PolicyRef,
+): Promise<Policy | null> {
+  const { id, projectId } = ref;
+  cursors.delete(transaction, cursorName(ref));
+  await deleteSchedule(transaction, { type: scheduleJob, id });
+  const project = await projectIds.get(transaction, projectId);
+  if (project === null) return null;
+  return {
+    ...disabled(id, nowMs),
+    projectId,
+    project: project.name,
+    instanceId: 0,
+    selection: { repository: "**", tag: "**", labels: [] },
+    trigger: { type: "manual" },
+    reach: { scope: "", zone: "", clusterIds: [] },
+    texts: { filters: "[]", trigger: '{"type":"manual"}', extraAttrs: "" },
+  };
+}
 
 export async function findInstance(reader: Reader, id: number): Promise<Instance | null> {
   if (id === builtIn.id) return builtIn;
-  return isSequenceNumber(id) ? await findRecord<Instance>(reader, instanceKey(id)) : null;
+  return isSequenceNumber(id) ? await preheatInstances.get(reader, id) : null;
 }
 
-/** The built-in instance is first. It is the default unless another one is. */
+/** The built-in instance is first. It is the default unless another one is. Damaged ones are omitted. */
 export async function listInstances(reader: Reader): Promise<Instance[]> {
-  const stored = await listRecords<Instance>(reader, under(instances));
+  const stored = await listValues(reader, preheatInstances, undefined, { skipsDamaged: true });
   return [{ ...builtIn, isDefault: !stored.some(({ isDefault }) => isDefault) }, ...stored];
 }
 
 export function findPolicy(reader: Reader, policy: PolicyRef): Promise<Policy | null> {
-  return findRecord<Policy>(reader, policyKey(policy));
+  return preheatPolicies.get(reader, policy);
 }
 
 /** Lists the policies of one project, or of all if `projectId` is null. */
-export function listPolicies(reader: Reader, projectId: number | null): Promise<Policy[]> {
-  const prefix = projectId === null ? policies : policies + u32Segment(projectId);
-  return listRecords<Policy>(reader, under(prefix));
+export function listPolicies(
+  reader: Reader,
+  projectId: number | null,
+  options?: ListOptions,
+): Promise<Policy[]> {
+  const range = preheatPolicies.range(projectId === null ? null : { projectId });
+  return listValues(reader, preheatPolicies, range, options);
 }
 
 export interface PreheatFailure {

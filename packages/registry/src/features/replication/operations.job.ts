@@ -29,6 +29,8 @@ import { signalWork } from "./workers/changes.store.ts";
 import { findLease } from "./workers/lease.ts";
 import { isQueuePaused, stopQueue } from "./workers/queue.ts";
 
+const listReadable = (reader: Reader) => listPolicies(reader, { skipsDamaged: true });
+
 interface OperationDeps extends ReplicationDeps {
   /** Called after a write that may have queued work. */
   readonly wake: () => void;
@@ -41,7 +43,7 @@ export function createReplication(env: Env, deps: OperationDeps): Replication {
   const { store, wake } = deps;
   const read = <Value>(from: (reader: Snapshot) => Promise<Value>) => withSnapshot(store, from);
   return {
-    listPolicies: () => read(listPolicies),
+    listPolicies: () => read(listReadable),
     findPolicy: (id) => read((reader) => findPolicy(reader, id)),
     createPolicy: (fields, by) => createPolicy(store, fields, by).finally(wake),
     updatePolicy: (id, fields, by) => updatePolicy(store, { id, fields }, by).finally(wake),
@@ -50,7 +52,7 @@ export function createReplication(env: Env, deps: OperationDeps): Replication {
     stop: (executionId, by) => stop(store, executionId, by).finally(wake),
     listExecutions: (policyId) =>
       read(async (reader) => {
-        const policies = (await listPolicies(reader)).filter(({ id }) => id === (policyId ?? id));
+        const policies = (await listReadable(reader)).filter(({ id }) => id === (policyId ?? id));
         const lists = policies.map(async ({ id }) => {
           const executions = await listExecutions(reader, id, { index: "all" });
           return await Promise.all(executions.map((execution) => withDelay(reader, execution)));

@@ -4,27 +4,21 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { formerAccessories, formerSubjects, repushes } from "../../content/gc/tables.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import { copyOrigins, originIn } from "../../content/manifests/lazy-copies.ts";
+import { pushTimeRows } from "../../content/manifests/list-rows.ts";
 import {
-  formerAccessoriesRange,
-  formerSubjectsRange,
-  repushKey,
-} from "../../content/gc/gc-keys.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { originIn, originKey } from "../../content/manifests/lazy-copies.ts";
-import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import { tagsTogetherMax } from "../../content/manifests/manifest-removal.ts";
 import { listManifests } from "../../content/manifests/manifests.ts";
-import { decodeRepush } from "../../content/manifests/repeated-pushes.ts";
 import { accessoryTagsOf, subjectOfTag } from "../../content/tags/accessory-tags.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
 import { timedTags } from "../../content/tags/tags.ts";
-import {
-  manifestKey,
-  manifestTagsRange,
-  outlineKey,
-  pushTimeKey,
-  readFeatureKey,
-} from "../../meta/keys.ts";
-import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { readSparedUntil } from "../trash/restore/restored.store.ts";
@@ -68,15 +62,19 @@ async function relatedAmong(
   repository: RepositoryName,
   digests: readonly Digest[],
 ): Promise<Digest[]> {
-  const { start } = formerAccessoriesRange(repository, digests[0] as Digest);
-  const { end } = formerAccessoriesRange(repository, digests.at(-1) as Digest);
-  const former = await reader.scan({ start, end }, { limit: formerAccessoriesMax, keysOnly: true });
+  const { start } = formerAccessories.range({ repository, subject: digests[0] as Digest });
+  const { end } = formerAccessories.range({ repository, subject: digests.at(-1) as Digest });
+  const former = await formerAccessories.scanIds(
+    reader,
+    { start, end },
+    { limit: formerAccessoriesMax },
+  );
   const [outlines, ties] = await Promise.all([
-    reader.getMany(digests.map(outlineKey)),
-    reader.getMany(digests.map((digest) => originKey({ repository, digest }))),
+    manifestOutlines.readable.getMany(reader, digests),
+    reader.getMany(digests.map((digest) => copyOrigins.key({ repository, digest }))),
   ]);
   const related = digests.flatMap((digest, index) => {
-    const outline = readable(outlines[index], decodeOutline);
+    const outline = outlines[index] ?? null;
     if (outline === null) return [digest];
     const { children, subject } = outline;
     // An accessory tag holds only a part of a longer digest, so `subjectOfTag` cannot find those.
@@ -88,12 +86,7 @@ async function relatedAmong(
     const origin = originIn(ties[index]);
     if (origin !== null) related.push(digest, origin.original);
   }
-  for (const { key } of former) {
-    const segments = readFeatureKey(key);
-    segments.text();
-    related.push(segments.digest());
-  }
-  return related;
+  return [...related, ...former.map(({ subject }) => subject)];
 }
 
 /** Leaves out the manifests that have an unreadable record, so the rules neither rank nor delete them. */
@@ -119,27 +112,33 @@ async function readCandidates(
   tags: ReadonlyMap<Digest, readonly TagTimes[]>,
 ): Promise<Candidate[]> {
   const digests = manifests.map(({ digest }) => digest);
-  const [outlines, listed, repushes, pulls, spared] = await Promise.all([
-    reader.getMany(digests.map(outlineKey)),
-    reader.getMany(manifests.map((each) => pushTimeKey(repository, each.pushedMs, each.digest))),
-    reader.getMany(digests.map((digest) => repushKey(repository, digest))),
+  const [outlines, listed, repushed, pulls, spared] = await Promise.all([
+    manifestOutlines.readable.getMany(reader, digests),
+    reader.getMany(
+      manifests.map((each) =>
+        pushTimeRows.key({ repository, pushedMs: each.pushedMs, digest: each.digest }),
+      ),
+    ),
+    repushes.getMany(
+      reader,
+      digests.map((digest) => ({ repository, digest })),
+    ),
     readPulls(reader, repository, manifests),
     readSparedUntil(reader, repository, digests),
   ]);
   const candidates: Candidate[] = [];
   for (const [index, { digest, pushedMs }] of manifests.entries()) {
     if (listed[index] === null) continue;
-    const repush = repushes[index] ?? null;
+
     const own = tags.get(digest) ?? [];
-    if (readable(outlines[index], decodeOutline) === null || own.some((each) => each.isDamaged))
-      continue;
+    if (outlines[index] === null || own.some((each) => each.isDamaged)) continue;
     const { counted = [], beforePush = [] } = pulls[index] ?? {};
     const times = new Set([...counted, ...own.map((each) => each.pulledMs)]);
     const [pulledMs = 0, ...earlierPullsMs] = [...times].filter(Boolean).sort((a, b) => b - a);
     const candidate = {
       digest,
       createdMs: pushedMs,
-      repushedMs: repush === null ? pushedMs : decodeRepush(repush),
+      repushedMs: repushed[index] ?? pushedMs,
       pulledMs,
       ...(earlierPullsMs.length > 0 && { earlierPullsMs }),
       ...(beforePush.length > 0 && { childPulledMs: Math.max(...beforePush) }),
@@ -159,8 +158,8 @@ type TagTimes = Candidate["tags"][number] & {
 /** `digests` are consecutive manifests of the repository, in key order. */
 async function readTags(reader: Reader, repository: RepositoryName, digests: readonly Digest[]) {
   const tags = new Map<Digest, TagTimes[]>();
-  const { start } = manifestTagsRange(repository, digests[0] as Digest);
-  const { end } = manifestTagsRange(repository, digests.at(-1) as Digest);
+  const { start } = manifestTags.range({ repository, digest: digests[0] as Digest });
+  const { end } = manifestTags.range({ repository, digest: digests.at(-1) as Digest });
   let count = 0;
   for await (const entries of scanPages(oneSnapshot(reader), { start, end }, { limit: tagsPage })) {
     for (const { digest, tag, pushedMs, pulledMs, isDamaged } of await timedTags(
@@ -190,7 +189,7 @@ async function isAttached(
   { digest, tags }: Candidate,
 ): Promise<boolean> {
   const exists = async (subject: Digest) =>
-    (await reader.get(manifestKey(repository, subject))) !== null;
+    (await reader.get(manifestLinks.key({ repository, digest: subject }))) !== null;
   for (const { tag } of tags) {
     const subject = subjectOfTag(tag);
     if (subject === null || !(await exists(subject))) continue;
@@ -198,12 +197,11 @@ async function isAttached(
     if (attached.some((each) => each.digest === digest)) return true;
   }
   if (tags.length > 0) return false;
-  const options = { limit: formerSubjectsMax, keysOnly: true };
-  for (const { key } of await reader.scan(formerSubjectsRange(repository, digest), options)) {
-    const segments = readFeatureKey(key);
-    segments.text();
-    segments.digest();
-    if (await exists(segments.digest())) return true;
+  const range = formerSubjects.range({ repository, digest });
+  for (const { subject } of await formerSubjects.scanIds(reader, range, {
+    limit: formerSubjectsMax,
+  })) {
+    if (await exists(subject)) return true;
   }
   return false;
 }
@@ -214,7 +212,7 @@ export async function hasChanged(
   { repository, digest }: ManifestOf,
   { before, pullsCount }: { readonly before: Candidate; readonly pullsCount: boolean },
 ): Promise<boolean> {
-  const link = await reader.get(manifestKey(repository, digest));
+  const link = await reader.get(manifestLinks.key({ repository, digest }));
   if (link === null) return true;
   const manifests = [{ digest, ...describeManifest(link) }];
   const tags = await readTags(reader, repository, [digest]);

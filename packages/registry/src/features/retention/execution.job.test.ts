@@ -3,10 +3,9 @@ import test from "node:test";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { countArtifacts } from "../../content/manifests/push-times.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
-import { decodeEvent } from "../../events/outbox.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { listExecutions, stopExecution } from "../../jobs/executions.ts";
 import { type JobWorld, withJobs } from "../../jobs/testing/job-world.ts";
-import { outboxRange } from "../../meta/keys.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
   type MetaWorld,
@@ -247,8 +246,8 @@ function startWorker(world: JobWorld) {
 }
 
 async function eventsOf({ read }: MetaWorld) {
-  const rows = await read((reader) => reader.scan(outboxRange(0n), { limit: 1_000 }));
-  const events = rows.map(({ value }) => decodeEvent(value));
+  const rows = await read((reader) => reader.scan(outboxRows.range(), { limit: 1_000 }));
+  const events = rows.map(({ value }) => outboxRows.decode(value));
   return events.filter((event) => event.type === "retention.finished");
 }
 

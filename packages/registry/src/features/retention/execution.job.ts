@@ -119,7 +119,7 @@ async function prepare(given: RetentionDeps & RunParameters, id: number): Promis
   const { policy, reason, executions } = await withSnapshot(store, async (reader) => ({
     policy: await findPolicy(reader, given.policy),
     reason: await whyToEnd(reader, given),
-    executions: await listExecutions(reader, vendorOf(given.policy)),
+    executions: await listExecutions(reader, vendorOf(given.policy), { isStrict: true }),
   }));
   if (policy === null || reason !== null) throw new FinalJobError(reason ?? "");
   const problem = await withSnapshot(store, (reader) => whyNotToRun(reader, policy));

@@ -2,12 +2,12 @@
 // repository of any project, references it.
 
 import type { Entry, Key, Reader } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import type { Digest } from "@sampan/oci/model";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { heldBlobs } from "../../content/blobs/manifest-blobs.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { blobKey, outlineKey, readKey, referencesRange } from "../../meta/keys.ts";
+import { referenceRows } from "../../content/references.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { type ManifestSet, manifestName } from "../gc/untagged.store.ts";
 import { holdsRange } from "../trash/entries/keys.store.ts";
@@ -21,14 +21,14 @@ export async function addBlobSizes(
   sizes: Map<Digest, number>,
 ): Promise<void> {
   const blobs = new Set<Digest>();
-  const outlines = readEach(reader, manifests, ({ digest }) => outlineKey(digest));
+  const outlines = readEach(reader, manifests, ({ digest }) => manifestOutlines.key(digest));
   for await (const [manifest, outline] of outlines) {
-    const references = readable(outline, decodeOutline);
+    const references = readable(outline, manifestOutlines.decode);
     const held = references === null ? [] : await heldBlobs(reader, manifest, references);
     for (const blob of held) if (!sizes.has(blob)) blobs.add(blob);
   }
-  for await (const [blob, record] of readEach(reader, [...blobs], blobKey)) {
-    sizes.set(blob, readable(record, decodeBlob)?.bytes ?? 0);
+  for await (const [blob, record] of readEach(reader, [...blobs], blobRecords.key)) {
+    sizes.set(blob, readable(record, blobRecords.decode)?.bytes ?? 0);
   }
 }
 
@@ -62,13 +62,13 @@ export async function userOf(
 }
 
 async function isReferenced(reader: Reader, blob: Digest, gone: ManifestSet): Promise<boolean> {
-  let range = { ...referencesRange(blob, "blob", null), end: holdsRange(blob).start };
+  let range = {
+    ...referenceRows.range({ digest: blob, kind: "blob" }),
+    end: holdsRange(blob).start,
+  };
   const remains = ({ key }: Entry): boolean => {
-    const segments = readKey(key);
-    segments.digest();
-    segments.u8();
-    const repository = segments.text() as RepositoryName;
-    return !gone.has(manifestName({ repository, digest: segments.digest() }));
+    const { repository, manifest } = referenceRows.idOf(key);
+    return manifest === undefined || !gone.has(manifestName({ repository, digest: manifest }));
   };
   // Most blobs have few references, and a forward scan costs less.
   const first = await reader.scan(range, { limit: firstReferencesPage, keysOnly: true });

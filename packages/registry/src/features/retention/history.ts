@@ -1,21 +1,21 @@
 // Writes the tasks and logs of an execution, and deletes those of old executions.
 
 import { IoError, ok } from "@sampan/env";
-import type { Key, Store, Transaction } from "@sampan/kv/txn";
+import type { Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import { listExecutions, sweepExecutions } from "../../jobs/executions.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { deletePage, findRecord, putRecord } from "../replication/records.store.ts";
+import { deletePage } from "../../meta/table-scans.ts";
 import { rulesFor } from "./evaluation.core.ts";
 import { apiRule, type Policy } from "./policy.core.ts";
 import {
   type ExecutionOf,
   historyRanges,
-  logKey,
+  retentionLogs,
+  retentionTasks,
   type Task,
-  taskKey,
   vendorOf,
 } from "./records.store.ts";
 
@@ -39,7 +39,7 @@ export class History {
   readonly #policy: Policy;
   readonly #of: ExecutionOf;
   #tasks: Task[] = [];
-  #pieces: { readonly key: Key; readonly text: Buffer }[] = [];
+  #pieces: { readonly task: number; readonly piece: number; readonly text: string }[] = [];
   #bytes = 0;
 
   constructor(store: Store, policy: Policy, execution: number) {
@@ -51,9 +51,9 @@ export class History {
   async addLog(task: number, lines: readonly string[]): Promise<void> {
     for (let piece = 0; piece * pieceLines < lines.length; piece += 1) {
       const some = lines.slice(piece * pieceLines, (piece + 1) * pieceLines);
-      const text = Buffer.from(`${some.join("\n")}\n`);
-      this.#pieces.push({ key: logKey(this.#of, task, piece), text });
-      this.#bytes += text.length;
+      const text = `${some.join("\n")}\n`;
+      this.#pieces.push({ task, piece, text });
+      this.#bytes += Buffer.byteLength(text);
       if (this.#bytes >= bufferedBytesMax) await this.flush();
     }
   }
@@ -69,11 +69,11 @@ export class History {
     if (status === "Running") return;
     await this.flush();
     await commit(this.#store, async (transaction) => {
-      const key = taskKey(this.#of, id);
-      const stored = await findRecord<Task>(transaction, key);
+      const taskId = { ...this.#of, task: id };
+      const stored = await retentionTasks.get(transaction, taskId);
       // An earlier attempt has committed.
       if (stored !== null && stored.status !== "Running") return;
-      putRecord(transaction, key, { ...task, deleted: [] });
+      retentionTasks.put(transaction, taskId, { ...task, deleted: [] });
       createOutbox(transaction, { actor, occurredMs: nowMs }).add({
         type: "retention.finished",
         repository,
@@ -91,8 +91,10 @@ export class History {
   async flush(): Promise<void> {
     if (this.#tasks.length === 0 && this.#pieces.length === 0) return;
     await commit(this.#store, async (transaction) => {
-      for (const task of this.#tasks) putRecord(transaction, taskKey(this.#of, task.id), task);
-      for (const { key, text } of this.#pieces) transaction.put(key, text);
+      for (const task of this.#tasks)
+        retentionTasks.put(transaction, { ...this.#of, task: task.id }, task);
+      for (const { text, ...id } of this.#pieces)
+        retentionLogs.put(transaction, { ...this.#of, ...id }, text);
     });
     this.#tasks = [];
     this.#pieces = [];

@@ -4,24 +4,23 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { isMarked } from "../../core/selector.ts";
 import type { EventConsumer } from "../../events/consumer.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { Actor } from "../../jobs/actor.ts";
-import { addExecution, listExecutions, numbersSetting } from "../../jobs/executions.ts";
+import { addExecution, lineUpForJobNumbers, listExecutions } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
-import { checkCron, deleteSchedule, writeSchedule } from "../../jobs/schedules.ts";
+import { deleteSchedule } from "../../jobs/records.store.ts";
+import { checkCron, writeSchedule } from "../../jobs/schedules.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { encodeJson } from "../../meta/record-bytes.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { findProjectById, type Project, putProjectMetadata } from "../projects/projects.store.ts";
-import { hasOwnFields, type Policy, type PolicyFields, type Rule } from "./policy.core.ts";
+import { type Policy, type PolicyFields } from "./policy.core.ts";
 import {
   findPolicy,
-  policyKey,
   type RunParameters,
   retentionJob,
+  retentionPolicies,
   scanPolicies,
   sweepJob,
   vendorOf,
@@ -92,10 +91,7 @@ export async function writePolicy(
     revision: (before?.revision ?? 0) + (isSame ? 0 : 1),
     changeTs: String(transaction.startTs),
   };
-  transaction.put(
-    policyKey(policy.id),
-    encodeJson(Math.max(1, ...rules.map(recordVersionOf)), policy),
-  );
+  retentionPolicies.put(transaction, policy.id, policy);
   if (before === null) {
     await putProjectMetadata(transaction, project.name, { retention_id: String(policy.id) });
   }
@@ -110,17 +106,10 @@ export async function writePolicy(
   return policy.id;
 }
 
-/** An older release refuses a newer record, and so cannot delete by a rule that it would misread. */
-function recordVersionOf(rule: Rule): number {
-  if (rule.looseVersions) return 3;
-  const hasMark = [...rule.repositories, ...rule.tags].some(isMarked);
-  return hasMark || hasOwnFields(rule) || rule.template === "latestVersionK" ? 2 : 1;
-}
-
 /** A run of the policy ends before its next deletion. */
 export function deletePolicy(store: Store, id: number, by: Actor): Outcome<null> {
   return runTransaction<null, RetentionFailure>(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     const policy = await findPolicy(transaction, id);
     if (policy === null) return attempt.mayBeDone ? ok(null) : err(policyNotFound(id));
     if ((await findProjectById(transaction, policy.projectId)) !== null) {
@@ -139,7 +128,7 @@ export function startRun(
   { actor, nowMs }: Actor,
 ): Outcome<number> {
   return runTransaction<number, RetentionFailure>(store, async (transaction, attempt) => {
-    await lineUpForNumber(transaction, numbersSetting, attempt);
+    await lineUpForJobNumbers(transaction, attempt);
     const policy = await findPolicy(transaction, id);
     if (policy === null) return err(policyNotFound(id));
     const executions = await listExecutions(transaction, vendorOf(id));
@@ -188,7 +177,7 @@ export async function removePolicy(
   policy: number,
   nowMs: number,
 ): Promise<void> {
-  transaction.delete(policyKey(policy));
+  retentionPolicies.delete(transaction, policy);
   await deleteSchedule(transaction, vendorOf(policy));
   const tasks = [{ kind: sweepJob, parameters: { policy } }];
   const vendor = { type: sweepJob, id: 0 };

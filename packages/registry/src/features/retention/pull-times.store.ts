@@ -5,11 +5,9 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { type Digest, mediaTypes, type RepositoryName } from "@sampan/oci/model";
 import { hiddenChildrenMax } from "../../content/manifests/artifact-visibility.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import type { ManifestOf, ManifestRecord } from "../../content/manifests/manifest-records.ts";
-import { outlineKey } from "../../meta/keys.ts";
-import { manifestPullKey } from "../pulls/pull-keys.store.ts";
-import { parseNumber } from "../pulls/pull-records.store.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
 
 export type PushedManifest = { readonly digest: Digest } & Pick<
   ManifestRecord,
@@ -55,21 +53,22 @@ export async function lockPulls(
   { repository, digest }: ManifestOf,
 ): Promise<void> {
   const digests = [digest, ...(await countedChildren(transaction, digest))];
-  await transaction.lock(digests.map((each) => manifestPullKey(repository, each)));
+  await transaction.lock(digests.map((each) => pullTimes.key({ repository, digest: each })));
 }
 
 /** The children of a larger index are listed as artifacts, so the rules retain them directly. */
 async function countedChildren(reader: Reader, digest: Digest): Promise<readonly Digest[]> {
-  const outline = await reader.get(outlineKey(digest));
-  return outline === null ? [] : decodeOutline(outline).children.slice(0, hiddenChildrenMax);
+  return (await manifestOutlines.get(reader, digest))?.children.slice(0, hiddenChildrenMax) ?? [];
 }
 
 /** Throws for an unreadable time, which must not count as never pulled. */
-async function readKnownPulls(
+function readKnownPulls(
   reader: Reader,
   repository: RepositoryName,
   digests: readonly Digest[],
 ): Promise<(number | null)[]> {
-  const values = await reader.getMany(digests.map((digest) => manifestPullKey(repository, digest)));
-  return values.map((value) => value && parseNumber(value));
+  return pullTimes.getMany(
+    reader,
+    digests.map((digest) => ({ repository, digest })),
+  );
 }

@@ -1,21 +1,21 @@
-// The records of retention, after `featurePrefix("retention", kind)`.
-//
-//   1  policy:u32                                    policy
-//   2  policy:u32 execution:u32 task:u32             the result of one repository
-//   3  policy:u32 execution:u32 task:u32 piece:u32   a piece of that task's log, as text
+// The records of retention.
 //
 // An execution is one job of the shared queue. Its tasks are not jobs, so a project may have any number
 // of repositories.
 
-import type { Key, Range, Reader, Snapshot } from "@sampan/kv/txn";
+import type { Range, Reader, Snapshot } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { isMarked } from "../../core/selector.ts";
 import type { EventBody } from "../../events/event.ts";
-import { u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
-import { decodeJson } from "../../meta/record-bytes.ts";
+import { deleteSchedule } from "../../jobs/records.store.ts";
+import { fields, u32 } from "../../meta/key-formats.ts";
+import { encodeJson } from "../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
-import { findRecord, scanRecords } from "../replication/records.store.ts";
-import type { Policy } from "./policy.core.ts";
+import { json, type Repair, table } from "../../meta/table.ts";
+import { findRow, scanValues } from "../../meta/table-scans.ts";
+import { plainText } from "../../meta/value-formats.ts";
+import { projectRecords } from "../projects/tables.store.ts";
+import { hasOwnFields, type Policy, type Rule } from "./policy.core.ts";
 
 export const retentionJob = "RETENTION";
 export const sweepJob = "RETENTION_SWEEP";
@@ -70,47 +70,84 @@ export interface ExecutionOf {
   readonly execution: number;
 }
 
-const kinds = { policy: 1, task: 2, log: 3 } as const;
+export const retentionPolicies = table({
+  prefix: ["retention", 1],
+  key: u32,
+  value: {
+    encode: (policy: Policy) => encodeJson(Math.max(1, ...policy.rules.map(versionOf)), policy),
+    decode: json<Policy>(3).decode,
+  },
+  name: "the retention policy",
+  repair: withoutRules,
+});
 
-const prefix = (kind: keyof typeof kinds, ...numbers: number[]): string =>
-  featurePrefix("retention", kinds[kind]) + numbers.map((each) => u32Segment(each)).join("");
-
-export const policyKey = (id: number): Key => bytes(prefix("policy", id));
-
-export function taskKey({ policy, execution }: ExecutionOf, task: number): Key {
-  return bytes(prefix("task", policy, execution, task));
+/** An older release refuses a newer record, and so cannot delete by a rule that it would misread. */
+function versionOf(rule: Rule): number {
+  if (rule.looseVersions) return 3;
+  const hasMark = [...rule.repositories, ...rule.tags].some(isMarked);
+  return hasMark || hasOwnFields(rule) || rule.template === "latestVersionK" ? 2 : 1;
 }
 
-export function logKey({ policy, execution }: ExecutionOf, task: number, piece: number): Key {
-  return bytes(prefix("log", policy, execution, task, piece));
+/** A policy without rules deletes nothing. */
+async function withoutRules({ transaction, nowMs }: Repair, id: number): Promise<Policy | null> {
+  await deleteSchedule(transaction, vendorOf(id));
+  const owner = await findRow(
+    transaction,
+    projectRecords,
+    ({ value }) => value.metadata["retention_id"] === String(id),
+  );
+  if (owner === null) return null;
+  return {
+    id,
+    project: owner.value.name,
+    projectId: owner.value.id,
+    rules: [],
+    unit: "artifact",
+    cron: "",
+    // No queued run has so high a revision.
+    revision: Math.floor(nowMs),
+    changeTs: String(transaction.startTs),
+  };
 }
+
+/** The result of one repository. */
+export const retentionTasks = table({
+  prefix: ["retention", 2],
+  key: fields({ policy: u32, execution: u32, task: u32 }),
+  value: json<Task>(),
+  name: "the retention task",
+  repair: "delete",
+});
+
+export const retentionLogs = table({
+  prefix: ["retention", 3],
+  key: fields({ policy: u32, execution: u32, task: u32, piece: u32 }),
+  value: plainText,
+  name: "the log of the retention task",
+  repair: "delete",
+});
 
 /** The tasks and logs of the policy's executions from `first` to `last`. */
 export function historyRanges(policy: number, first: number, last: number): Range[] {
-  return (["log", "task"] as const).map((kind) => ({
-    start: bytes(prefix(kind, policy, first)),
-    end: under(prefix(kind, policy, last)).end,
+  return [retentionLogs, retentionTasks].map((each) => ({
+    start: each.range({ policy, execution: first }).start,
+    end: each.range({ policy, execution: last }).end,
   }));
 }
 
-const policyVersionMax = 3;
-
 export async function findPolicy(reader: Reader, id: number): Promise<Policy | null> {
-  const value = isSequenceNumber(id) ? await reader.get(policyKey(id)) : null;
-  return value === null ? null : decodeJson<Policy>(value, policyVersionMax);
+  return isSequenceNumber(id) ? await retentionPolicies.get(reader, id) : null;
 }
 
 export function scanPolicies(reader: Reader): AsyncGenerator<Policy> {
-  return scanRecords<Policy>(reader, under(prefix("policy")), {
-    versionMax: policyVersionMax,
-    skipsDamaged: true,
-  });
+  return scanValues(reader, retentionPolicies, undefined, { skipsDamaged: true });
 }
 
-const tasksRange = ({ policy, execution }: ExecutionOf) => under(prefix("task", policy, execution));
+const tasksRange = ({ policy, execution }: ExecutionOf) =>
+  retentionTasks.range({ policy, execution });
 
 export function scanTasks(reader: Reader, of: ExecutionOf): AsyncGenerator<Task> {
-  return scanRecords<Task>(reader, tasksRange(of));
+  return scanValues(reader, retentionTasks, tasksRange(of));
 }
 
 export async function pageTasks(
@@ -119,7 +156,7 @@ export async function pageTasks(
   page: { readonly skip: number; readonly limit: number },
 ): Promise<{ readonly tasks: readonly Task[]; readonly total: number }> {
   const { total, keys } = await reader.count(tasksRange(of), page);
-  const tasks = await Promise.all(keys.map((key) => findRecord<Task>(reader, Buffer.from(key))));
+  const tasks = await retentionTasks.readable.getMany(reader, keys.map(retentionTasks.idOf));
   return { tasks: tasks.filter((task) => task !== null), total };
 }
 
@@ -132,8 +169,8 @@ export async function readTaskLog(
   of: ExecutionOf,
   task: number,
 ): Promise<string | null> {
-  if (!isSequenceNumber(task) || (await reader.get(taskKey(of, task))) === null) return null;
-  const range = under(prefix("log", of.policy, of.execution, task));
-  const pieces = await reader.scan(range, { limit: logPiecesMax });
-  return Buffer.concat(pieces.map(({ value }) => value)).toString("utf8");
+  const id = { policy: of.policy, execution: of.execution, task };
+  if (!isSequenceNumber(task) || (await reader.get(retentionTasks.key(id))) === null) return null;
+  const pieces = await retentionLogs.scan(reader, retentionLogs.range(id), { limit: logPiecesMax });
+  return pieces.map(({ value }) => value).join("");
 }

@@ -7,9 +7,9 @@ import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { findOrigin } from "../../content/manifests/lazy-copies.ts";
 import {
-  decodeManifest,
-  decodeTag,
   type ManifestOf,
+  manifestLinks,
+  tagRecords,
 } from "../../content/manifests/manifest-records.ts";
 import { deleteTagUnless } from "../../content/manifests/manifest-removal.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
@@ -17,7 +17,6 @@ import type { OpenLocalRepository } from "../../content/repositories/local-repos
 import type { Cause } from "../../core/cause.ts";
 import { FinalJobError } from "../../jobs/job-kind.ts";
 import { Ages } from "../../meta/ages/ages.ts";
-import { manifestKey, tagKey } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact, immutableIn } from "../artifacts/deletion/artifact-removal.store.ts";
@@ -227,17 +226,17 @@ export async function removeTag(removal: Removal, item: Item): Promise<Verdict> 
   if (pullsCount) await removal.flushPulls();
   const mustKeep = async (transaction: Transaction): Promise<boolean> => {
     if ((await whyToEnd(transaction, removal)) !== null) return true;
-    const record = await transaction.get(tagKey(repository, tag));
-    if (readable(record, decodeTag)?.pushedMs !== item.pushedMs) return true;
+    const record = await transaction.get(tagRecords.key({ repository, tag }));
+    if (readable(record, tagRecords.decode)?.pushedMs !== item.pushedMs) return true;
     const [sparedMs = 0] = await readSparedUntil(transaction, repository, [digest]);
     if (sparedMs > (item.candidate.sparedUntilMs ?? 0)) return true;
     if (await hasOtherLabels(transaction, repository, item.candidate)) return true;
     if (!pullsCount) return false;
     if (await hasLostPulls(transaction, removal)) return true;
     await lockPulls(transaction, { repository, digest });
-    const link = await transaction.get(manifestKey(repository, digest));
+    const link = await transaction.get(manifestLinks.key({ repository, digest }));
     if (link === null) return true;
-    const manifest = { digest, ...decodeManifest(link) };
+    const manifest = { digest, ...manifestLinks.decode(link) };
     const [lastPullMs = 0] = await readLastPulls(transaction, repository, [manifest]);
     return lastPullMs > pulledMs;
   };

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import test, { type TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { decodeEvent } from "../../events/outbox.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
-import { featurePrefix, outboxRange, under } from "../../meta/keys.ts";
+import { featurePrefix, under } from "../../meta/keys.ts";
 import { decodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, testImage } from "../../meta/testing/meta-world.ts";
 import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
 import { openSite, until } from "../replication/testing/sites.ts";
-import { policyKey } from "./records.store.ts";
+import { retentionPolicies } from "./records.store.ts";
 import { dayMs, exists, pushAt, ruleOf } from "./testing/retention-world.ts";
 
 const all = "/api/v2.0/retentions";
@@ -64,9 +64,9 @@ check("a policy is bound to its project, its schedule and the audit log", async 
   assert.equal((await call(`DELETE ${path}`)).status, 200);
   assert.equal((await call(`GET ${path}`)).status, 404);
   assert.equal((await call(`GET ${library}`)).json.metadata.retention_id, undefined);
-  const rows = await withSnapshot(store, (at) => at.scan(outboxRange(0n), { limit: 100 }));
+  const rows = await withSnapshot(store, (at) => at.scan(outboxRows.range(), { limit: 100 }));
   const operations = rows
-    .map(({ value }) => decodeEvent(value))
+    .map(({ value }) => outboxRows.decode(value))
     .flatMap((event) =>
       event.type === "managed" && event.resource === "retention-policy" ? event.operation : [],
     );
@@ -274,7 +274,7 @@ check("saving a policy and a dry run name the repositories that it would empty",
 
   const safe = await call(`PUT ${path}`, { body: { rules: [ruleOf("latestVersionK", 1)] } });
   assert.deepEqual([safe.status, safe.headers.get("warning"), safe.text], [200, null, ""]);
-  const record = await withSnapshot(store, (at) => at.get(policyKey(1)));
+  const record = await withSnapshot(store, (at) => at.get(retentionPolicies.key(1)));
   assert.throws(() => decodeJson(record ?? assert.fail(), 2), /start a newer sampan/);
 });
 
@@ -291,7 +291,9 @@ test("a rule's labels survive Harbor's clients, and a changed label stops the ru
   const labels = async () => (await rules()).map((rule: { labels?: string[] }) => rule.labels);
 
   const readAsVersion1 = () =>
-    withSnapshot(store, async (at) => decodeJson((await at.get(policyKey(1))) ?? assert.fail(), 1));
+    withSnapshot(store, async (at) =>
+      decodeJson((await at.get(retentionPolicies.key(1))) ?? assert.fail(), 1),
+    );
   const last = (amount: number, id: number) => ({ ...ruleOf("latestPushedK", amount), id });
   await save([{ ...last(50, 1), labels: ["prod"] }, last(5, 2)]);
   await assert.rejects(readAsVersion1, /start a newer sampan/);

@@ -5,10 +5,10 @@ import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import { manifestKey } from "../../meta/keys.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { labelsOfArtifacts } from "../labels/artifact-labels.store.ts";
-import { manifestLabelKey } from "../labels/label-keys.store.ts";
 import { findLabelsNamed } from "../labels/labels.store.ts";
+import { manifestLabels } from "../labels/tables.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import type { Candidate } from "./evaluation.core.ts";
 import { labelNamesOf, type Policy, type Rule } from "./policy.core.ts";
@@ -85,8 +85,10 @@ export async function hasOtherLabels(
 ): Promise<boolean> {
   if (before === undefined) return false;
   const [labels = []] = await labelsOfArtifacts(transaction, repository, [digest]);
-  const assignments = labels.map(({ id }) => manifestLabelKey({ repository, digest }, id));
-  await transaction.lock([manifestKey(repository, digest), ...assignments]);
+  const assignments = labels.map(({ id }) =>
+    manifestLabels.key({ repository, digest, labelId: id }),
+  );
+  await transaction.lock([manifestLinks.key({ repository, digest }), ...assignments]);
   return !isDeepStrictEqual(
     labels.map(({ name }) => name),
     before,

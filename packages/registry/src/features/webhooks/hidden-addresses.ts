@@ -3,22 +3,20 @@
 
 import { type Env, ok, type Result } from "@sampan/env";
 import type { Entry, Reader, Store } from "@sampan/kv/txn";
-import { u8Segment } from "../../meta/key-segments.ts";
-import { featureBytes, keyPrefixes, under } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { hasPrefix } from "../backup/backup-keys.store.ts";
+import type { Table } from "../../meta/table.ts";
 import { ensureKey } from "../keys/open-keys.store.ts";
 import { readRing } from "../keys/rings.store.ts";
 import { openSecret, type Secret, sealWith } from "../keys/sealed-secrets.ts";
-import { deliveriesPrefix, policiesPrefix, standInFor } from "./keys.store.ts";
+import { keptSettings } from "../trash/projects/tables.store.ts";
+import { standInFor, webhookPolicies } from "./policies.store.ts";
 import type { Policy, Target, TargetFields } from "./policy.core.ts";
+import { webhookDeliveries } from "./queues.store.ts";
 
 type Seal = (secret: Secret) => string;
 
-const version = 1;
-const trashPrefix = keyPrefixes.feature + u8Segment(featureBytes.trash);
 const purposeOf = (standIn: string): string => `address of webhook ${standIn}`;
 
 function hide<T extends TargetFields>(target: T, seal: Seal): T {
@@ -51,26 +49,28 @@ export async function revealAddress(store: Store, target: Target): Promise<Targe
 
 /** Returns false if no record exists that `hideStoredAddresses` could convert. */
 export async function mayHaveAddresses(reader: Reader): Promise<boolean> {
-  for (const prefix of [policiesPrefix, deliveriesPrefix, trashPrefix])
-    if ((await reader.scan(under(prefix), { limit: 1 })).length > 0) return true;
+  for (const each of [webhookPolicies, webhookDeliveries, keptSettings])
+    if ((await reader.scan(each.range(), { limit: 1 })).length > 0) return true;
   return false;
 }
 
 /** Converts a policy, its copy in the recycle bin or a delivery. Returns any other value unchanged. */
 export function hideStoredAddresses({ key, value }: Entry, seal: Seal): Uint8Array {
-  const convert = <T extends object>(change: (record: T) => T): Uint8Array => {
-    const record = readable(value, (each) => decodeJson<T>(each, version));
-    return record === null ? value : encodeJson(version, change(record));
-  };
+  const text = Buffer.from(key).toString("latin1");
+  function convert<Id, Value>(of: Table<Id, Value>, change: (record: Value) => Value) {
+    const record = text.startsWith(of.prefix) ? readable(value, of.decode) : null;
+    return record === null ? null : of.encode(change(record));
+  }
   const inPolicy = (policy: Policy): Policy => ({
     ...policy,
     targets: policy.targets.map((target) => hide(target, seal)),
   });
-  if (hasPrefix(key, policiesPrefix)) return convert(inPolicy);
-  if (hasPrefix(key, deliveriesPrefix))
-    return convert<{ address: string }>((each) => ({ ...each, address: standInFor(each.address) }));
-  if (!hasPrefix(key, trashPrefix)) return value;
-  return convert<{ part?: string; value: Policy }>((kept) =>
-    kept.part === "webhook" ? { ...kept, value: inPolicy(kept.value) } : kept,
+  return (
+    convert(webhookPolicies, inPolicy) ??
+    convert(webhookDeliveries, (each) => ({ ...each, address: standInFor(each.address) })) ??
+    convert(keptSettings, (kept) =>
+      kept.part === "webhook" ? { ...kept, value: inPolicy(kept.value) } : kept,
+    ) ??
+    value
   );
 }

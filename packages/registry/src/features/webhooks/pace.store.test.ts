@@ -9,7 +9,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { type MetaWorld, nowMs, value, withMeta } from "../../meta/testing/meta-world.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { type Attempt, attemptMsMax, waitMsMax } from "./delivery.core.ts";
-import { paceKey } from "./keys.store.ts";
+import { paceIdOf, paces } from "./pace.store.ts";
 import { findPolicy, savePolicy } from "./policies.store.ts";
 import { parsePolicy } from "./policy-request.api.ts";
 import { enqueue, readQueue } from "./queues.store.ts";
@@ -133,6 +133,6 @@ test("a backlog does not expire while the chat accepts messages", () =>
 test("a damaged rate limit starts afresh", () =>
   withMeta({}, async (meta) => {
     const queue = await openQueue(meta, "team");
-    await meta.calm.transact(async (each) => each.put(paceKey(slack), Buffer.of(1)));
+    await meta.calm.transact(async (each) => each.put(paces.key(paceIdOf(slack)), Buffer.of(1)));
     equal(await queue.turn(0), "send");
   }));

@@ -1,22 +1,37 @@
 // The state of each chat URL's rate limit. Senders write it in the transaction that claims an attempt, so
 // two of them cannot take the same turn, whichever process they run in.
 
+import { createHash } from "node:crypto";
 import type { Reader, Transaction } from "@sampan/kv/txn";
-import { decodeJson, readable } from "../../meta/record-bytes.ts";
-import { putRecord } from "../replication/records.store.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { json, table } from "../../meta/table.ts";
 import { rateLimitOf } from "./chat.core.ts";
 import { type Attempt, waitMsMax } from "./delivery.core.ts";
-import { paceKey, pacesRange } from "./keys.store.ts";
 import { afterResponse, askToSend, noPace, type Pace } from "./pace.core.ts";
 import type { Target } from "./policy.core.ts";
 
 const sweptTogether = 20;
 
-const decodePace = (value: Uint8Array): Pace => decodeJson(value, 1);
+export const paces = table<string, Pace>({
+  prefix: ["webhooks", 8],
+  key: { encode: (hash) => hash, decode: (key) => key.rest() },
+  value: json(),
+  name: "the rate limit of the chat URL with the hash",
+  ifDamaged: "absent",
+  repair: "delete",
+});
+
+/** The URL is a secret, so the key has only its hash. */
+export function paceIdOf(address: string): string {
+  const { origin, pathname, search } = new URL(address);
+  return createHash("sha256")
+    .update(origin + pathname + search)
+    .digest("hex");
+}
 
 export async function readPace(reader: Reader, target: Target): Promise<Pace> {
   if (rateLimitOf(target) === null) return noPace;
-  return readable(await reader.get(paceKey(target.address)), decodePace) ?? noPace;
+  return (await paces.get(reader, paceIdOf(target.address))) ?? noPace;
 }
 
 /** Returns null if the target may send now, and otherwise the time at which to ask again. */
@@ -27,11 +42,11 @@ export async function askForTurn(
 ): Promise<number | null> {
   const limit = rateLimitOf(target);
   if (limit === null) return null;
-  const key = paceKey(target.address);
+
   const before = await readPace(transaction, target);
   if (before === noPace) await sweep(transaction, target, nowMs);
   const { pace, dueMs } = askToSend(before, limit, { targetId: target.id, nowMs });
-  if (pace !== before) putRecord(transaction, key, pace);
+  if (pace !== before) paces.put(transaction, paceIdOf(target.address), pace);
   return dueMs;
 }
 
@@ -46,14 +61,14 @@ export async function recordResponse(
   const isAccepted = attempt.outcome === "success";
   const result = { nowMs, isAccepted, holdUntilMs: attempt.isThrottled ? retryMs : 0 };
   const pace = afterResponse(await readPace(transaction, target), limit, result);
-  putRecord(transaction, paceKey(target.address), pace);
+  paces.put(transaction, paceIdOf(target.address), pace);
 }
 
 /** No policy owns a record, so each new one deletes the idle ones among those that follow it. */
 async function sweep(transaction: Transaction, { address }: Target, nowMs: number): Promise<void> {
-  const range = { start: paceKey(address), end: pacesRange().end };
+  const range = { ...paces.range(), start: paces.key(paceIdOf(address)) };
   for (const { key, value } of await transaction.scan(range, { limit: sweptTogether })) {
-    const lastMs = readable(value, decodePace)?.sentMs.at(-1) ?? 0;
+    const lastMs = readable(value, paces.decode)?.sentMs.at(-1) ?? 0;
     if (nowMs - lastMs > waitMsMax) transaction.delete(key);
   }
 }

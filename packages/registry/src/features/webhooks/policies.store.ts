@@ -1,23 +1,26 @@
 // Creates, changes and deletes webhook policies. The queue of a removed target may be too large for
 // one transaction, so the sender deletes it.
 
+import { createHash } from "node:crypto";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { fields, u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";
+import { json, type Repair, table } from "../../meta/table.ts";
+import { deletePage, listValues } from "../../meta/table-scans.ts";
 import { takeId } from "../imported-ids/ids.store.ts";
-import { projectIdKey } from "../projects/project-keys.store.ts";
-import { deletePage, findRecord, listRecords, putRecord } from "../replication/records.store.ts";
-import { policiesRange, policyKey, standInFor } from "./keys.store.ts";
+import { projectIds } from "../projects/tables.store.ts";
 import {
   matchTargets,
   type Policy,
   type PolicyFields,
   type PolicyRef,
   projectTargetsMax,
+  systemScope,
   systemTargetsMax,
   type Target,
   type TargetFields,
@@ -39,13 +42,54 @@ export interface By {
   readonly nowMs: number;
 }
 
+export const webhookPolicies = table({
+  prefix: ["webhooks", 1],
+  key: fields({ projectId: u32, id: u32 }),
+  value: json<Policy>(),
+  name: ({ id }) => `the webhook ${id}`,
+  repair: disabledPolicy,
+  deletedWith: { project: removeProjectWebhooks },
+});
+
+async function disabledPolicy(
+  { transaction, actor, nowMs }: Repair,
+  { projectId, id }: PolicyRef,
+): Promise<Policy | null> {
+  const project = (await projectIds.get(transaction, projectId))?.name ?? null;
+  if (project === null && projectId !== systemScope) return null;
+  return {
+    id,
+    name: `damaged-${id}`,
+    description: "",
+    enabled: false,
+    createdMs: nowMs,
+    updatedMs: nowMs,
+    projectId,
+    project,
+    eventTypes: [],
+    targets: [],
+    creator: actor,
+    origin: "",
+    afterSeq: 0,
+    changeTs: String(transaction.startTs),
+  };
+}
+
+/** Returns the URL that is stored in place of a sealed one (hidden-addresses.ts). It is idempotent. */
+export function standInFor(address: string): string {
+  if (/^\w+:\/\/[^/]+\/hidden-[0-9a-f]{32}$/.test(address)) return address;
+  const hash = createHash("sha256").update(address).digest("hex");
+  return `${URL.parse(address)?.origin ?? "http://invalid"}/hidden-${hash.slice(0, 32)}`;
+}
+
 export async function findPolicy(reader: Reader, policy: PolicyRef): Promise<Policy | null> {
-  return isSequenceNumber(policy.id) ? await findRecord<Policy>(reader, policyKey(policy)) : null;
+  return isSequenceNumber(policy.id) ? await webhookPolicies.get(reader, policy) : null;
 }
 
 /** Lists the policies of one project, or of all if `projectId` is null. It omits damaged ones. */
 export function listPolicies(reader: Reader, projectId: number | null): Promise<Policy[]> {
-  return listRecords<Policy>(reader, policiesRange(projectId), { skipsDamaged: true });
+  const range = webhookPolicies.range(projectId === null ? null : { projectId });
+  return listValues(reader, webhookPolicies, range, { skipsDamaged: true });
 }
 
 export interface PolicyChange extends Pick<Policy, "project" | "projectId" | "origin"> {
@@ -61,12 +105,12 @@ export function savePolicy(store: Store, change: PolicyChange, by: By): Promise<
   const { name } = fields;
   return runTransaction<number, WebhookFailure>(store, async (transaction, attempt) => {
     // The lock orders this with the project's deletion and with changes to its other policies.
-    await transaction.lock([projectIdKey(projectId)], { hot: attempt.isRetry });
+    await transaction.lock([projectIds.key(projectId)], { hot: attempt.isRetry });
     const all = await listPolicies(transaction, projectId);
     const namesake = all.find((each) => each.name === name);
     if (namesake && attempt.isOurs(BigInt(namesake.changeTs))) return ok(namesake.id);
     const before = all.find((each) => each.id === id);
-    const isGone = project !== null && (await transaction.get(projectIdKey(projectId))) === null;
+    const isGone = project !== null && (await transaction.get(projectIds.key(projectId))) === null;
     if (isGone || (id !== null && !before)) {
       return err({ code: "not-found", message: `webhook policy ${id ?? name} not found` });
     }
@@ -96,7 +140,7 @@ export function savePolicy(store: Store, change: PolicyChange, by: By): Promise<
       updatedMs: by.nowMs,
       changeTs: String(transaction.startTs),
     };
-    putRecord(transaction, policyKey(policy), policy);
+    webhookPolicies.put(transaction, policy, policy);
     await createCursor(transaction, cursorName);
     for (const target of before?.targets ?? []) {
       await retryNow(transaction, { policy, targetId: target.id });
@@ -143,18 +187,18 @@ export function deletePolicy(store: Store, ref: PolicyRef, by: By): Promise<Outc
   });
 }
 
-export async function removeProjectWebhooks(
+async function removeProjectWebhooks(
   transaction: Transaction,
   project: { readonly id: number },
 ): Promise<void> {
   for (const policy of await listPolicies(transaction, project.id))
     await remove(transaction, policy);
   // Only damaged records are left.
-  await deletePage(transaction, policiesRange(project.id));
+  await deletePage(transaction, webhookPolicies.range({ projectId: project.id }));
 }
 
 async function remove(transaction: Transaction, policy: Policy): Promise<void> {
-  transaction.delete(policyKey(policy));
+  webhookPolicies.delete(transaction, policy);
   for (const { id } of policy.targets) await retryNow(transaction, { policy, targetId: id });
 }
 

@@ -2,13 +2,13 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { stuckMs } from "../../meta/health.ts";
-import { decodeJson } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
+import { fields, rising, u32 } from "../../meta/key-formats.ts";
 import { nextNumber } from "../../meta/settings.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { json, type Repair, table } from "../../meta/table.ts";
+import { findRow } from "../../meta/table-scans.ts";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import { millisecondsOf } from "../backup/origin.store.ts";
-import { findRecord, putRecord } from "../replication/records.store.ts";
 import {
   backlogMax,
   burstMax,
@@ -18,15 +18,6 @@ import {
   type Progress,
 } from "./delivery.core.ts";
 import type { Message } from "./formats.core.ts";
-import {
-  activeKey,
-  deliveryKey,
-  messageKey,
-  positionKey,
-  positionsRange,
-  progressKey,
-  tailKey,
-} from "./keys.store.ts";
 import type { Policy, PolicyRef, Target } from "./policy.core.ts";
 
 export interface QueueRef {
@@ -45,13 +36,127 @@ export interface Tail {
   readonly triggeredMs: Readonly<Partial<Record<WebhookEventType, number>>>;
 }
 
+/** The end of each target's queue. It is written when deliveries are added. */
+export const queueTails = table({
+  prefix: ["webhooks", 2],
+  key: u32,
+  value: json<Tail>(),
+  name: "the end of the queue of webhook target",
+  async repair({ transaction }, targetId): Promise<Tail> {
+    const last = await endPosition(transaction, targetId, { reverse: true });
+    return { last: last ?? 0, dropped: 0, triggeredMs: {} };
+  },
+});
+
+/** The sender's progress is a separate record, so that the two rarely conflict. */
+export const queueProgress = table({
+  prefix: ["webhooks", 3],
+  key: u32,
+  value: json<Progress>(),
+  name: "the progress in the queue of webhook target",
+  // The sender passes over the finished deliveries without sending them again.
+  async repair({ transaction }, targetId): Promise<Progress> {
+    const first = await endPosition(transaction, targetId, { reverse: false });
+    return { ...noProgress, done: (first ?? 1) - 1 };
+  },
+});
+
+/** The queues that may need a sender, by target. */
+export const activeQueues = table({
+  prefix: ["webhooks", 4],
+  key: u32,
+  value: json<QueueRef>(),
+  name: "the pending work of webhook target",
+  // The next delivery, or a change of the policy, activates the queue again.
+  repair: "delete",
+});
+
+/** The ID of each waiting or finished delivery. The sender cannot pass a position that has none. */
+export const queuePositions = table({
+  prefix: ["webhooks", 5],
+  key: fields({ targetId: u32, position: rising }),
+  value: json<{ readonly id: number }>(),
+  name: "the place in a webhook's queue",
+  repair: findDeliveryId,
+});
+
+const byDelivery = fields({ policy: u32, delivery: rising });
+
+export const webhookDeliveries = table({
+  prefix: ["webhooks", 6],
+  key: byDelivery,
+  value: json<Delivery>(),
+  name: ({ policy, delivery }) => `the delivery ${delivery} of webhook ${policy}`,
+  repair: failedDelivery,
+});
+
+export const webhookMessages = table({
+  prefix: ["webhooks", 7],
+  key: byDelivery,
+  value: json<Message>(),
+  name: ({ policy, delivery }) => `the message of delivery ${delivery} of webhook ${policy}`,
+  async repair({ transaction, nowMs }, id) {
+    const delivery = await webhookDeliveries.readable.get(transaction, id);
+    if (delivery?.status === "Pending") {
+      webhookDeliveries.put(transaction, id, { ...delivery, ...damaged, updatedMs: nowMs });
+    }
+    return null;
+  },
+});
+
+const damaged = { status: "Error", message: "the record of this delivery was damaged" } as const;
+
+async function endPosition(
+  reader: Reader,
+  targetId: number,
+  { reverse }: { readonly reverse: boolean },
+): Promise<number | undefined> {
+  const range = queuePositions.range({ targetId });
+  return (await queuePositions.scanIds(reader, range, { limit: 1, reverse }))[0]?.position;
+}
+
+async function findDeliveryId(
+  { transaction }: Repair,
+  { targetId, position }: Pick<Delivery, "targetId" | "position">,
+): Promise<{ readonly id: number } | null> {
+  const found = await findRow(
+    transaction,
+    webhookDeliveries,
+    ({ value }) => value.targetId === targetId && value.position === position,
+  );
+  return found && { id: found.value.id };
+}
+
+async function failedDelivery(
+  { transaction, nowMs }: Repair,
+  id: { readonly policy: number; readonly delivery: number },
+): Promise<Delivery | null> {
+  const place = await findRow(transaction, queuePositions, ({ value }) => value.id === id.delivery);
+  if (place === null) return null;
+  const message = await webhookMessages.readable.get(transaction, id);
+  return {
+    id: id.delivery,
+    ...place.id,
+    ...damaged,
+    eventType: message?.payload.type ?? "PUSH_ARTIFACT",
+    trigger: "EVENT",
+    address: "http://damaged.invalid",
+    format: "Default",
+    attempts: 0,
+    rejections: 0,
+    log: [],
+    createdMs: nowMs,
+    updatedMs: nowMs,
+  };
+}
+
 export async function readProgress(reader: Reader, targetId: number): Promise<Progress> {
-  return (await findRecord<Progress>(reader, progressKey(targetId))) ?? noProgress;
+  return (await queueProgress.get(reader, targetId)) ?? noProgress;
 }
 
 export async function readQueue(reader: Reader, targetId: number) {
   const [stored, progress] = await Promise.all([
-    findRecord<Tail>(reader, tailKey(targetId)),
+    queueTails.get(reader, targetId),
     readProgress(reader, targetId),
   ]);
   const tail: Tail = stored ?? { last: 0, dropped: 0, triggeredMs: {} };
@@ -64,14 +169,14 @@ export async function readQueue(reader: Reader, targetId: number) {
  */
 function activate(transaction: Transaction, { policy, targetId }: QueueRef): void {
   const { id, projectId } = policy;
-  putRecord(transaction, activeKey(targetId), { policy: { id, projectId }, targetId });
+  activeQueues.put(transaction, targetId, { policy: { id, projectId }, targetId });
 }
 
 /** Ends the queue's backoff. */
 export async function retryNow(transaction: Transaction, queue: QueueRef): Promise<void> {
   const progress = await readProgress(transaction, queue.targetId);
   const fresh = { ...progress, dueMs: 0, failures: 0, isRejecting: false };
-  putRecord(transaction, progressKey(queue.targetId), fresh);
+  queueProgress.put(transaction, queue.targetId, fresh);
   activate(transaction, queue);
 }
 
@@ -108,17 +213,17 @@ export async function enqueue(
     (backlog >= backlogMax && (await isDown(transaction, { policy, targetId }, progress, nowMs)));
   if (isFull && trigger === "MANUAL") return null;
   const position = tail.last + 1;
-  putRecord(transaction, tailKey(targetId), {
+  queueTails.put(transaction, targetId, {
     last: isFull ? tail.last : position,
     dropped: tail.dropped + (isFull ? 1 : 0),
     droppedMs: isFull ? nowMs : tail.droppedMs,
     triggeredMs: { ...tail.triggeredMs, ...(trigger === "EVENT" && { [eventType]: nowMs }) },
-  } satisfies Tail);
+  });
   activate(transaction, { policy, targetId });
   if (isFull) return null;
   const id = await nextNumber(transaction, "webhook-delivery-id");
-  putRecord(transaction, positionKey(targetId, position), { id });
-  putRecord(transaction, messageKey(policy.id, id), message);
+  queuePositions.put(transaction, { targetId, position }, { id });
+  webhookMessages.put(transaction, { policy: policy.id, delivery: id }, message);
   putDelivery(transaction, policy, {
     id,
     targetId,
@@ -140,7 +245,7 @@ export async function enqueue(
 }
 
 export function putDelivery(transaction: Transaction, policy: PolicyRef, delivery: Delivery): void {
-  putRecord(transaction, deliveryKey(policy.id, delivery.id), delivery);
+  webhookDeliveries.put(transaction, { policy: policy.id, delivery: delivery.id }, delivery);
 }
 
 export async function findDelivery(
@@ -149,7 +254,7 @@ export async function findDelivery(
   id: number,
 ): Promise<Delivery | null> {
   if (!Number.isSafeInteger(id) || id < 1) return null;
-  return await findRecord<Delivery>(reader, deliveryKey(policy.id, id));
+  return await webhookDeliveries.get(reader, { policy: policy.id, delivery: id });
 }
 
 export async function findAt(
@@ -157,8 +262,7 @@ export async function findAt(
   queue: QueueRef,
   position: number,
 ): Promise<Delivery | null> {
-  const key = positionKey(queue.targetId, position);
-  const entry = await findRecord<{ readonly id: number }>(reader, key);
+  const entry = await queuePositions.get(reader, { targetId: queue.targetId, position });
   return entry === null ? null : await findDelivery(reader, queue.policy, entry.id);
 }
 
@@ -166,12 +270,14 @@ export async function findAt(
 export async function* scanDeliveries(reader: Reader, policy: Policy): AsyncGenerator<Delivery> {
   for (const { id } of policy.targets) {
     let left = historyMax + backlogMax;
-    for await (const page of scanPages(oneSnapshot(reader), positionsRange(id), { limit: 1_000 })) {
-      const keys = page.map(({ value }) =>
-        deliveryKey(policy.id, decodeJson<{ readonly id: number }>(value, 1).id),
+    const range = queuePositions.range({ targetId: id });
+    for await (const page of queuePositions.readable.pages(oneSnapshot(reader), range, {
+      limit: 1_000,
+    })) {
+      const ids = page.map(({ value }) => ({ policy: policy.id, delivery: value.id }));
+      yield* (await webhookDeliveries.readable.getMany(reader, ids)).filter(
+        (each) => each !== null,
       );
-      for (const value of await reader.getMany(keys))
-        if (value !== null) yield decodeJson<Delivery>(value, 1);
       left -= page.length;
       if (left <= 0) break;
     }
@@ -179,5 +285,5 @@ export async function* scanDeliveries(reader: Reader, policy: Policy): AsyncGene
 }
 
 export function findMessage(reader: Reader, policy: PolicyRef, id: number) {
-  return findRecord<Message>(reader, messageKey(policy.id, id));
+  return webhookMessages.get(reader, { policy: policy.id, delivery: id });
 }

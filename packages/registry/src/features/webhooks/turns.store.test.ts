@@ -8,15 +8,23 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { featurePrefix, under } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { type MetaWorld, nowMs, value, withMeta } from "../../meta/testing/meta-world.ts";
+import { damageAndRepair } from "../../meta/testing/repair.ts";
 import { disablePolicies, listEnabledPolicies } from "../backup/restore-policies.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createProject } from "../projects/projects.store.ts";
-import { putRecord } from "../replication/records.store.ts";
 import { type Attempt, burstMax, historyMax, noProgress, waitMsMax } from "./delivery.core.ts";
-import { progressKey, tailKey } from "./keys.store.ts";
 import { deletePolicy, findPolicy, savePolicy } from "./policies.store.ts";
 import { parsePolicy } from "./policy-request.api.ts";
-import { enqueue, findDelivery, readQueue } from "./queues.store.ts";
+import {
+  enqueue,
+  findDelivery,
+  queuePositions,
+  queueProgress,
+  queueTails,
+  readQueue,
+  webhookDeliveries,
+  webhookMessages,
+} from "./queues.store.ts";
 import { presentAt } from "./testing/present.ts";
 import { type TurnRequest, takeTurn } from "./turns.store.ts";
 
@@ -72,6 +80,28 @@ function check(
   test(name, () => withMeta({}, async (meta) => body(await openQueue(meta))));
 }
 
+check(
+  "after its records are repaired, a queue continues and sends nothing twice",
+  async (queue) => {
+    const { store, policy, target } = queue;
+    const ids: number[] = [];
+    for (const uuid of "abcd") ids.push((await queue.add(uuid)) ?? 0);
+    equal(await queue.answer("success"), "a");
+    const keys = [
+      queueProgress.key(target.id),
+      queueTails.key(target.id),
+      queuePositions.key({ targetId: target.id, position: 4 }),
+      webhookDeliveries.key({ policy: policy.id, delivery: ids[1] ?? 0 }),
+      webhookMessages.key({ policy: policy.id, delivery: ids[2] ?? 0 }),
+    ];
+    for (const key of keys) await damageAndRepair(store, key, nowMs);
+    await queue.add("e");
+    const turns: string[] = [];
+    while (turns.at(-1) !== "done") turns.push(await queue.answer("success"));
+    deepEqual(turns, ["again", "again", "again", "d", "e", "done"]);
+  },
+);
+
 check("an outage holds the queue with backoff, until a delivery expires", async (queue) => {
   for (const uuid of "ab") await queue.add(uuid);
   const waits: number[] = [];
@@ -116,8 +146,8 @@ check("the backlog and the history are bounded", async (queue) => {
   const { write, target } = queue;
   const skipTo = (last: number, done: number) =>
     write((transaction) => {
-      putRecord(transaction, tailKey(target.id), { last, dropped: 0, triggeredMs: {} });
-      putRecord(transaction, progressKey(target.id), { ...noProgress, done });
+      queueTails.put(transaction, target.id, { last, dropped: 0, triggeredMs: {} });
+      queueProgress.put(transaction, target.id, { ...noProgress, done });
     });
   for (const uuid of "ab") await queue.add(uuid);
   await skipTo(historyMax, historyMax);

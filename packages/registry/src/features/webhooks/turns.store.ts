@@ -3,9 +3,7 @@
 
 import { assert } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { decodeJson } from "../../meta/record-bytes.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { putRecord } from "../replication/records.store.ts";
 import {
   type Attempt,
   afterAttempt,
@@ -17,19 +15,22 @@ import {
   unlessExpired,
 } from "./delivery.core.ts";
 import type { Message } from "./formats.core.ts";
-import {
-  activeKey,
-  deliveryKey,
-  messageKey,
-  positionKey,
-  positionsRange,
-  progressKey,
-  tailKey,
-} from "./keys.store.ts";
 import { askForTurn, readPace, recordResponse } from "./pace.store.ts";
 import { findPolicy } from "./policies.store.ts";
 import type { Target } from "./policy.core.ts";
-import { findAt, findMessage, putDelivery, type QueueRef, readProgress } from "./queues.store.ts";
+import {
+  activeQueues,
+  findAt,
+  findMessage,
+  putDelivery,
+  type QueueRef,
+  queuePositions,
+  queueProgress,
+  queueTails,
+  readProgress,
+  webhookDeliveries,
+  webhookMessages,
+} from "./queues.store.ts";
 
 /** Deliveries that one transaction deletes, with three keys each. */
 const purgedTogether = 500;
@@ -60,7 +61,7 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
   if ((progress.claim?.run ?? null) !== request.expectedRun) return { type: "done" };
   const end = (turn: Turn): Turn => {
     const next = { ...progress, claim: turn.type === "send" ? claim : null };
-    putRecord(transaction, progressKey(targetId), next);
+    queueProgress.put(transaction, targetId, next);
     return turn;
   };
 
@@ -76,7 +77,7 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
   }
   // An update of the policy activates the queue again.
   if (first === null || !policy.enabled) {
-    transaction.delete(activeKey(targetId));
+    activeQueues.delete(transaction, targetId);
     return end({ type: "done" });
   }
   const { acceptedMs } = await readPace(transaction, target);
@@ -105,25 +106,26 @@ async function save(transaction: Transaction, queue: QueueRef, delivery: Deliver
   if (delivery.status === "Pending" || position < 1) return;
   const oldest = await findAt(transaction, queue, position);
   if (oldest !== null) deleteDelivery(transaction, queue, oldest.id);
-  transaction.delete(positionKey(queue.targetId, position));
+  queuePositions.delete(transaction, { targetId: queue.targetId, position });
 }
 
 function deleteDelivery(transaction: Transaction, { policy }: QueueRef, id: number): void {
-  transaction.delete(deliveryKey(policy.id, id));
-  transaction.delete(messageKey(policy.id, id));
+  webhookDeliveries.delete(transaction, { policy: policy.id, delivery: id });
+  webhookMessages.delete(transaction, { policy: policy.id, delivery: id });
 }
 
 /** Deletes a part of a removed target's records, and last the key that asks for a sender. */
 async function purgePage(transaction: Transaction, queue: QueueRef): Promise<Turn> {
   const { targetId } = queue;
-  const entries = await transaction.scan(positionsRange(targetId), { limit: purgedTogether });
-  for (const { key, value } of entries) {
-    deleteDelivery(transaction, queue, decodeJson<{ readonly id: number }>(value, 1).id);
-    transaction.delete(key);
+  const range = queuePositions.range({ targetId });
+  const rows = await queuePositions.scan(transaction, range, { limit: purgedTogether });
+  for (const { id, value } of rows) {
+    deleteDelivery(transaction, queue, value.id);
+    queuePositions.delete(transaction, id);
   }
-  transaction.delete(progressKey(targetId));
-  if (entries.length === purgedTogether) return { type: "again" };
-  transaction.delete(tailKey(targetId));
-  transaction.delete(activeKey(targetId));
+  queueProgress.delete(transaction, targetId);
+  if (rows.length === purgedTogether) return { type: "again" };
+  queueTails.delete(transaction, targetId);
+  activeQueues.delete(transaction, targetId);
   return { type: "done" };
 }

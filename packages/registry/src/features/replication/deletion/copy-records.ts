@@ -11,16 +11,15 @@ import {
   type Tag,
 } from "@sampan/oci/model";
 import type { RemoteFailure, RemoteRepository } from "@sampan/oci/remote";
-import { manifestKey, tagKey } from "../../../meta/keys.ts";
+import { manifestLinks, tagRecords } from "../../../content/manifests/manifest-records.ts";
 import { scanPages } from "../../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
-import { copiesRange, copyKey } from "../keys.store.ts";
 import { destinationOf, subjectOfTag } from "../policies/filters.core.ts";
 import type { Policy } from "../policies/policy.core.ts";
-import { findRecord, putRecord } from "../records.store.ts";
 import { isDigest, referenceOf } from "../transfer/item.core.ts";
 import type { Answer } from "../transfer/lookups.ts";
 import type { PolicyLease } from "../workers/lease.ts";
+import { policyCopies, type StoredCopy } from "./copies.store.ts";
 import { type CopyRecord, type Found, isOwnCopy, recordOfPresent } from "./ownership.core.ts";
 
 interface Deps {
@@ -35,11 +34,6 @@ interface Route {
   readonly host: string;
   readonly destination: RepositoryName;
   readonly lazy?: { readonly name: Tag; readonly image: Digest };
-}
-
-/** A record counts only at its host, because the URL of a registry can be changed. */
-interface StoredRecord extends CopyRecord, Pick<Route, "source" | "host"> {
-  readonly reference: string;
 }
 
 /** What the destination has under a reference. It is `unknown` if the destination refuses to tell. */
@@ -59,38 +53,43 @@ export class CopyRecords {
     this.#route = route;
   }
 
+  #idOf(reference: string) {
+    return { policy: this.#deps.policy.id, repository: this.#route.destination, reference };
+  }
+
   async find(reference: string): Promise<CopyRecord | null> {
-    const key = copyKey(this.#deps.policy.id, this.#route.destination, reference);
-    const record = await withSnapshot(this.#deps.store, (at) => findRecord<StoredRecord>(at, key));
-    return record?.host === this.#route.host ? record : null;
+    const id = this.#idOf(reference);
+    const record = await withSnapshot(this.#deps.store, (at) => policyCopies.get(at, id));
+    if (record?.host !== this.#route.host || record.digest === undefined) return null;
+    return { ...record, digest: record.digest };
   }
 
   /** Returns true if `spareCopies` has marked the reference. The mark counts at any host. */
   async isSpared(reference: string): Promise<boolean> {
-    const key = copyKey(this.#deps.policy.id, this.#route.destination, reference);
-    const record = await withSnapshot(this.#deps.store, (at) => findRecord<StoredRecord>(at, key));
+    const id = this.#idOf(reference);
+    const record = await withSnapshot(this.#deps.store, (at) => policyCopies.get(at, id));
     return record?.isSpared === true;
   }
 
   /** Removes the mark if the source has the reference again. */
   async #unspare(reference: string): Promise<void> {
-    const key = copyKey(this.#deps.policy.id, this.#route.destination, reference);
+    const id = this.#idOf(reference);
     await this.#deps.lease.write(async (transaction) => {
-      const record = await findRecord<StoredRecord>(transaction, key);
+      const record = await policyCopies.get(transaction, id);
       if (record?.isSpared && (await isAtSource(transaction, record)))
-        putRecord(transaction, key, { ...record, isSpared: false });
+        policyCopies.put(transaction, id, { ...record, isSpared: false });
     });
   }
 
   /** Null deletes the record. */
   save(reference: string, record: CopyRecord | null): Promise<void> {
-    const { source, host, destination, lazy } = this.#route;
+    const { source, host, lazy } = this.#route;
     const follows = lazy?.name === reference ? { follows: lazy.image } : {};
-    const key = copyKey(this.#deps.policy.id, destination, reference);
+    const id = this.#idOf(reference);
     return this.#deps.lease.write((transaction) =>
       record === null
-        ? transaction.delete(key)
-        : putRecord(transaction, key, { ...record, ...follows, source, host, reference }),
+        ? policyCopies.delete(transaction, id)
+        : policyCopies.put(transaction, id, { ...record, ...follows, source, host, reference }),
     );
   }
 
@@ -195,7 +194,11 @@ export async function findReducedFrom(
 ): Promise<Map<string, Digest>> {
   const origins = new Map<string, Digest>();
   const find = async (reader: Reader, digest: string) => {
-    const record = await findRecord<StoredRecord>(reader, copyKey(policy.id, destination, digest));
+    const record = await policyCopies.get(reader, {
+      policy: policy.id,
+      repository: destination,
+      reference: digest,
+    });
     if (record?.reducedFrom !== undefined) origins.set(digest, record.reducedFrom);
   };
   for (let start = 0; start < digests.length; start += readAtOnce) {
@@ -222,11 +225,11 @@ export async function spareCopies(
     const destination = destinationOf(policy, source);
     if (!destination.ok) continue;
     const spare = async (reference: string) => {
-      const key = copyKey(policy.id, destination.value, reference);
-      const record = await findRecord<StoredRecord>(transaction, key);
+      const id = { policy: policy.id, repository: destination.value, reference };
+      const record = await policyCopies.get(transaction, id);
       // A policy that is older than the records also deletes copies that have none.
       if (record !== null || !policy.hasCopyRecords)
-        putRecord(transaction, key, { ...record, source, reference, isSpared: true });
+        policyCopies.put(transaction, id, { ...record, source, reference, isSpared: true });
     };
     await Promise.all(references.map(spare));
   }
@@ -239,7 +242,12 @@ export function forgetCopy(
   { repository, reference }: { readonly repository: RepositoryName; readonly reference: string },
 ): void {
   const destination = destinationOf(policy, repository);
-  if (destination.ok) transaction.delete(copyKey(policy.id, destination.value, reference));
+  if (destination.ok)
+    policyCopies.delete(transaction, {
+      policy: policy.id,
+      repository: destination.value,
+      reference,
+    });
 }
 
 /**
@@ -251,11 +259,14 @@ export async function sweepCopies(
   signal: AbortSignal,
 ): Promise<void> {
   const options = { limit: readAtOnce, keysOnly: true, signal };
-  for await (const page of scanPages(snapshotPerRead(store), copiesRange(policy.id), options)) {
+  const range = policyCopies.range({ policy: policy.id });
+  for await (const page of scanPages(snapshotPerRead(store), range, options)) {
     await lease.write(async (transaction) => {
       const sweep = async ({ key }: Entry) => {
-        const record = await findRecord<StoredRecord>(transaction, key);
-        if (record !== null && !(await isAtSource(transaction, record))) transaction.delete(key);
+        const id = policyCopies.idOf(key);
+        const record = await policyCopies.get(transaction, id);
+        if (record !== null && !(await isAtSource(transaction, record)))
+          policyCopies.delete(transaction, id);
       };
       await Promise.all(page.map(sweep));
     });
@@ -269,12 +280,19 @@ export async function sweepCopies(
  */
 async function isAtSource(
   reader: Reader,
-  { source, reference, reducedFrom, follows }: StoredRecord,
+  { source, reference, reducedFrom, follows }: StoredCopy,
 ): Promise<boolean> {
   if (follows !== undefined) return true;
   const digest: Digest | null = isDigest(reference)
     ? (reducedFrom ?? reference)
     : subjectOfTag(reference);
-  if (digest !== null && (await reader.get(manifestKey(source, digest))) !== null) return true;
-  return !isDigest(reference) && (await reader.get(tagKey(source, reference as Tag))) !== null;
+  if (
+    digest !== null &&
+    (await reader.get(manifestLinks.key({ repository: source, digest }))) !== null
+  )
+    return true;
+  return (
+    !isDigest(reference) &&
+    (await reader.get(tagRecords.key({ repository: source, tag: reference as Tag }))) !== null
+  );
 }

@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Digest } from "@sampan/oci/model";
+import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { copiesRange, policyKey } from "../keys.store.ts";
-import { deletePage, listRecords, putRecord } from "../records.store.ts";
+import { deletePage, listValues } from "../../../meta/table-scans.ts";
+import { damageAndRepair } from "../../../meta/testing/repair.ts";
+import { replicationPolicies } from "../policies/policies.store.ts";
 import {
   caughtUp,
   openPeer,
@@ -15,6 +16,7 @@ import {
   type Site,
   until,
 } from "../testing/sites.ts";
+import { policyCopies } from "./copies.store.ts";
 
 const app = "library/app";
 const signatureTag = ({ digest }: { digest: Digest }) => `${digest.replace(":", "-")}.att`;
@@ -136,8 +138,9 @@ for (const [product, open] of [
     await caughtUp(a, policy.id);
     await a.first.stop();
     await a.store.transact(async (transaction) => {
-      await deletePage(transaction, copiesRange(policy.id));
-      putRecord(transaction, policyKey(policy.id), { ...policy, hasCopyRecords: undefined });
+      await deletePage(transaction, policyCopies.range({ policy: policy.id }));
+      const { hasCopyRecords: _, ...old } = policy;
+      replicationPolicies.put(transaction, policy.id, old);
     });
     await b.push(`${app}:v2`, "hotfix");
     for (const { digest } of images) await a.remove(app, digest);
@@ -218,9 +221,22 @@ for (const type of ["manual", "event_based"] as const) {
   });
 }
 
+test("a copy whose record was repaired is not deleted", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
+  const { digest } = await a.push(`${app}:v1`, "one");
+  await a.push(`${app}:v2`, "two");
+  const { id } = await a.link(b);
+  await caughtUp(a, id);
+  const key = policyCopies.key({ policy: id, repository: app as RepositoryName, reference: "v1" });
+  await damageAndRepair(a.store, key, 0);
+  for (const tag of ["v1", "v2"]) await a.remove(app, tag);
+  await caughtUp(a, id);
+  assert.deepEqual([await b.digestOf(app, "v1"), await b.digestOf(app, "v2")], [digest, null]);
+});
+
 async function recorded({ store }: Site, policyId: number): Promise<string[]> {
   const records = await withSnapshot(store, (at) =>
-    listRecords<{ reference: string }>(at, copiesRange(policyId)),
+    listValues(at, policyCopies, policyCopies.range({ policy: policyId })),
   );
   return records.map(({ reference }) => reference).sort();
 }

@@ -9,13 +9,16 @@ import { listTombstones, type TagName } from "../../../content/tags/tag-versions
 import type { ProjectName } from "../../../core/project-name.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listProjects } from "../../projects/projects.store.ts";
-import { comparisonKey } from "../keys.store.ts";
 import { byPushTime, type Item, nameOf } from "../transfer/item.core.ts";
 import { createSharingCheck, selectChange } from "../transfer/local-source.store.ts";
 import { transfersAtOnce } from "../transfer/transfer.ts";
-import type { Change, ChangeFailure, Comparison, NewChange } from "../workers/changes.store.ts";
 import {
+  type Change,
+  type ChangeFailure,
+  type Comparison,
+  comparisons,
   findComparison,
+  type NewChange,
   queueChanges,
   retryWaitMsMax,
   settleChange,
@@ -213,7 +216,7 @@ export async function runComparison(
   await flush();
   await lease.write(async (transaction) => {
     const found = await findComparison(transaction, id);
-    if (found?.stamp === comparison.stamp) transaction.delete(comparisonKey(id));
+    if (found?.stamp === comparison.stamp) comparisons.delete(transaction, { policy: id });
   });
 }
 

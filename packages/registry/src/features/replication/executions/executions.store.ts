@@ -2,19 +2,13 @@
 // shared queue, because their tasks are found while they run and may be very many.
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
+import { fields, u32 } from "../../../meta/key-formats.ts";
 import { isSequenceNumber, nextNumber } from "../../../meta/settings.ts";
-import {
-  detailsRange,
-  type ExecutionIndex,
-  executionIndexKey,
-  executionIndexRange,
-  executionKey,
-  executionOfKey,
-  logRange,
-  taskKey,
-  tasksRange,
-} from "../keys.store.ts";
-import { deletePage, findRecord, listRecords, putRecord } from "../records.store.ts";
+import { empty, json, type Repair, table } from "../../../meta/table.ts";
+import { deletePage, listIds, listValues } from "../../../meta/table-scans.ts";
+import { plainText } from "../../../meta/value-formats.ts";
+import { policyPart, withPart } from "../keys.store.ts";
+import { replicationPolicies } from "../policies/policies.store.ts";
 import type { ReplicationExecution, ReplicationTask } from "./execution.core.ts";
 import { countEnded, hasEnded } from "./execution.core.ts";
 import { emitTaskFinished } from "./finished-event.store.ts";
@@ -24,39 +18,113 @@ export const executionSequence = "replication-execution-id";
 const listedMax = 5_000;
 /** The worker writes fewer pieces than this. */
 const logPiecesMax = 1_000;
-const noBytes = Buffer.alloc(0);
+
+export const replicationExecutions = table({
+  prefix: ["replication", 4],
+  key: u32,
+  value: json<ReplicationExecution>(),
+  name: "the replication execution",
+  repair: failedExecution,
+});
+
+export const policyExecutions = table({
+  ...policyPart(6, { execution: u32 }),
+  value: empty,
+  name: "the index entry of the replication execution",
+  repair: "delete",
+});
+
+/** The executions in progress. */
+export const openExecutions = table({
+  ...policyPart(7, { execution: u32 }),
+  value: empty,
+  name: "the index entry of the running replication execution",
+  repair: "delete",
+});
+
+const indexes = { all: policyExecutions, open: openExecutions };
+const details = ["replication", 5] as const;
+
+export const replicationTasks = table({
+  prefix: details,
+  part: 1,
+  key: fields({ execution: withPart(1), task: u32 }),
+  value: json<ReplicationTask>(),
+  name: "the replication task",
+  repair: "delete",
+});
+
+export const replicationLogs = table({
+  prefix: details,
+  part: 2,
+  key: fields({ execution: withPart(2), task: u32, piece: u32 }),
+  value: plainText,
+  name: "the log of the replication task",
+  repair: "delete",
+});
+
+/** The replacement is swept with its tasks like any other execution. */
+async function failedExecution(
+  { transaction, nowMs }: Repair,
+  id: number,
+): Promise<ReplicationExecution | null> {
+  for (const policyId of await listIds(transaction, replicationPolicies)) {
+    const row = { policy: policyId, execution: id };
+    if ((await policyExecutions.get(transaction, row)) === null) continue;
+    openExecutions.delete(transaction, row);
+    const start = { policyId, trigger: "manual", operator: "", startMs: nowMs } as const;
+    const statusText = "the record of this execution was damaged";
+    return { ...newExecution(transaction, id, start), status: "Failed", statusText, endMs: nowMs };
+  }
+  return null;
+}
 
 export async function findExecution(
   reader: Reader,
   id: number,
 ): Promise<ReplicationExecution | null> {
   if (!isSequenceNumber(id)) return null;
-  return await findRecord<ReplicationExecution>(reader, executionKey(id));
+  return await replicationExecutions.get(reader, id);
 }
 
 export function putExecution(transaction: Transaction, execution: ReplicationExecution): void {
-  putRecord(transaction, executionKey(execution.id), execution);
+  replicationExecutions.put(transaction, execution.id, execution);
 }
 
-/** Lists a policy's executions, or only those in progress, newest first. */
+/** Lists a policy's executions, or only those in progress, newest first. It omits unreadable ones. */
 export async function listExecutions(
   reader: Reader,
   policyId: number,
-  { index, limit = listedMax }: { readonly index: ExecutionIndex; readonly limit?: number },
+  { index, limit = listedMax }: { readonly index: keyof typeof indexes; readonly limit?: number },
 ): Promise<ReplicationExecution[]> {
-  const range = executionIndexRange(policyId, index);
-  const entries = await reader.scan(range, { limit, reverse: true, keysOnly: true });
-  const found = entries.map(({ key }) => findExecution(reader, executionOfKey(key)));
+  const range = indexes[index].range({ policy: policyId });
+  const rows = await indexes[index].scanIds(reader, range, { limit, reverse: true });
+  const found = rows.map(({ execution }) => replicationExecutions.readable.get(reader, execution));
   return (await Promise.all(found)).flatMap((execution) => execution ?? []);
 }
 
+type Start = Pick<ReplicationExecution, "policyId" | "trigger" | "operator" | "startMs">;
+
 export async function addExecution(
   transaction: Transaction,
-  fields: Pick<ReplicationExecution, "policyId" | "trigger" | "operator" | "startMs">,
+  start: Start,
 ): Promise<ReplicationExecution> {
-  const execution: ReplicationExecution = {
-    ...fields,
-    id: await nextNumber(transaction, executionSequence),
+  const execution = newExecution(
+    transaction,
+    await nextNumber(transaction, executionSequence),
+    start,
+  );
+  putExecution(transaction, execution);
+  const row = { policy: start.policyId, execution: execution.id };
+  policyExecutions.put(transaction, row, true);
+  openExecutions.put(transaction, row, true);
+  return execution;
+}
+
+function newExecution(transaction: Transaction, id: number, start: Start): ReplicationExecution {
+  return {
+    ...start,
+    id,
     status: "InProgress",
     statusText: "",
     total: 0,
@@ -68,19 +136,15 @@ export async function addExecution(
     endMs: null,
     birthTs: String(transaction.startTs),
   };
-  putExecution(transaction, execution);
-  transaction.put(executionIndexKey(fields.policyId, "all", execution.id), noBytes);
-  transaction.put(executionIndexKey(fields.policyId, "open", execution.id), noBytes);
-  return execution;
 }
 
 /** Writes a task and updates the counts of its execution. */
 export async function saveTask(transaction: Transaction, task: ReplicationTask): Promise<void> {
-  const key = taskKey(task.executionId, task.id);
-  const before = await findRecord<ReplicationTask>(transaction, key);
+  const id = { execution: task.executionId, task: task.id };
+  const before = await replicationTasks.get(transaction, id);
   let execution = await findExecution(transaction, task.executionId);
   if (execution === null || (before !== null && hasEnded(before.status))) return;
-  putRecord(transaction, key, task);
+  replicationTasks.put(transaction, id, task);
   if (before === null) {
     execution = { ...execution, total: execution.total + 1, inProgress: execution.inProgress + 1 };
   }
@@ -111,7 +175,7 @@ export async function endExecution(
     statusText: cause?.text ?? text,
     endMs: nowMs,
   });
-  transaction.delete(executionIndexKey(execution.policyId, "open", id));
+  openExecutions.delete(transaction, { policy: execution.policyId, execution: id });
 }
 
 /** Deletes a part of the execution, and the record itself last. Returns true if more remains. */
@@ -119,16 +183,19 @@ export async function deleteExecution(
   transaction: Transaction,
   { id, policyId }: ReplicationExecution,
 ): Promise<boolean> {
-  if (await deletePage(transaction, detailsRange(id))) return true;
-  transaction.delete(executionKey(id));
-  transaction.delete(executionIndexKey(policyId, "all", id));
-  transaction.delete(executionIndexKey(policyId, "open", id));
+  const { start } = replicationTasks.range({ execution: id });
+  const { end } = replicationLogs.range({ execution: id });
+  if (await deletePage(transaction, { start, end })) return true;
+  replicationExecutions.delete(transaction, id);
+  policyExecutions.delete(transaction, { policy: policyId, execution: id });
+  openExecutions.delete(transaction, { policy: policyId, execution: id });
   return false;
 }
 
 export async function listTasks(reader: Reader, executionId: number): Promise<ReplicationTask[]> {
   if (!isSequenceNumber(executionId)) return [];
-  return await listRecords<ReplicationTask>(reader, tasksRange(executionId));
+  const range = replicationTasks.range({ execution: executionId });
+  return await listValues(reader, replicationTasks, range, { skipsDamaged: true });
 }
 
 /** Returns the pieces of a task's log, or null if there is no such task. */
@@ -138,7 +205,10 @@ export async function readLogPieces(
   taskId: number,
 ): Promise<string[] | null> {
   if (!isSequenceNumber(executionId) || !isSequenceNumber(taskId)) return null;
-  if ((await reader.get(taskKey(executionId, taskId))) === null) return null;
-  const entries = await reader.scan(logRange(executionId, taskId), { limit: logPiecesMax });
-  return entries.map(({ value }) => Buffer.from(value).toString("utf8"));
+  const id = { execution: executionId, task: taskId };
+  if ((await reader.get(replicationTasks.key(id))) === null) return null;
+  const pieces = await replicationLogs.scan(reader, replicationLogs.range(id), {
+    limit: logPiecesMax,
+  });
+  return pieces.map(({ value }) => value);
 }

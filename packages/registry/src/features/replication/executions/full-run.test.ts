@@ -5,16 +5,16 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { buildModel, testModelFormats } from "@sampan/oci/testing";
 import type { ProjectName } from "../../../core/project-name.ts";
-import { findSchedule, putSchedule } from "../../../jobs/records.ts";
+import { jobSchedules } from "../../../jobs/records.store.ts";
 import { beginScheduled } from "../../../jobs/schedules.ts";
 import { featurePrefix, under } from "../../../meta/keys.ts";
+import { decodeJson } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { changeConfiguration } from "../../configuration/configuration.store.ts";
 import { findProject } from "../../projects/projects.store.ts";
-import { policyKey } from "../keys.store.ts";
 import { compileFilters } from "../policies/filters.core.ts";
+import { replicationPolicies } from "../policies/policies.store.ts";
 import type { Policy } from "../policies/policy.core.ts";
-import { findRecord } from "../records.store.ts";
 import { by, ended, openPeer, openSite, runPolicy, startPolicy, until } from "../testing/sites.ts";
 import { executionsRetained } from "./history.ts";
 
@@ -56,8 +56,10 @@ test("the filter model selects every format, and image selects what it always di
         expected,
       );
       // Release 0.3.0 applies the stored filters, and does not know `model`.
-      const stored = await withSnapshot(a.store, (at) => findRecord<Policy>(at, policyKey(id)));
-      const isSelected = compileFilters(stored?.filters ?? []).repository(`library/${direction}`);
+      const stored = await withSnapshot(a.store, (at) => at.get(replicationPolicies.key(id)));
+      const isSelected = compileFilters(
+        decodeJson<Policy>(stored ?? assert.fail(), 1).filters,
+      ).repository(`library/${direction}`);
       assert.equal(isSelected, value === "image");
     }
   }
@@ -200,11 +202,13 @@ test("a run is started by a schedule; history is bounded and goes with the polic
   const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
   const { id } = await a.link(b, { trigger: { type: "scheduled", cron: "0 0 0 1 1 *" } });
   const vendor = { type: "REPLICATION", id };
-  const schedule = () => withSnapshot(a.store, (reader) => findSchedule(reader, vendor));
+  const schedule = () => withSnapshot(a.store, (reader) => jobSchedules.get(reader, vendor));
   const due = await schedule();
   assert.ok(due !== null);
   // The job is due at the time that starts it, so the schedule is moved to the present.
-  await a.store.transact(async (transaction) => putSchedule(transaction, { ...due, nextMs: 0 }));
+  await a.store.transact(async (transaction) =>
+    jobSchedules.put(transaction, due.vendor, { ...due, nextMs: 0 }),
+  );
   await beginScheduled(a.store, vendor, Date.now());
   await until(async () => (await a.replication.listExecutions(id))[0]?.trigger === "scheduled");
   for (let run = 0; run <= executionsRetained; run += 1) await runPolicy(a, id);

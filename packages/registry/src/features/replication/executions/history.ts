@@ -2,16 +2,12 @@
 
 import type { Store } from "@sampan/kv/txn";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import {
-  changesRange,
-  comparisonKey,
-  copiesRange,
-  queueStopKey,
-  uploadsRange,
-} from "../keys.store.ts";
+import { deletePage } from "../../../meta/table-scans.ts";
+import { policyCopies } from "../deletion/copies.store.ts";
 import { findPolicy } from "../policies/policies.store.ts";
 import { followsEvents } from "../policies/policy.core.ts";
-import { deletePage } from "../records.store.ts";
+import { policyUploads } from "../transfer/uploads.store.ts";
+import { changeQueues, comparisons, queueStops } from "../workers/changes.store.ts";
 import type { PolicyLease } from "../workers/lease.ts";
 import { hasEnded, type ReplicationExecution } from "./execution.core.ts";
 import { deleteExecution, listExecutions } from "./executions.store.ts";
@@ -40,11 +36,11 @@ export async function clearQueue({ lease }: Holder, policyId: number): Promise<v
     more = await lease.write(async (transaction) => {
       const policy = await findPolicy(transaction, policyId);
       if (policy !== null && followsEvents(policy)) return false;
-      transaction.delete(comparisonKey(policyId));
-      transaction.delete(queueStopKey(policyId));
+      comparisons.delete(transaction, { policy: policyId });
+      queueStops.delete(transaction, { policy: policyId });
       return (
-        (await deletePage(transaction, changesRange(policyId, "pending"))) ||
-        (await deletePage(transaction, changesRange(policyId, "failing")))
+        (await deletePage(transaction, changeQueues.pending.range({ policy: policyId }))) ||
+        (await deletePage(transaction, changeQueues.failing.range({ policy: policyId })))
       );
     });
   }
@@ -54,7 +50,8 @@ export async function clearQueue({ lease }: Holder, policyId: number): Promise<v
 export async function purgePolicy(holder: Holder, policyId: number): Promise<void> {
   await clearQueue(holder, policyId);
   await deleteAll(holder, await allOf(holder, policyId));
-  for (const range of [uploadsRange(policyId), copiesRange(policyId)]) {
+  for (const each of [policyUploads, policyCopies]) {
+    const range = each.range({ policy: policyId });
     for (let more = true; more; ) more = await holder.lease.write((at) => deletePage(at, range));
   }
 }

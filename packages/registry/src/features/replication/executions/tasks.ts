@@ -5,7 +5,6 @@ import { forEachConcurrently } from "@sampan/env/async";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { FailureClass } from "@sampan/oci/remote";
 import { JobLog } from "../../../jobs/job-log.ts";
-import { logKey } from "../keys.store.ts";
 import { destinationOf } from "../policies/filters.core.ts";
 import { byPushTime, type Item, isDigest, nameOf } from "../transfer/item.core.ts";
 import type { Retries } from "../transfer/retries.ts";
@@ -13,7 +12,7 @@ import type { ReplicationDeps, Sides } from "../transfer/sides.ts";
 import { type Transferred, type Transfers, transfersAtOnce } from "../transfer/transfer.ts";
 import type { PolicyLease } from "../workers/lease.ts";
 import { type ReplicationTask, referencesShownMax } from "./execution.core.ts";
-import { saveTask } from "./executions.store.ts";
+import { replicationLogs, saveTask } from "./executions.store.ts";
 
 /** What the executions of one policy share while this process holds its lease. */
 export interface PolicyContext extends ReplicationDeps {
@@ -167,7 +166,11 @@ export class TaskRun {
       const task = this.#task;
       pieces = this.#log.unsaved();
       for (const { number, text } of pieces) {
-        transaction.put(logKey(task.executionId, task.id, number), Buffer.from(text, "utf8"));
+        replicationLogs.put(
+          transaction,
+          { execution: task.executionId, task: task.id, piece: number },
+          text,
+        );
       }
       await saveTask(transaction, task);
     });

@@ -17,6 +17,7 @@ import type { ApiReply, ApiRequest, Audit, Context } from "../../../management/r
 import { read, reply, route } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { withWarnings } from "../../../management/unapplied.ts";
+import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import {
   type ApiReplicationPolicy,
   type ApiReplicationPolicyRequest,
@@ -227,7 +228,9 @@ async function describe(
   { headers }: ApiRequest,
   policy: Policy,
 ): Promise<ApiReplicationPolicy> {
-  const remote = await read(context, (reader) => findRemoteRegistry(reader, policy.registryId));
+  const remote = await read(context, (reader) =>
+    findRemoteRegistry(reader, policy.registryId).catch(ignoreUnreadable),
+  );
   return apiPolicy(policy, remote, context.originOf(headers));
 }
 

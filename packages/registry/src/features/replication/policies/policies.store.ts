@@ -1,20 +1,71 @@
 // Reads replication policies. policies.ts writes them, together with their triggers.
 
 import type { Reader } from "@sampan/kv/txn";
+import { markOf } from "../../../core/selector.ts";
+import { cursors } from "../../../events/cursors.ts";
+import { deleteSchedule } from "../../../jobs/records.store.ts";
+import { u32 } from "../../../meta/key-formats.ts";
+import { decodeJson, encodeJson } from "../../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
+import { type Repair, table } from "../../../meta/table.ts";
+import { type ListOptions, listValues } from "../../../meta/table-scans.ts";
 import type { RegistryUse } from "../../registries/remote-registries.store.ts";
-import { policiesRange, policyKey } from "../keys.store.ts";
-import { findRecord, listRecords } from "../records.store.ts";
 import type { Policy } from "./policy.core.ts";
 
+/** Harbor's name for the job type and the vendor of its schedules. */
+export const replicationJob = "REPLICATION";
+
+export const replicationPolicies = table({
+  prefix: ["replication", 1],
+  key: u32,
+  value: {
+    encode: (policy: Policy) => encodeJson(versionOf(policy), withGuard(policy)),
+    decode: (value) => withoutGuard(decodeJson<Policy>(value, 2)),
+  },
+  name: "the replication policy",
+  repair: disabledPolicy,
+});
+
+/** Only a policy that 0.2.0 would misread has version 2, so that 0.2.0 refuses to run it. */
+function versionOf({ filters, platforms }: Policy): number {
+  const hasMark = filters.some(({ value }) => typeof value === "string" && markOf(value) !== null);
+  return hasMark || platforms?.length ? 2 : 1;
+}
+
+async function disabledPolicy({ transaction, actor, nowMs }: Repair, id: number): Promise<Policy> {
+  cursors.delete(transaction, cursorName(id));
+  await deleteSchedule(transaction, { type: replicationJob, id });
+  return {
+    id,
+    name: `damaged-${id}`,
+    description: "",
+    enabled: false,
+    createdMs: nowMs,
+    updatedMs: nowMs,
+    direction: "push",
+    registryId: 0,
+    destNamespace: "",
+    destNamespaceReplaceCount: -1,
+    filters: [],
+    trigger: { type: "manual" },
+    deletion: false,
+    override: false,
+    speed: 0,
+    copyByChunk: false,
+    singleActiveReplication: false,
+    creator: actor,
+    changeTs: String(transaction.startTs),
+    hasCopyRecords: true,
+  };
+}
+
 export async function findPolicy(reader: Reader, id: number): Promise<Policy | null> {
-  const stored = isSequenceNumber(id) ? await findRecord<Policy>(reader, policyKey(id)) : null;
-  return stored && withoutGuard(stored);
+  return isSequenceNumber(id) ? await replicationPolicies.get(reader, id) : null;
 }
 
 /** Lists the policies in the order of their IDs. */
-export async function listPolicies(reader: Reader): Promise<Policy[]> {
-  return (await listRecords<Policy>(reader, policiesRange())).map(withoutGuard);
+export function listPolicies(reader: Reader, options?: ListOptions): Promise<Policy[]> {
+  return listValues(reader, replicationPolicies, undefined, options);
 }
 
 /**
@@ -23,7 +74,7 @@ export async function listPolicies(reader: Reader): Promise<Policy[]> {
  */
 const guard = { type: "name", value: "-", isGuard: true } as const;
 
-export function withGuard(policy: Policy): Policy {
+function withGuard(policy: Policy): Policy {
   const { filters } = policy;
   const hasModels = filters.some(({ type, value }) => type === "resource" && value === "model");
   return hasModels ? { ...policy, filters: [...filters, guard] } : policy;

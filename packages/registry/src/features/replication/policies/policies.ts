@@ -3,25 +3,27 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
-import { markOf } from "../../../core/selector.ts";
-import { createCursor, deleteCursor } from "../../../events/cursors.ts";
+import { createCursor, cursors } from "../../../events/cursors.ts";
 import { createOutbox } from "../../../events/outbox.ts";
 import type { Actor } from "../../../jobs/actor.ts";
-import { checkCron, deleteSchedule, writeSchedule } from "../../../jobs/schedules.ts";
+import { deleteSchedule } from "../../../jobs/records.store.ts";
+import { checkCron, writeSchedule } from "../../../jobs/schedules.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { lineUpForNumber, nextNumber } from "../../../meta/settings.ts";
 import { idSequences, takeId } from "../../imported-ids/ids.store.ts";
 import { holdRemoteRegistry } from "../../registries/remote-registries.store.ts";
 import { listExecutions } from "../executions/executions.store.ts";
-import { policyKey } from "../keys.store.ts";
-import { putRecord } from "../records.store.ts";
 import type { Outcome, ReplicationFailure } from "../replication.ts";
 import { queueComparison, signalWork } from "../workers/changes.store.ts";
-import { cursorName, findPolicy, listPolicies, withGuard } from "./policies.store.ts";
+import {
+  cursorName,
+  findPolicy,
+  listPolicies,
+  replicationJob,
+  replicationPolicies,
+} from "./policies.store.ts";
 import { followsEvents, type Policy, type PolicyFields } from "./policy.core.ts";
 
-/** Harbor's name for the job type and the vendor of its schedules. */
-export const replicationJob = "REPLICATION";
 const policySequence = idSequences["replication policy"];
 const policiesMax = 1_000;
 
@@ -32,7 +34,7 @@ export function unknownPolicy(id: number): Result<never, ReplicationFailure> {
 export function createPolicy(store: Store, fields: PolicyFields, by: Actor): Outcome<Policy> {
   return runTransaction<Policy, ReplicationFailure>(store, async (transaction, attempt) => {
     await lineUpForNumber(transaction, policySequence, attempt);
-    const others = await listPolicies(transaction);
+    const others = await listPolicies(transaction, { skipsDamaged: true });
     const own = others.find(({ changeTs }) => attempt.isOurs(BigInt(changeTs)));
     if (own !== undefined) return ok(own);
     if (others.length >= policiesMax) {
@@ -62,7 +64,7 @@ export function updatePolicy(
   by: Actor,
 ): Outcome<Policy> {
   return runTransaction<Policy, ReplicationFailure>(store, async (transaction, attempt) => {
-    const all = await listPolicies(transaction);
+    const all = await listPolicies(transaction, { skipsDamaged: true });
     const found = all.find((policy) => policy.id === id);
     if (found === undefined) return unknownPolicy(id);
     if (attempt.isOurs(BigInt(found.changeTs))) return ok(found);
@@ -93,8 +95,8 @@ export function deletePolicy(store: Store, id: number, by: Actor): Outcome<null>
         "stop them or disable the policy first";
       return err({ code: "policy-busy", message });
     }
-    transaction.delete(policyKey(id));
-    deleteCursor(transaction, cursorName(id));
+    replicationPolicies.delete(transaction, id);
+    cursors.delete(transaction, cursorName(id));
     await deleteSchedule(transaction, { type: replicationJob, id });
     signalWork(transaction, id);
     addEvent(transaction, by, { operation: "delete", name: policy.name });
@@ -120,20 +122,12 @@ async function check(
 
 async function save(transaction: Transaction, policy: Policy): Promise<void> {
   const { id, trigger, updatedMs: nowMs } = policy;
-  const hasMark = policy.filters.some(
-    ({ value }) => typeof value === "string" && markOf(value) !== null,
-  );
-  putRecord(
-    transaction,
-    policyKey(id),
-    withGuard(policy),
-    hasMark || policy.platforms?.length ? 2 : 1,
-  );
+  replicationPolicies.put(transaction, id, policy);
   if (followsEvents(policy)) {
     await createCursor(transaction, cursorName(id));
     await queueComparison(transaction, id, { nowMs, withDeletions: false });
   } else {
-    deleteCursor(transaction, cursorName(id));
+    cursors.delete(transaction, cursorName(id));
   }
   const vendor = { type: replicationJob, id };
   if (policy.enabled && trigger.type === "scheduled") {

@@ -7,8 +7,8 @@ import {
   createRemoteRegistry,
   deleteRemoteRegistry,
 } from "../../registries/remote-registries.store.ts";
-import { changesRange } from "../keys.store.ts";
 import { createPolicy } from "../policies/policies.ts";
+import { changeQueues } from "../workers/changes.store.ts";
 
 export { purgeEventsBefore } from "../../../events/purge.ts";
 export type { Connect } from "../../registries/connection.ts";
@@ -65,7 +65,10 @@ export async function listQueuedChanges(reader: Reader, count: number): Promise<
   const keys: Key[] = [];
   for (let id = 1; id <= count; id += 1) {
     for (const queue of ["pending", "failing"] as const) {
-      const entries = await reader.scan(changesRange(id, queue), { limit: 10_000, keysOnly: true });
+      const entries = await reader.scan(changeQueues[queue].range({ policy: id }), {
+        limit: 10_000,
+        keysOnly: true,
+      });
       keys.push(...entries.map(({ key }) => key));
     }
   }

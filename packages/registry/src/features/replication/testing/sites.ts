@@ -21,13 +21,13 @@ import type { TestModel } from "@sampan/oci/testing";
 import { createMemoryBlobs } from "../../../blobs/memory.ts";
 import type { OpenLocalRepository } from "../../../content/repositories/local-repository.ts";
 import { createDistributionServices } from "../../../distribution/create.ts";
+import { outboxRows } from "../../../events/tables.ts";
 import { install } from "../../../features/system/installation.store.ts";
-import { outboxRange } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { createHttpServer, createRegistry, type HttpHandler } from "../../../registry.ts";
-import { changesRange } from "../keys.store.ts";
 import type { PolicyFields } from "../policies/policy.core.ts";
 import { referenceOf } from "../transfer/item.core.ts";
+import { changeQueues } from "../workers/changes.store.ts";
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
 
@@ -310,10 +310,12 @@ export async function runPolicy(site: Site, policyId: number) {
 /** Waits until an event-based policy has replicated everything that was written before the call. */
 export async function caughtUp(site: Site, policyId: number): Promise<void> {
   await until(async () => {
-    const outbox = await withSnapshot(site.store, (at) => at.scan(outboxRange(0n), { limit: 1 }));
+    const outbox = await withSnapshot(site.store, (at) =>
+      at.scan(outboxRows.range(), { limit: 1 }),
+    );
     const status = outbox.length === 0 ? await site.replication.status(policyId) : null;
     if (status === null || status.isComparing || status.unreadEvents > 0) return false;
-    const range = changesRange(policyId, "pending");
+    const range = changeQueues.pending.range({ policy: policyId });
     return (await withSnapshot(site.store, (at) => at.scan(range, { limit: 1 }))).length === 0;
   });
 }

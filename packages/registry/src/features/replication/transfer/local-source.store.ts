@@ -3,20 +3,20 @@
 import type { Reader, Snapshot } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { isChild, listParents } from "../../../content/manifests/artifact-visibility.ts";
-import { decodeOutline } from "../../../content/manifests/content-records.ts";
-import { originIn, originKey } from "../../../content/manifests/lazy-copies.ts";
+import { manifestOutlines } from "../../../content/manifests/content-records.ts";
+import { copyOrigins, originIn } from "../../../content/manifests/lazy-copies.ts";
 import {
-  decodeManifest,
-  decodeTag,
   describeManifest,
   type ManifestOf,
+  manifestLinks,
+  tagRecords,
+  tagsRange,
 } from "../../../content/manifests/manifest-records.ts";
 import { listManifests } from "../../../content/manifests/manifests.ts";
 import { readModelFormats } from "../../../content/manifests/model-formats.ts";
 import { listRepositoryNames } from "../../../content/repositories/repositories.ts";
 import { readSeenPushes, readTagState } from "../../../content/tags/tag-versions.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
-import { manifestKey, outlineKey, tagKey, tagsRange } from "../../../meta/keys.ts";
 import { readable } from "../../../meta/record-bytes.ts";
 import { labelsOfArtifacts } from "../../labels/artifact-labels.store.ts";
 import { flattens } from "../policies/collisions.core.ts";
@@ -120,10 +120,12 @@ async function readPushTimes(
 ): Promise<(number | null)[]> {
   if (references.length === 0) return [];
   const keys = references.map((reference) =>
-    isDigest(reference) ? manifestKey(repository, reference) : tagKey(repository, reference as Tag),
+    isDigest(reference)
+      ? manifestLinks.key({ repository, digest: reference })
+      : tagRecords.key({ repository, tag: reference as Tag }),
   );
   return (await reader.getMany(keys)).map((value, index) => {
-    const decode = isDigest(references[index] ?? "") ? decodeManifest : decodeTag;
+    const decode = isDigest(references[index] ?? "") ? manifestLinks.decode : tagRecords.decode;
     return readable<{ readonly pushedMs: number }>(value, decode)?.pushedMs ?? null;
   });
 }
@@ -188,7 +190,9 @@ async function resolve(
   reference: string,
 ): Promise<Digest | null> {
   if (isDigest(reference)) {
-    return (await reader.get(manifestKey(repository, reference))) === null ? null : reference;
+    return (await reader.get(manifestLinks.key({ repository, digest: reference }))) === null
+      ? null
+      : reference;
   }
   return (await readTagState(reader, { repository, tag: reference as Tag }))?.digest ?? null;
 }
@@ -209,12 +213,16 @@ export async function readArtifact(
   of: ManifestOf,
 ): Promise<Artifact | null> {
   const { repository, digest } = of;
-  const keys = [manifestKey(repository, digest), outlineKey(digest), originKey(of)];
+  const keys = [
+    manifestLinks.key({ repository, digest }),
+    manifestOutlines.key(digest),
+    copyOrigins.key(of),
+  ];
   const [link = null, outline = null, tie = null] = await reader.getMany(keys);
   if (link === null || outline === null) return null;
   // A damaged manifest still exists, so its replica is not deleted.
   const origin = originIn(tie);
-  const subject = readable(outline, decodeOutline)?.subject ?? null;
+  const subject = readable(outline, manifestOutlines.decode)?.subject ?? null;
   const manifest = { digest, ...describeManifest(link) };
   const isImage = isImageType(manifest.artifactType);
   const tags = await listTagsOf(reader, repository, { digest, limit: tagsMax });
@@ -239,7 +247,7 @@ export async function readArtifact(
   const isAttachedTo = async (other: Digest | null): Promise<boolean> =>
     other !== null &&
     other !== digest &&
-    (await reader.get(manifestKey(repository, other))) !== null;
+    (await reader.get(manifestLinks.key({ repository, digest: other }))) !== null;
   const references: string[] = [];
   for (const tag of tags) {
     if (filters.tag(tag) && !(await isAttachedTo(subjectOfTag(tag)))) references.push(tag);

@@ -24,9 +24,7 @@ import { CopyRecords } from "../deletion/copy-records.ts";
 import { replicateDeletion } from "../deletion/deletion.ts";
 import type { Found } from "../deletion/ownership.core.ts";
 import { TagSurvey } from "../deletion/tag-survey.ts";
-import { uploadKey } from "../keys.store.ts";
 import { destinationOf } from "../policies/filters.core.ts";
-import { findRecord, putRecord } from "../records.store.ts";
 import type { PolicyLease } from "../workers/lease.ts";
 import { isQueuePaused } from "../workers/queue.ts";
 import { type Copied, nothingCopied, summaryOf } from "./copied.ts";
@@ -50,6 +48,7 @@ import {
   withPastVersions,
   withUpstream,
 } from "./sources.ts";
+import { policyUploads } from "./uploads.store.ts";
 import { carryingAges, hasLostToClock } from "./write-order.ts";
 import { isVersionRefused } from "./wrong-clocks.core.ts";
 
@@ -569,18 +568,21 @@ export class Transfers {
 
   #sessions(remote: RegistryConnection, destination: RepositoryName): UploadSessionStore {
     const { store, sides, lease } = this.#deps;
-    const keyOf = (digest: Digest) => uploadKey(sides.policy.id, destination, digest);
+    const idOf = (digest: Digest) => ({ policy: sides.policy.id, repository: destination, digest });
     const registry = `${sides.policy.direction} ${remote.registry.url}`;
     return {
       async load(digest) {
         const found = await withSnapshot(store, (reader) =>
-          findRecord<{ registry: string; location: string }>(reader, keyOf(digest)),
+          policyUploads.get(reader, idOf(digest)),
         );
         return found?.registry === registry ? found.location : null;
       },
       save: (digest, location) =>
-        lease.write((transaction) => putRecord(transaction, keyOf(digest), { registry, location })),
-      remove: (digest) => lease.write((transaction) => transaction.delete(keyOf(digest))),
+        lease.write((transaction) =>
+          policyUploads.put(transaction, idOf(digest), { registry, location }),
+        ),
+      remove: (digest) =>
+        lease.write((transaction) => policyUploads.delete(transaction, idOf(digest))),
     };
   }
 }

@@ -5,8 +5,9 @@
 import { isDueAt } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { activityKey, changeKey, comparisonKey } from "../keys.store.ts";
-import { findRecord, putRecord } from "../records.store.ts";
+import { type KeyFormat, repository, text, u8, u32 } from "../../../meta/key-formats.ts";
+import { json, type Repair, table } from "../../../meta/table.ts";
+import { policyPart } from "../keys.store.ts";
 
 export interface NewChange {
   readonly repository: RepositoryName;
@@ -44,6 +45,53 @@ export interface ChangeFailure {
   readonly retryAtMs: number | null;
 }
 
+/** A tag or a digest, after a byte that makes tags sort first. */
+const reference: KeyFormat<string> = {
+  encode: (name) => u8.encode(name.includes(":") ? 2 : 1) + text.encode(name),
+  decode(key) {
+    key.u8();
+    return key.text();
+  },
+};
+
+export const pendingChanges = table({
+  ...policyPart(3, { repository, reference }),
+  value: json<Change>(),
+  name: "the queued replication of",
+  repair: compareInstead,
+});
+
+export const failingChanges = table({
+  ...policyPart(4, { repository, reference }),
+  value: json<Change>(),
+  name: "the failed replication of",
+  repair: compareInstead,
+});
+
+export const changeQueues = { pending: pendingChanges, failing: failingChanges };
+export type Queue = keyof typeof changeQueues;
+
+/** It is unknown what the record allowed, so the comparison neither deletes nor overwrites. */
+async function compareInstead(
+  { transaction, nowMs }: Repair,
+  { policy }: { readonly policy: number },
+): Promise<null> {
+  await queueComparison(transaction, policy, { nowMs, withDeletions: false, onlyAdds: true });
+  return null;
+}
+
+/** Makes the policy's worker stop the changes that were queued until then, and delete this record. */
+export interface QueueStop {
+  readonly atMs: number;
+}
+
+export const queueStops = table({
+  ...policyPart(9, {}),
+  value: json<QueueStop>(),
+  name: ({ policy }) => `the stop of the queue of replication policy ${policy}`,
+  repair: ({ nowMs }) => ({ atMs: nowMs }),
+});
+
 /** Queues the changes, oldest first. A reference that has failed before is tried again at once. */
 export async function queueChanges(
   transaction: Transaction,
@@ -53,18 +101,23 @@ export async function queueChanges(
   if (changes.length === 0) return;
   const stamp = String(transaction.startTs);
   for (const change of changes) {
-    const pendingKey = changeKey(policyId, "pending", change);
-    const failingKey = changeKey(policyId, "failing", change);
+    const id = { ...change, policy: policyId };
     const [pending, failing] = await Promise.all([
-      findRecord<Change>(transaction, pendingKey),
-      findRecord<Change>(transaction, failingKey),
+      pendingChanges.get(transaction, id),
+      failingChanges.get(transaction, id),
     ]);
     const before = pending ?? failing;
     if (change.onlyAdds && before !== null) continue;
-    if (failing !== null) transaction.delete(failingKey);
+    if (failing !== null) failingChanges.delete(transaction, id);
     const sinceMs = before?.sinceMs ?? change.changedMs;
     const deleted = change.deleted ?? before?.deleted;
-    putRecord(transaction, pendingKey, { ...change, deleted, sinceMs, stamp, failure: null });
+    pendingChanges.put(transaction, id, {
+      ...change,
+      ...(deleted && { deleted }),
+      sinceMs,
+      stamp,
+      failure: null,
+    });
   }
   signalWork(transaction, policyId);
 }
@@ -79,17 +132,18 @@ export async function settleChange(
   settled: { readonly change: Change; readonly failure: ChangeFailure | null },
 ): Promise<void> {
   const { change, failure } = settled;
-  const key = changeKey(policyId, change.failure === null ? "pending" : "failing", change);
-  const found = await findRecord<Change>(transaction, key);
+  const queue = change.failure === null ? pendingChanges : failingChanges;
+  const id = { ...change, policy: policyId };
+  const found = await queue.get(transaction, id);
   if (found === null) return;
   if (found.stamp !== change.stamp) {
     // Everything before the newer change has arrived, so a busy tag does not appear to lag.
-    if (failure === null) putRecord(transaction, key, { ...found, sinceMs: found.changedMs });
+    if (failure === null) queue.put(transaction, id, { ...found, sinceMs: found.changedMs });
     return;
   }
-  transaction.delete(key);
+  queue.delete(transaction, id);
   if (failure === null) return;
-  putRecord(transaction, changeKey(policyId, "failing", change), { ...change, failure });
+  failingChanges.put(transaction, id, { ...change, failure });
 }
 
 export interface Comparison {
@@ -100,6 +154,21 @@ export interface Comparison {
   readonly onlyAdds?: boolean;
   readonly stamp: string;
 }
+
+export const comparisons = table({
+  ...policyPart(2, {}),
+  value: json<Comparison>(),
+  name: ({ policy }) => `the queued comparison of replication policy ${policy}`,
+  repair({ transaction, nowMs }, { policy }) {
+    signalWork(transaction, policy);
+    return {
+      sinceMs: nowMs,
+      withDeletions: false,
+      onlyAdds: true,
+      stamp: String(transaction.startTs),
+    };
+  },
+});
 
 /** Makes the worker queue every reference that the policy selects. */
 export async function queueComparison(
@@ -118,12 +187,12 @@ export async function queueComparison(
     onlyAdds: onlyAdds && (before === null || before.onlyAdds === true),
     stamp: String(transaction.startTs),
   };
-  putRecord(transaction, comparisonKey(policyId), comparison);
+  comparisons.put(transaction, { policy: policyId }, comparison);
   signalWork(transaction, policyId);
 }
 
 export function findComparison(reader: Reader, policyId: number): Promise<Comparison | null> {
-  return findRecord<Comparison>(reader, comparisonKey(policyId));
+  return comparisons.get(reader, { policy: policyId });
 }
 
 /** Exists while a policy has work. These records are all that an idle process polls. */
@@ -134,13 +203,25 @@ export interface Activity {
   readonly stamp: string;
 }
 
+export const policyActivities = table({
+  prefix: ["replication", 2],
+  key: u32,
+  value: json<Activity>(),
+  name: "the pending work of replication policy",
+  repair: ({ transaction }, policyId) => ({
+    policyId,
+    dueMs: 0,
+    stamp: String(transaction.startTs),
+  }),
+});
+
 /**
  * Call it in every transaction that gives a policy's worker something to do. It conflicts with the
  * transaction in which the worker goes idle, so no work is overlooked.
  */
 export function signalWork(transaction: Transaction, policyId: number, dueMs = 0): void {
   const activity: Activity = { policyId, dueMs, stamp: String(transaction.startTs) };
-  putRecord(transaction, activityKey(policyId), activity);
+  policyActivities.put(transaction, policyId, activity);
 }
 
 export const retryWaitMsMax = 3_600_000;

@@ -9,8 +9,8 @@ import { listTagsOf } from "../../../content/tags/tags.ts";
 import type { EventConsumer, EventConsumerGroup } from "../../../events/consumer.ts";
 import type { LogEvent } from "../../../events/event.ts";
 import { proxyCacheActor } from "../../proxy-cache/names.core.ts";
+import { policyCopies } from "../deletion/copies.store.ts";
 import { forgetCopy } from "../deletion/copy-records.ts";
-import { copyKey } from "../keys.store.ts";
 import {
   compileFilters,
   destinationOf,
@@ -94,8 +94,9 @@ async function removedCopyIn(
   if (!change?.isRemoved) return [];
   const { repository, copy: digest } = change;
   const destination = destinationOf(policy, repository);
-  if (!destination.ok || (await reader.get(copyKey(policy.id, destination.value, digest))) === null)
-    return [];
+  if (!destination.ok) return [];
+  const id = { policy: policy.id, repository: destination.value, reference: digest };
+  if ((await reader.get(policyCopies.key(id))) === null) return [];
   return [
     {
       repository,

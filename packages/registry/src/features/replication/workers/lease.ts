@@ -6,18 +6,9 @@
 
 import { type Env, errorMessage, type Timer } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { giveUpMs, type LeaseSeen, renewMs } from "../../../jobs/jobs.core.ts";
+import { giveUpMs, renewMs } from "../../../jobs/jobs.core.ts";
 import { isStoreFailure } from "../../../meta/outcome.ts";
-import { leaseKey } from "../keys.store.ts";
-import { findRecord, putRecord } from "../records.store.ts";
-
-export interface LeaseRecord extends LeaseSeen {
-  /** The start timestamps of the transactions that took it and that last wrote it. */
-  readonly birthTs: string;
-  readonly writeTs: string;
-  /** Why the remote registry is unavailable, or empty. */
-  readonly error: string;
-}
+import { type LeaseRecord, policyLeases } from "./lease.store.ts";
 
 interface LeaseDeps {
   readonly store: Store;
@@ -34,7 +25,7 @@ const writesTogetherMax = 64;
 const retryMsMax = 200;
 
 export function findLease(reader: Reader, policyId: number): Promise<LeaseRecord | null> {
-  return findRecord<LeaseRecord>(reader, leaseKey(policyId));
+  return policyLeases.get(reader, { policy: policyId });
 }
 
 /** Takes the lease if it is still as the caller has seen it: absent or dead. */
@@ -51,7 +42,7 @@ export async function takeLease(
     // A released lease is deleted, so only the timestamp tells one holder's turns apart.
     const run = Number(BigInt.asUintN(52, transaction.startTs));
     const record: LeaseRecord = { owner, run, beat: 0, birthTs, writeTs: birthTs, error: "" };
-    putRecord(transaction, leaseKey(deps.policyId), record);
+    policyLeases.put(transaction, { policy: deps.policyId }, record);
     return record;
   });
   if (outcome.type !== "committed" || outcome.value === null) return null;
@@ -95,7 +86,7 @@ export class PolicyLease {
     const outcome = await store.transact(async (transaction) => {
       if ((await findLease(transaction, policyId))?.birthTs !== this.#birthTs) return true;
       if (!(await isDone(transaction))) return false;
-      transaction.delete(leaseKey(policyId));
+      policyLeases.delete(transaction, { policy: policyId });
       return true;
     });
     return outcome.type === "committed" ? outcome.value : outcome.type !== "contended";
@@ -151,7 +142,7 @@ export class PolicyLease {
           for (const { body } of writes) values.push(await body(transaction));
           const writeTs = String(transaction.startTs);
           const renewed = { ...found, beat: found.beat + 1, writeTs, error: this.error };
-          putRecord(transaction, leaseKey(policyId), renewed);
+          policyLeases.put(transaction, { policy: policyId }, renewed);
           attempts.set(writeTs, values);
           return values;
         });

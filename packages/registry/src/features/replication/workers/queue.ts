@@ -8,17 +8,9 @@ import { isPaused } from "../../../jobs/queues.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listExecutions, putExecution } from "../executions/executions.store.ts";
-import { queueStopKey } from "../keys.store.ts";
-import { findPolicy, listPolicies } from "../policies/policies.store.ts";
-import { replicationJob } from "../policies/policies.ts";
+import { findPolicy, listPolicies, replicationJob } from "../policies/policies.store.ts";
 import { followsEvents } from "../policies/policy.core.ts";
-import { putRecord } from "../records.store.ts";
-import { signalWork } from "./changes.store.ts";
-
-/** Makes the policy's worker stop the changes that were queued until then, and delete this record. */
-export interface QueueStop {
-  readonly atMs: number;
-}
+import { queueStops, signalWork } from "./changes.store.ts";
 
 export function isQueuePaused(reader: Reader): Promise<boolean> {
   return isPaused(reader, replicationJob);
@@ -36,8 +28,8 @@ export async function stopQueue(
       for (const execution of await listExecutions(transaction, id, { index: "open" })) {
         putExecution(transaction, { ...execution, isStopping: true });
       }
-      const stop: QueueStop = { atMs: nowMs };
-      if (followsEvents(policy)) putRecord(transaction, queueStopKey(id), stop);
+
+      if (followsEvents(policy)) queueStops.put(transaction, { policy: id }, { atMs: nowMs });
       signalWork(transaction, id);
       return ok(null);
     });

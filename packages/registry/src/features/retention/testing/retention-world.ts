@@ -5,9 +5,9 @@ import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { putManifest } from "../../../content/manifests/manifest-push.ts";
+import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { JobLog } from "../../../jobs/job-log.ts";
-import { manifestKey } from "../../../meta/keys.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import {
   persist,
@@ -57,7 +57,7 @@ export async function pushAt(
 export function exists(store: Store, repository: RepositoryName, { digest }: TestManifest) {
   return withSnapshot(
     store,
-    async (at) => (await at.get(manifestKey(repository, digest))) !== null,
+    async (at) => (await at.get(manifestLinks.key({ repository, digest }))) !== null,
   );
 }
 

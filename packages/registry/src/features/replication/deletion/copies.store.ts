@@ -1,0 +1,24 @@
+// What each push policy has written at its destination (copy-records.ts).
+
+import type { RepositoryName } from "@sampan/oci/model";
+import { repository, text } from "../../../meta/key-formats.ts";
+import { json, table } from "../../../meta/table.ts";
+import { policyPart } from "../keys.store.ts";
+import type { CopyRecord } from "./ownership.core.ts";
+
+/** A record that only spares its reference has no digest and no host. */
+export interface StoredCopy extends Partial<CopyRecord> {
+  readonly source: RepositoryName;
+  /** A record counts only at its host, because the URL of a registry can be changed. */
+  readonly host?: string;
+  readonly reference: string;
+}
+
+/** The repository in the key is the destination's. */
+export const policyCopies = table({
+  ...policyPart(8, { repository, reference: text }),
+  value: json<StoredCopy>(),
+  name: "the replicated copy in",
+  // The record may have said that the copy is foreign or spared, so without one it could be deleted.
+  repair: (_, { repository: source, reference }) => ({ source, reference, isSpared: true }),
+});
