@@ -7,8 +7,8 @@ import { parseManifest } from "@sampan/oci/model";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { readBlobBody } from "../../blobs/whole-body.ts";
 import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { findManifest } from "../../content/manifests/manifests.ts";
-import { manifestKey } from "../../meta/keys.ts";
 
 export interface TagMove {
   readonly repository: RepositoryName;
@@ -30,7 +30,7 @@ export async function neededChildren(
 ): Promise<Descriptor[]> {
   async function areStored(entries: readonly Descriptor[]): Promise<boolean[]> {
     const links = await reader.getMany(
-      entries.map(({ digest }) => manifestKey(repository, digest)),
+      entries.map(({ digest }) => manifestLinks.key({ repository, digest })),
     );
     return links.map((link) => link !== null);
   }

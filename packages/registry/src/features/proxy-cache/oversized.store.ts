@@ -2,9 +2,12 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
-import { manifestKey, outlineKey } from "../../meta/keys.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { addBlobSizes, readEach } from "../retention/freed-bytes.store.ts";
 
@@ -14,7 +17,7 @@ export async function storedBytes(reader: Reader, roots: readonly ManifestOf[]):
   for (let level = roots; level.length > 0; ) {
     const stored: ManifestOf[] = [];
     const links = readEach(reader, level, ({ repository, digest }) =>
-      manifestKey(repository, digest),
+      manifestLinks.key({ repository, digest }),
     );
     for await (const [manifest, link] of links) {
       if (!sizes.has(manifest.digest)) stored.push(manifest);
@@ -22,9 +25,9 @@ export async function storedBytes(reader: Reader, roots: readonly ManifestOf[]):
     }
     await addBlobSizes(reader, stored, sizes);
     const children: ManifestOf[] = [];
-    const outlines = readEach(reader, stored, ({ digest }) => outlineKey(digest));
+    const outlines = readEach(reader, stored, ({ digest }) => manifestOutlines.key(digest));
     for await (const [{ repository }, outline] of outlines) {
-      for (const digest of readable(outline, decodeOutline)?.children ?? [])
+      for (const digest of readable(outline, manifestOutlines.decode)?.children ?? [])
         children.push({ repository, digest });
     }
     level = children;

@@ -8,8 +8,8 @@ import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { mediaTypes, probeHeader } from "@sampan/oci/model";
 import { buildArtifact, buildImage, buildIndex, content, descriptorOf } from "@sampan/oci/testing";
+import { manifestContents } from "../../content/manifests/content-records.ts";
 import { errorCodes, jsonOf } from "../../distribution/testing/http-client.ts";
-import { contentKey } from "../../meta/keys.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { findIncompleteIndexes } from "../storage/missing-children.store.ts";
 import { imageOf, layerOf, openProxyWorld } from "./testing/proxy-world.ts";
@@ -185,7 +185,7 @@ test("a lost layer and a damaged manifest are fetched again in the same request"
   upstream.contents.set(`team/app/manifests/${index.digest}`, index);
   await get(`manifests/${index.digest}`);
   await store.transact(async (transaction) => {
-    const key = contentKey(index.digest);
+    const key = manifestContents.key(index.digest);
     const record = Buffer.from((await transaction.get(key)) ?? []);
     record.write("X", record.indexOf("schemaVersion"));
     transaction.put(key, record);

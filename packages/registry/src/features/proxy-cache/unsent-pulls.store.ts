@@ -1,18 +1,14 @@
 // The pulls that proxy caches have not yet reported to their upstream. The processes share these
 // records, so any that starts sends what another has left.
-//
-//   proxyCache 2  repository:text digest:ASCII    JSON of the pull
 
 import { ok } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
-import type { Key, Store } from "@sampan/kv/txn";
+import type { Store } from "@sampan/kv/txn";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
+import { fields, text } from "../../meta/key-formats.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { json, table } from "../../meta/table.ts";
 
 export interface UnsentPulls extends PullReportStore {
   /** Takes over stored pulls: a later `save` deletes those that it lacks. */
@@ -21,14 +17,23 @@ export interface UnsentPulls extends PullReportStore {
   flush(): Promise<void>;
 }
 
-const version = 1;
-const prefix = featurePrefix("proxyCache", 2);
 const page = 500;
 /** Further records are left for the next start. */
 const loadedMax = 50_000;
 
-const idOf = ({ repository, digest }: UnsentPull): string => textSegment(repository) + digest;
-const keyOf = (pull: UnsentPull): Key => bytes(prefix + idOf(pull));
+export const unsentPulls = table({
+  prefix: ["proxyCache", 2],
+  key: fields<Pick<UnsentPull, "repository" | "digest">>({
+    repository: text,
+    digest: { encode: (digest) => digest, decode: (key) => key.rest() },
+  }),
+  value: json<UnsentPull>(),
+  name: "the unreported pull of",
+  // The upstream's retention must not miss the pull, and a later time only keeps the image longer.
+  repair: ({ nowMs }, id) => ({ ...id, pulledMs: nowMs }),
+});
+
+const idOf = ({ repository, digest }: UnsentPull): string => `${repository}@${digest}`;
 
 interface Change {
   readonly pull: UnsentPull;
@@ -72,8 +77,10 @@ export function createUnsentPulls(store: Store): UnsentPulls {
 export function readUnsentPulls(store: Store): Promise<UnsentPull[]> {
   return withSnapshot(store, async (reader) => {
     const pulls: UnsentPull[] = [];
-    for await (const entries of scanPages(oneSnapshot(reader), under(prefix), { limit: page })) {
-      pulls.push(...entries.map(({ value }) => decodeJson<UnsentPull>(value, version)));
+    for await (const rows of unsentPulls.pages(oneSnapshot(reader), unsentPulls.range(), {
+      limit: page,
+    })) {
+      pulls.push(...rows.map(({ value }) => value));
       if (pulls.length >= loadedMax) break;
     }
     return pulls;
@@ -83,13 +90,14 @@ export function readUnsentPulls(store: Store): Promise<UnsentPull[]> {
 /** Leaves a later pull that another process has saved. */
 async function write(store: Store, changes: readonly Change[]): Promise<void> {
   const written = await runTransaction<null, never>(store, async (transaction) => {
-    const stored = await transaction.getMany(changes.map(({ pull }) => keyOf(pull)));
+    const stored = await unsentPulls.getMany(
+      transaction,
+      changes.map(({ pull }) => pull),
+    );
     for (const [index, { pull, isSent }] of changes.entries()) {
-      const value = stored[index] ?? null;
-      if (value !== null && decodeJson<UnsentPull>(value, version).pulledMs > pull.pulledMs)
-        continue;
-      if (isSent) transaction.delete(keyOf(pull));
-      else transaction.put(keyOf(pull), encodeJson(version, pull));
+      if ((stored[index]?.pulledMs ?? 0) > pull.pulledMs) continue;
+      if (isSent) unsentPulls.delete(transaction, pull);
+      else unsentPulls.put(transaction, pull, pull);
     }
     return ok(null);
   });

@@ -15,8 +15,8 @@ import { createConnect } from "../registries/connection.ts";
 import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
 import { dockerHub, namespaceFor } from "./hosts.core.ts";
 import { findLocalName } from "./local-names.store.ts";
-import { findMirror, isHeldHost, reservedNames } from "./names.store.ts";
-import { findOverride } from "./overrides.store.ts";
+import { isHeldHost, mirrors, reservedNames } from "./names.store.ts";
+import { overrides } from "./overrides.store.ts";
 import {
   allProjects,
   isDecidedLocal,
@@ -120,7 +120,7 @@ export async function checkOverrideRemoval(
     for await (const name of localNames(reader, project)) {
       if (!passes(name) || (override !== project && name !== override)) continue;
       const other = override === project ? name : project;
-      if ((await findOverride(reader, other)) === null && names.push(name) > namesMax) break;
+      if ((await overrides.get(reader, other)) === null && names.push(name) > namesMax) break;
     }
     return found;
   });
@@ -157,7 +157,7 @@ async function checkLocalNames(
 
 /** Returns true if 0.4.0 or earlier turned on the mirror of Docker Hub, which checks private names. */
 export async function sendsPrivateNames(reader: Snapshot): Promise<boolean> {
-  return (await findMirror(reader, dockerHub)) !== null && !(await isHeldHost(reader, dockerHub));
+  return (await mirrors.get(reader, dockerHub)) !== null && !(await isHeldHost(reader, dockerHub));
 }
 
 /** Returns the names that must not be sent to the upstream. A deleted project counts as private. */
@@ -195,7 +195,7 @@ function unavailable(action: string, cause: string, remedy: string): NameRefusal
 }
 
 async function findHubMirror(reader: Snapshot): Promise<Mirror | null> {
-  const name = await findMirror(reader, dockerHub);
+  const name = await mirrors.get(reader, dockerHub);
   return name && findProject(reader, name);
 }
 

@@ -1,14 +1,12 @@
 // Stores the project names that an administrator has chosen. Under such a local name, a request that
 // names no host is always for this registry. Any other project shares its name with Docker Hub. Unlike
 // an override, a local name takes no request that names a mirrored host. It outlives its project.
-//
-//   routing 7  project:text   the kind
 
-import type { Key, Reader, Transaction } from "@sampan/kv/txn";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
+import type { Reader, Transaction } from "@sampan/kv/txn";
+import { text } from "../../meta/key-formats.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { table, type ValueFormat } from "../../meta/table.ts";
+import { plainText } from "../../meta/value-formats.ts";
 
 /** `routed` is the name of a deleted proxy cache or virtual project. */
 type LocalName = "ordinary" | "routed";
@@ -19,16 +17,20 @@ type LocalName = "ordinary" | "routed";
  */
 export const sharedProject = "library";
 
-const prefix = featurePrefix("routing", 7);
-const pageNames = 1_000;
+export const localNames = table({
+  prefix: ["routing", 7],
+  key: text,
+  value: plainText as ValueFormat<LocalName>,
+  name: "the local name",
+  repair: () => "routed" as const,
+});
 
-const keyOf = (project: string): Key => bytes(prefix + textSegment(project));
+const pageNames = 1_000;
 
 /** Takes the name of a project, or of a repository in it. */
 export async function findLocalName(reader: Reader, name: string): Promise<LocalName | null> {
   const [project = name] = name.split("/", 1);
-  const value = await reader.get(keyOf(project));
-  return value === null ? null : (Buffer.from(value).toString() as LocalName);
+  return await localNames.get(reader, project);
 }
 
 /** If `kind` is null, the name becomes shared. */
@@ -38,13 +40,12 @@ export async function setLocalName(
   kind: LocalName | null,
 ): Promise<void> {
   if (project === sharedProject) return;
-  if (kind !== null) transaction.put(keyOf(project), Buffer.from(kind));
-  else if (await findLocalName(transaction, project)) transaction.delete(keyOf(project));
+  if (kind !== null) localNames.put(transaction, project, kind);
+  else if (await findLocalName(transaction, project)) localNames.delete(transaction, project);
 }
 
 export async function* localNamesOf(reader: Reader, kind: LocalName): AsyncGenerator<string> {
-  for await (const page of scanPages(oneSnapshot(reader), under(prefix), { limit: pageNames })) {
-    const found = page.filter(({ value }) => Buffer.from(value).toString() === kind);
-    yield* found.map(({ key }) => readFeatureKey(key).text());
-  }
+  const pages = localNames.pages(oneSnapshot(reader), localNames.range(), { limit: pageNames });
+  for await (const rows of pages)
+    yield* rows.flatMap(({ id, value }) => (value === kind ? id : []));
 }

@@ -1,7 +1,7 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { adminLogin } from "../proxy-cache/testing/proxy-world.ts";
-import { declaredHostsKey, heldHostKey } from "./names.store.ts";
+import { declaredHosts, heldHosts } from "./names.store.ts";
 import {
   inside,
   insideDigest,
@@ -56,7 +56,7 @@ test("a user's private project needs an override, except under a mirror from 0.4
   match(String((await api(409, "DELETE", "/overrides?name=mine")).body), /mine\/app.* release /);
   deepEqual(upstream.requests, []);
 
-  await store.transact(async (transaction) => transaction.delete(heldHostKey("docker.io")));
+  await store.transact(async (transaction) => transaction.delete(heldHosts.key("docker.io")));
   await push("old/app", inside, "v1", { login });
   const sent = upstream.requests.length;
   await api(200, "PUT", "/projects/hub", { mirror: false });
@@ -96,7 +96,7 @@ test("a user's project answers only for declared hosts, unless 0.4.0 was install
   const from = (host: string) => resolve("vendor/db", `v1?ns=${host}`);
   deepEqual([await from(new URL(origin).host), await from("ghcr.io")], [insideDigest, 404]);
   deepEqual([await from("own.example"), await from("own.example:8443")], [insideDigest, 404]);
-  await store.transact(async (transaction) => transaction.delete(declaredHostsKey()));
+  await store.transact(async (transaction) => transaction.delete(declaredHosts.key(null)));
   equal(await from("ghcr.io"), insideDigest);
   await api(400, "PUT", "/configurations", { host_aliases: "a.example/path" });
   await api(200, "PUT", "/configurations", { host_aliases: "a.example, B.example:443" });
@@ -242,7 +242,9 @@ test("beside a mirror, an undeclared host gets 404, unless 0.5.0 was installed",
   const { host } = new URL(json(await api(200, "GET", "/registries/1")).url);
   equal(await resolve("cache/team/app", `v1?ns=${host}`), insideDigest);
 
-  await store.transact(async (transaction) => transaction.put(declaredHostsKey(), Buffer.alloc(0)));
+  await store.transact(async (transaction) =>
+    transaction.put(declaredHosts.key(null), Buffer.alloc(0)),
+  );
   await expectFor("other.example", insideDigest);
   await api(200, "PUT", "/configurations", { host_aliases: "alias.example" });
   await expectFor("other.example", 404);

@@ -11,7 +11,7 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { sharedProject } from "./local-names.store.ts";
 import { reservedNames } from "./names.store.ts";
-import { isOverridden, overridesMigratedKey, putOverride } from "./overrides.store.ts";
+import { isOverridden, overrides, overridesMigrated } from "./overrides.store.ts";
 import { allProjects, repositoriesOf } from "./sources.store.ts";
 
 const pageNames = 500;
@@ -32,10 +32,10 @@ export async function migrateOverrides(
       if (await isMigrated(transaction)) return ok(null);
       for (const name of names.slice(start, start + pageNames)) {
         if (await isOverridden(transaction, name)) continue;
-        putOverride(transaction, { name, origin: "upgrade", actor: "", createdMs: nowMs });
+        overrides.put(transaction, name, { name, origin: "upgrade", actor: "", createdMs: nowMs });
       }
-      if (isLast) transaction.put(overridesMigratedKey(), Buffer.alloc(0));
-      else await transaction.lock([overridesMigratedKey()]);
+      if (isLast) overridesMigrated.put(transaction, null, true);
+      else await transaction.lock([overridesMigrated.key(null)]);
       return ok(null);
     });
     if (!written.ok) return written;
@@ -44,7 +44,7 @@ export async function migrateOverrides(
 }
 
 async function isMigrated(reader: Reader): Promise<boolean> {
-  return (await reader.get(overridesMigratedKey())) !== null;
+  return (await overridesMigrated.get(reader, null)) !== null;
 }
 
 /** Without a mirror or a virtual project, no name has replaced another. */

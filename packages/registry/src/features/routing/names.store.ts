@@ -2,73 +2,113 @@
 // stays reserved, so that a deletion does not hand an internal name to an upstream. A project's name
 // counts only for 0.3.0, which may share the store.
 //
-//   routing 1  host:text   the project's name
-//   routing 2  name:text   (empty), or 1 if the name is VIRTUAL/PROJECT and stands for a former member
-//   routing 5  host:text   (empty) the host is held
-//   routing 6              hosts must be declared: 1 for all projects, (empty) for those of users
-//   routing 8  name:text   since when a reserved name is known to be unused (unused-names.store.ts)
-//   routing 9              (empty) in a virtual project, the refusal of an endpoint's login is no miss
-//
 // A host is held from when its mirror is turned on or off until it is released, because its clients may
 // still send their pulls here. The host of a mirror that 0.4.0 or earlier turned on is not held.
 
-import type { Key, Range, Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
+import { single, text } from "../../meta/key-formats.ts";
+import { under } from "../../meta/keys.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { empty, json, table, type ValueFormat } from "../../meta/table.ts";
+import { plainText } from "../../meta/value-formats.ts";
 
 const reservedPageMax = 1_000;
-const reservedPrefix = featurePrefix("routing", 2);
-const mirrorsPrefix = featurePrefix("routing", 1);
-const heldPrefix = featurePrefix("routing", 5);
 
-const mirrorKey = (host: string): Key => bytes(mirrorsPrefix + textSegment(host));
+/** The project that mirrors each host. */
+export const mirrors = table({
+  prefix: ["routing", 1],
+  key: text,
+  value: plainText as ValueFormat<ProjectName>,
+  name: "the mirror of",
+  // The host's clients must not be answered by any other project.
+  repair({ transaction }, host) {
+    holdHost(transaction, host);
+    return null;
+  },
+});
 
-export const reservedNameKey = (name: string): Key => bytes(reservedPrefix + textSegment(name));
+/** One byte for true, and none for false. */
+const isSet: ValueFormat<boolean> = {
+  encode: (value) => (value ? Uint8Array.of(1) : new Uint8Array()),
+  decode: (value) => value.length > 0,
+};
 
-export const reservedNamesRange = (): Range => under(reservedPrefix);
+/** The value is true if the name is VIRTUAL/PROJECT and stands for a former member. */
+export const nameReservations = table({
+  prefix: ["routing", 2],
+  key: text,
+  value: isSet,
+  name: "the reserved name",
+  repair: () => false,
+});
 
-export const unusedSinceKey = (name: string): Key =>
-  bytes(featurePrefix("routing", 8) + textSegment(name));
+export const heldHosts = table({
+  prefix: ["routing", 5],
+  key: text,
+  value: empty,
+  name: "the held host",
+  repair: "delete",
+});
 
-export const heldHostKey = (host: string): Key => bytes(heldPrefix + textSegment(host));
+/** If it exists, hosts must be declared: for all projects if it is true, and else for those of users. */
+export const declaredHosts = table({
+  prefix: ["routing", 6],
+  key: single,
+  value: isSet,
+  name: "the rule that hosts must be declared",
+  repair: () => true,
+});
 
-export const declaredHostsKey = (): Key => bytes(featurePrefix("routing", 6));
+/** Since when a reserved name is known to be unused (unused-names.store.ts). */
+export const unusedSince = table({
+  prefix: ["routing", 8],
+  key: text,
+  value: json<{ readonly ms: number }>(),
+  name: "the age of the reserved name",
+  // The period then starts again.
+  repair: "delete",
+});
 
-export const finalRefusalsKey = (): Key => bytes(featurePrefix("routing", 9));
+/** If it exists, the refusal of an endpoint's login is no miss in a virtual project. */
+export const finalRefusals = table({
+  prefix: ["routing", 9],
+  key: single,
+  value: empty,
+  name: "the rule that an upstream's refusal is final",
+  repair: "delete",
+});
 
 export async function isHeldHost(reader: Reader, host: string): Promise<boolean> {
-  return (await reader.get(heldHostKey(host))) !== null;
+  return (await heldHosts.get(reader, host)) !== null;
 }
 
 export function holdHost(transaction: Transaction, host: string): void {
-  transaction.put(heldHostKey(host), Buffer.alloc(0));
+  heldHosts.put(transaction, host, true);
 }
 
 /** Returns the held hosts that have no mirror, in lexical order. */
 export async function listReservedHosts(reader: Reader): Promise<string[]> {
   const hosts: string[] = [];
   const options = { limit: reservedPageMax, keysOnly: true };
-  for await (const page of scanPages(oneSnapshot(reader), under(heldPrefix), options)) {
-    const held = page.map(({ key }) => readFeatureKey(key).text());
-    const mirrors = await reader.getMany(held.map(mirrorKey));
-    hosts.push(...held.filter((_, at) => mirrors[at] === null));
+  for await (const rows of heldHosts.pages(oneSnapshot(reader), heldHosts.range(), options)) {
+    const held = rows.map(({ id }) => id);
+    const projects = await mirrors.getMany(reader, held);
+    hosts.push(...held.filter((_, at) => projects[at] === null));
   }
   return hosts;
 }
 
 /** Returns true if clients may use this registry as the host's mirror, even if that is now off. */
 export async function hasMirrorClients(reader: Reader, host: string): Promise<boolean> {
-  const values = await reader.getMany([mirrorKey(host), heldHostKey(host)]);
+  const values = await reader.getMany([mirrors.key(host), heldHosts.key(host)]);
   return values.some((value) => value !== null);
 }
 
 /** Like `hasMirrorClients`, for any host. */
 export async function hasMirrorHosts(reader: Reader): Promise<boolean> {
-  const scans = [mirrorsPrefix, heldPrefix].map((each) => reader.scan(under(each), { limit: 1 }));
+  const scans = [mirrors, heldHosts].map((each) => reader.scan(each.range(), { limit: 1 }));
   return (await Promise.all(scans)).flat().length > 0;
 }
 
@@ -80,24 +120,19 @@ export async function hasMirrorHosts(reader: Reader): Promise<boolean> {
 export async function whoAnswersAnyHost(
   reader: Reader,
 ): Promise<"everyone" | "administrators" | "nobody"> {
-  const value = await reader.get(declaredHostsKey());
-  if (value === null) return "everyone";
-  return value.length === 0 ? "administrators" : "nobody";
+  const isForAll = await declaredHosts.get(reader, null);
+  if (isForAll === null) return "everyone";
+  return isForAll ? "nobody" : "administrators";
 }
 
 export function requireDeclaredHosts(transaction: Transaction): void {
-  transaction.put(declaredHostsKey(), Uint8Array.of(1));
+  declaredHosts.put(transaction, null, true);
 }
 
 /** Turns on the rules that could stop working pulls in an upgraded installation. */
 export function installRouting(transaction: Transaction): void {
   requireDeclaredHosts(transaction);
-  transaction.put(finalRefusalsKey(), Buffer.alloc(0));
-}
-
-export async function findMirror(reader: Reader, host: string): Promise<ProjectName | null> {
-  const value = await reader.get(mirrorKey(host));
-  return value === null ? null : (Buffer.from(value).toString() as ProjectName);
+  finalRefusals.put(transaction, null, true);
 }
 
 export interface MirrorExists {
@@ -117,11 +152,11 @@ export async function moveMirror(
 ): Promise<MirrorExists | null> {
   if (host === formerHost) return null;
   if (host !== undefined) {
-    const project = await findMirror(transaction, host);
+    const project = await mirrors.get(transaction, host);
     if (project !== null) return { code: "mirror-exists", host, project };
-    transaction.put(mirrorKey(host), Buffer.from(name));
+    mirrors.put(transaction, host, name);
   }
-  if (formerHost !== undefined) transaction.delete(mirrorKey(formerHost));
+  if (formerHost !== undefined) mirrors.delete(transaction, formerHost);
   for (const each of [host, formerHost]) {
     if (each !== undefined) holdHost(transaction, each);
   }
@@ -129,13 +164,13 @@ export async function moveMirror(
 }
 
 export function reserveName(transaction: Transaction, name: string): void {
-  transaction.put(reservedNameKey(name), Buffer.alloc(0));
-  transaction.delete(unusedSinceKey(name));
+  nameReservations.put(transaction, name, false);
+  unusedSince.delete(transaction, name);
 }
 
 export function unreserveName(transaction: Transaction, name: string): void {
-  transaction.delete(reservedNameKey(name));
-  transaction.delete(unusedSinceKey(name));
+  nameReservations.delete(transaction, name);
+  unusedSince.delete(transaction, name);
 }
 
 /** The value tells the member from a deleted repository of an earlier project named like `virtual`. */
@@ -144,24 +179,25 @@ export function reserveMember(
   virtual: ProjectName,
   member: ProjectName,
 ): void {
-  transaction.put(reservedNameKey(`${virtual}/${member}`), Uint8Array.of(1));
+  nameReservations.put(transaction, `${virtual}/${member}`, true);
 }
 
 export async function* formerMembers(
   reader: Reader,
   virtual: ProjectName,
 ): AsyncGenerator<ProjectName> {
-  const range = under(`${reservedPrefix}${virtual}/`);
-  for await (const page of scanPages(oneSnapshot(reader), range, { limit: reservedPageMax })) {
-    for (const { key, value } of page) {
-      const name = readFeatureKey(key).text();
-      if (value.length > 0) yield name.slice(virtual.length + 1) as ProjectName;
+  const range = under(`${nameReservations.prefix}${virtual}/`);
+  for await (const rows of nameReservations.pages(oneSnapshot(reader), range, {
+    limit: reservedPageMax,
+  })) {
+    for (const { id, value: isMember } of rows) {
+      if (isMember) yield id.slice(virtual.length + 1) as ProjectName;
     }
   }
 }
 
 export async function isReserved(reader: Reader, name: string): Promise<boolean> {
-  return (await reader.get(reservedNameKey(name))) !== null;
+  return (await nameReservations.get(reader, name)) !== null;
 }
 
 /** Yields the reserved names that start with `prefix`, in lexical order. */
@@ -170,11 +206,8 @@ export async function* reservedNames(
   prefix: string,
 ): AsyncGenerator<RepositoryName> {
   const options = { limit: reservedPageMax, keysOnly: true };
-  for await (const page of scanPages(
-    oneSnapshot(reader),
-    under(reservedPrefix + prefix),
-    options,
-  )) {
-    yield* page.map(({ key }) => readFeatureKey(key).text() as RepositoryName);
+  const range = under(nameReservations.prefix + prefix);
+  for await (const rows of nameReservations.pages(oneSnapshot(reader), range, options)) {
+    yield* rows.map(({ id }) => id as RepositoryName);
   }
 }

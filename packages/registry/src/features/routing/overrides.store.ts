@@ -1,13 +1,10 @@
 // Stores the overrides: the names for which an administrator has decided that no upstream answers. An
 // override is a project's name, which covers every name under it, or a repository's. It outlives both.
-//
-//   routing 3  name:text   the override
-//   routing 4              (empty) the names of earlier releases have their overrides
 
-import type { Key, Reader, Snapshot, Transaction } from "@sampan/kv/txn";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, readFeatureKey, under } from "../../meta/keys.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import type { Reader, Snapshot } from "@sampan/kv/txn";
+import { single, text } from "../../meta/key-formats.ts";
+import { under } from "../../meta/keys.ts";
+import { empty, json, table } from "../../meta/table.ts";
 
 export interface Override {
   readonly name: string;
@@ -17,35 +14,43 @@ export interface Override {
   readonly createdMs: number;
 }
 
-const overrideVersion = 1;
-const overridesPrefix = featurePrefix("routing", 3);
+export const overrides = table({
+  prefix: ["routing", 3],
+  key: text,
+  value: json<Override>(),
+  name: "the override of",
+  // Without the override, an upstream could answer for the name.
+  repair: ({ actor, nowMs }, name): Override => ({
+    name,
+    origin: "declared",
+    actor,
+    createdMs: nowMs,
+  }),
+});
 
-export const overrideKey = (name: string): Key => bytes(overridesPrefix + textSegment(name));
-
-export const overridesMigratedKey = (): Key => bytes(featurePrefix("routing", 4));
-
-export function putOverride(transaction: Transaction, override: Override): void {
-  transaction.put(overrideKey(override.name), encodeJson(overrideVersion, override));
-}
-
-export async function findOverride(reader: Reader, name: string): Promise<Override | null> {
-  const value = await reader.get(overrideKey(name));
-  return value === null ? null : decodeJson<Override>(value, overrideVersion);
-}
+/** If it exists, the names of earlier releases have their overrides. */
+export const overridesMigrated = table({
+  prefix: ["routing", 4],
+  key: single,
+  value: empty,
+  name: "the migration of overrides",
+  repair: "delete",
+});
 
 /** Returns true if the name or its project has an override. */
 export async function isOverridden(reader: Reader, name: string): Promise<boolean> {
   const names = new Set([name, ...name.split("/", 1)]);
-  const values = await reader.getMany([...names].map(overrideKey));
+  const values = await reader.getMany([...names].map(overrides.key));
   return values.some((value) => value !== null);
 }
 
 /** Returns the override of the project, or else of one of its repositories, or null. */
 export async function findOverrideIn(reader: Reader, project: string): Promise<string | null> {
   if (await isOverridden(reader, project)) return project;
-  const range = under(`${overridesPrefix}${project}/`);
-  const [entry] = await reader.scan(range, { limit: 1, keysOnly: true });
-  return entry === undefined ? null : readFeatureKey(entry.key).text();
+  const [name = null] = await overrides.scanIds(reader, under(`${overrides.prefix}${project}/`), {
+    limit: 1,
+  });
+  return name;
 }
 
 /** Returns the total count and a page, in lexical order. */
@@ -53,10 +58,7 @@ export async function pageOverrides(
   reader: Snapshot,
   page: { readonly skip: number; readonly limit: number },
 ): Promise<{ readonly overrides: readonly Override[]; readonly total: number }> {
-  const { total, keys } = await reader.count(under(overridesPrefix), page);
-  const values = keys.length === 0 ? [] : await reader.getMany(keys);
-  const overrides = values.flatMap((value) =>
-    value === null ? [] : decodeJson<Override>(value, overrideVersion),
-  );
-  return { overrides, total };
+  const { total, keys } = await reader.count(overrides.range(), page);
+  const found = await overrides.readable.getMany(reader, keys.map(overrides.idOf));
+  return { overrides: found.filter((each) => each !== null), total };
 }

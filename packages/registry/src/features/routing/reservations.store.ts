@@ -2,18 +2,10 @@
 
 import type { Snapshot, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
-import { readFeatureKey } from "../../meta/keys.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
-import { projectIdKey, projectKey } from "../projects/project-keys.store.ts";
+import { projectIds, projectRecords } from "../projects/tables.store.ts";
 import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
-import {
-  isReserved,
-  reservedNameKey,
-  reservedNamesRange,
-  reserveMember,
-  reserveName,
-} from "./names.store.ts";
+import { isReserved, nameReservations, reserveMember, reserveName } from "./names.store.ts";
 import { allProjects } from "./sources.store.ts";
 
 export const reservationKinds = ["deleted", "members", "local", "routed"] as const;
@@ -27,23 +19,24 @@ export interface Reservation {
 
 export async function listReservations(reader: Snapshot): Promise<Reservation[]> {
   const kinds = new Map<string, Reservation["kind"]>();
-  for await (const page of scanPages(oneSnapshot(reader), reservedNamesRange(), {
+  const range = nameReservations.range();
+  for await (const rows of nameReservations.pages(oneSnapshot(reader), range, {
     limit: pageNames,
   })) {
-    for (const { key, value } of page)
-      kinds.set(readFeatureKey(key).text(), value.length > 0 ? "members" : "deleted");
+    for (const { id, value: isMember } of rows) kinds.set(id, isMember ? "members" : "deleted");
   }
   // A deleted member stays in its virtual project's record, but the API no longer lists it there.
   for await (const { name: virtual, virtualOf = [] } of allProjects(reader)) {
     for (const { id, name } of virtualOf) {
-      if (kinds.has(name) && (await reader.get(projectIdKey(id))) === null)
+      if (kinds.has(name) && (await reader.get(projectIds.key(id))) === null)
         kinds.set(`${virtual}/${name}`, "members");
     }
   }
   const found = [...kinds].map(([name, kind]) => ({ kind, name }));
   for (const kind of ["local", "routed"] as const) {
     for await (const name of localNamesOf(reader, localKinds[kind])) {
-      if ((await reader.get(projectKey(name as ProjectName))) === null) found.push({ kind, name });
+      if ((await reader.get(projectRecords.key(name as ProjectName))) === null)
+        found.push({ kind, name });
     }
   }
   return found;
@@ -59,11 +52,11 @@ export async function addReservation(
     if (await isReserved(transaction, name)) return false;
     reserveName(transaction, name);
   } else if (kind === "members") {
-    if ((await transaction.get(reservedNameKey(name)))?.length) return false;
+    if (await nameReservations.get(transaction, name)) return false;
     reserveMember(transaction, project, member);
   } else {
-    await transaction.lock([projectKey(project)]);
-    if ((await transaction.get(projectKey(project))) !== null) return false;
+    await transaction.lock([projectRecords.key(project)]);
+    if ((await transaction.get(projectRecords.key(project))) !== null) return false;
     const before = await findLocalName(transaction, project);
     if (before === "routed" || before === localKinds[kind]) return false;
     await setLocalName(transaction, project, localKinds[kind]);

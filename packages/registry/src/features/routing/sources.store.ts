@@ -17,11 +17,11 @@ import { findRemoteRegistry, type RemoteRegistry } from "../registries/remote-re
 import { dockerHub, parseMirrorHost } from "./hosts.core.ts";
 import { findLocalName, sharedProject } from "./local-names.store.ts";
 import {
-  finalRefusalsKey,
-  findMirror,
+  finalRefusals,
   formerMembers,
   hasMirrorClients,
   isReserved,
+  mirrors,
 } from "./names.store.ts";
 import { isOverridden } from "./overrides.store.ts";
 
@@ -36,7 +36,7 @@ export async function findMirrored(
   host: string | null,
   asked: RepositoryName,
 ): Promise<RepositoryName | null> {
-  const mirror = await findMirror(reader, host ?? dockerHub);
+  const mirror = await mirrors.get(reader, host ?? dockerHub);
   const [name] = validNames((host ?? dockerHub) === dockerHub ? withLibrary(asked) : asked);
   if (mirror === null || name === undefined || (await isOverridden(reader, name))) return null;
   if (host === null && ((await findLocalName(reader, name)) || (await isOwned(reader, name))))
@@ -56,7 +56,7 @@ export async function isSharedWithDockerHub(reader: Reader, name: string): Promi
 
 /** Returns true if a local name, and no override, keeps this name from the mirror of Docker Hub. */
 export async function hidesDockerHub(reader: Reader, name: string): Promise<boolean> {
-  if ((await findMirror(reader, dockerHub)) === null) return false;
+  if ((await mirrors.get(reader, dockerHub)) === null) return false;
   return (await findLocalName(reader, name)) !== null && !(await isOverridden(reader, name));
 }
 
@@ -108,7 +108,7 @@ export function repositoriesOf(
 
 /** Returns true if the mirror of Docker Hub has cached an image whose name starts with this one. */
 export async function isCachedNamespace(reader: Snapshot, name: ProjectName): Promise<boolean> {
-  const mirror = await findMirror(reader, dockerHub);
+  const mirror = await mirrors.get(reader, dockerHub);
   if (mirror === null) return false;
   const after = `${mirror}/${name}/`;
   const { names } = await listRepositoryNames(reader, { project: null, after, limit: 1 });
@@ -151,7 +151,7 @@ export async function readMembers(
   reader: Reader,
   { name: virtual, virtualOf = [] }: Project,
 ): Promise<Member[]> {
-  const areRefusalsFinal = (await reader.get(finalRefusalsKey())) !== null;
+  const areRefusalsFinal = (await finalRefusals.get(reader, null)) !== null;
   const members = await Promise.all(
     virtualOf.map(async ({ id, name }): Promise<Member> => {
       const project = await findProjectById(reader, id);

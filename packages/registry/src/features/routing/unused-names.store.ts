@@ -4,36 +4,29 @@
 import { type Env, ok, trustedTime } from "@sampan/env";
 import type { Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
 import { parseProjectName } from "../../core/project-name.ts";
-import { readFeatureKey, repositoryKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
-import { projectKey, projectsRange } from "../projects/project-keys.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
-import {
-  hasMirrorHosts,
-  reservedNameKey,
-  reservedNamesRange,
-  unreserveName,
-  unusedSinceKey,
-} from "./names.store.ts";
-import { isOverridden, overrideKey } from "./overrides.store.ts";
+import { hasMirrorHosts, nameReservations, unreserveName, unusedSince } from "./names.store.ts";
+import { isOverridden, overrides } from "./overrides.store.ts";
 import { allProjects } from "./sources.store.ts";
 
 /** Longer than a recycle bin can keep a deletion. */
 const keptMs = 400 * 24 * 3_600_000;
 const pageNames = 100;
-const sinceVersion = 1;
 
 export async function sweepUnusedNames(env: Env, store: Store, signal: AbortSignal): Promise<void> {
   const options = { limit: pageNames, keysOnly: true };
   if (await withSnapshot(store, hasUpstreams)) return;
-  for await (const page of scanPages(snapshotPerRead(store), reservedNamesRange(), options)) {
+  const range = nameReservations.range();
+  for await (const rows of nameReservations.pages(snapshotPerRead(store), range, options)) {
     if (signal.aborted || (await isReadOnly(store))) return;
-    const names = page.map(({ key }) => readFeatureKey(key).text() as RepositoryName);
+    const names = rows.map(({ id }) => id as RepositoryName);
     const swept = await runTransaction<boolean, never>(store, async (transaction) => {
       const verdicts = await Promise.all(names.map((name) => isExpired(env, transaction, name)));
       const expired = names.filter((_, at) => verdicts[at]);
@@ -48,7 +41,7 @@ export async function sweepUnusedNames(env: Env, store: Store, signal: AbortSign
 async function hasUpstreams(reader: Snapshot): Promise<boolean> {
   if (await hasMirrorHosts(reader)) return true;
   // A project with an unreadable record is not listed, and may be virtual too.
-  let { total: maybeVirtual } = await reader.count(projectsRange(null), { skip: 0, limit: 0 });
+  let { total: maybeVirtual } = await reader.count(projectRecords.range(), { skip: 0, limit: 0 });
   for await (const { virtualOf } of allProjects(reader)) if (!virtualOf) maybeVirtual -= 1;
   if (maybeVirtual > 0) return true;
   // A deleted virtual project, which leaves an override, may be restored or created again.
@@ -65,21 +58,19 @@ async function isExpired(
 ): Promise<boolean> {
   const project = parseProjectName(name);
   const [reserved, since = null, owner, override] = await transaction.getMany([
-    reservedNameKey(name),
-    unusedSinceKey(name),
-    project === null ? repositoryKey(name) : projectKey(project),
-    overrideKey(name),
+    nameReservations.key(name),
+    unusedSince.key(name),
+    project === null ? repositoryRecords.key(name) : projectRecords.key(project),
+    overrides.key(name),
   ]);
   if (reserved?.length !== 0 || owner || override) {
-    if (since !== null) transaction.delete(unusedSinceKey(name));
+    if (since !== null) unusedSince.delete(transaction, name);
     return false;
   }
   const time = trustedTime(clock);
-  const stored = readable(since, (value) =>
-    decodeJson<{ readonly ms: number }>(value, sinceVersion),
-  );
+  const stored = readable(since, unusedSince.decode);
   if (stored && time.believe(stored.ms) !== null) return time.ageOf(stored.ms) > keptMs;
-  transaction.put(unusedSinceKey(name), encodeJson(sinceVersion, { ms: clock.now() }));
+  unusedSince.put(transaction, name, { ms: clock.now() });
   return false;
 }
 
@@ -87,6 +78,6 @@ async function forget(transaction: Transaction, name: RepositoryName): Promise<v
   unreserveName(transaction, name);
   const project = parseProjectName(name);
   if (project === null || (await findLocalName(transaction, project)) !== "ordinary") return;
-  await transaction.lock([projectKey(project)]);
+  await transaction.lock([projectRecords.key(project)]);
   await setLocalName(transaction, project, null);
 }
