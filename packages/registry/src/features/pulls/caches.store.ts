@@ -2,16 +2,15 @@
 // silent may be cut off and still serving images, which retention allows for.
 
 import { ok, type Result } from "@sampan/env";
-import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { type RepositoryName, summarizeSilences } from "@sampan/oci/model";
-import { decodeRepository } from "../../content/repositories/repositories.ts";
-import { repositoryKey } from "../../meta/keys.ts";
+import { decodeRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import type { Table } from "../../meta/table.ts";
 import { cacheTimeStepMs, type KnownCache } from "../retention/silent-caches.core.ts";
-import { allCachesKey, lostCachesKey, repositoryCachesKey } from "./pull-keys.store.ts";
+import { allCaches, type CacheTime, lostCaches, repositoryCaches } from "./tables.store.ts";
 
-const version = 1;
 /** A record lists this many caches, and a summary of those that have been silent for longer. */
 const cachesMax = 1_000;
 /** The name of the entries of that summary. */
@@ -19,34 +18,33 @@ export const unnamed = "";
 /** The most repositories in one `addCachePulls`, so that full records fit in a transaction. */
 export const cachePullsTogetherMax = 30;
 
-/** The name of a cache, and the wall-clock time of its last pull. */
-type CacheTime = readonly [name: string, pulledMs: number];
 export type CachePulls = readonly [RepositoryName, ReadonlyMap<string, number>];
 /** The last pulls of lost caches, by the name of the cache that they used. */
 export type LostCaches = ReadonlyMap<string, readonly number[]>;
 
-/** An unreadable record is replaced. Otherwise it would stop retention and the logging of pulls. */
-async function readTimes(reader: Reader, key: Key): Promise<CacheTime[]> {
-  const decode = (value: Uint8Array) => decodeJson<{ caches: CacheTime[] }>(value, version).caches;
-  return readable(await reader.get(key), decode) ?? [];
+type CacheTable<Id> = Table<Id, { readonly caches: readonly CacheTime[] }>;
+
+async function readTimes<Id>(reader: Reader, of: CacheTable<Id>, id: Id) {
+  return (await of.get(reader, id))?.caches ?? [];
 }
 
 const isNamed = ([name]: CacheTime): boolean => name !== unnamed;
 
 /** Callers choose their own IDs, so a crowd of new names must not erase the silence of an old one. */
-function encodeTimes(times: readonly CacheTime[]): Uint8Array {
+function recordOf(times: readonly CacheTime[]): { readonly caches: CacheTime[] } {
   const named = times.filter(isNamed).sort((a, b) => b[1] - a[1]);
   const others = [...named.splice(cachesMax), ...times.filter((time) => !isNamed(time))];
-  const summary = summarizeSilences(others.map(([, ms]) => ms)).map((ms) => [unnamed, ms]);
-  return encodeJson(version, { caches: [...named, ...summary] });
+  const summary = summarizeSilences(others.map(([, ms]) => ms)).map((ms) => [unnamed, ms] as const);
+  return { caches: [...named, ...summary] };
 }
 
-async function putTimes(
+async function putTimes<Id>(
   transaction: Transaction,
-  key: Key,
+  of: CacheTable<Id>,
+  id: Id,
   { times, nowMs }: { readonly times: Iterable<CacheTime>; readonly nowMs: number },
 ): Promise<void> {
-  const stored = await readTimes(transaction, key);
+  const stored = await readTimes(transaction, of, id);
   const named = new Map(stored.filter(isNamed));
   let isChanged = false;
   for (const [name, pulledMs] of times) {
@@ -57,7 +55,7 @@ async function putTimes(
     isChanged = true;
   }
   if (!isChanged) return;
-  transaction.put(key, encodeTimes([...named, ...stored.filter((time) => !isNamed(time))]));
+  of.put(transaction, id, recordOf([...named, ...stored.filter((time) => !isNamed(time))]));
 }
 
 /** Skips deleted repositories. It is safe to repeat. */
@@ -68,12 +66,15 @@ export function addCachePulls(
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     const ofRepositories = pulls.map(async ([repository, times]) => {
-      const record = await transaction.get(repositoryKey(repository));
+      const record = await transaction.get(repositoryRecords.key(repository));
       if (readable(record, decodeRepository)?.state.type !== "live") return;
-      await putTimes(transaction, repositoryCachesKey(repository), { times, nowMs });
+      await putTimes(transaction, repositoryCaches, repository, { times, nowMs });
     });
     const times = pulls.flatMap(([, each]) => [...each]);
-    await Promise.all([...ofRepositories, putTimes(transaction, allCachesKey(), { times, nowMs })]);
+    await Promise.all([
+      ...ofRepositories,
+      putTimes(transaction, allCaches, null, { times, nowMs }),
+    ]);
     return ok(null);
   });
 }
@@ -84,11 +85,11 @@ export function putLostCaches(
   lost: LostCaches,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const stored = await readTimes(transaction, lostCachesKey());
+    const stored = await readTimes(transaction, lostCaches, null);
     const kept = stored.filter(([name]) => name === unnamed || !lost.has(name));
     const added = [...lost].flatMap(([name, times]) => times.map((ms) => [name, ms] as const));
     if (added.length > 0 || kept.length < stored.length)
-      transaction.put(lostCachesKey(), encodeTimes([...kept, ...added]));
+      lostCaches.put(transaction, null, recordOf([...kept, ...added]));
     return ok(null);
   });
 }
@@ -99,9 +100,9 @@ export async function listKnownCaches(
   repository: RepositoryName | null,
 ): Promise<KnownCache[]> {
   const [lost, all, own] = await Promise.all([
-    readTimes(reader, lostCachesKey()),
-    readTimes(reader, allCachesKey()),
-    repository === null ? null : readTimes(reader, repositoryCachesKey(repository)),
+    readTimes(reader, lostCaches, null),
+    readTimes(reader, allCaches, null),
+    repository === null ? null : readTimes(reader, repositoryCaches, repository),
   ]);
   const users = own ?? all;
   const seenMs = new Map(all.filter(isNamed));

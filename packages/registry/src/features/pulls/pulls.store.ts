@@ -1,29 +1,26 @@
 // Pull counts of repositories, and pull times of manifests and tags.
 // Each process collects its pulls and adds them here in batches (pulls.job.ts).
-//
-//   pulls of a repository   version ‖ count:varint
-//   pull of a manifest      version ‖ pulledMs:varint
-//   pull of a tag           see content/tags/tag-times.ts
 
 import { type Clock, ok, type Result, trustedTime } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { type Listed, movePullRows } from "../../content/manifests/list-rows.ts";
-import { describeManifest, type ManifestOf } from "../../content/manifests/manifest-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import { readListed } from "../../content/manifests/push-times.ts";
-import { decodeRepository } from "../../content/repositories/repositories.ts";
+import { decodeRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
 import { putTagPulls, type TagPull } from "../../content/tags/tag-times.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import { addEvents } from "../../events/outbox.ts";
 import { forgetSightings, isFuture, wasAhead } from "../../meta/ages/ages.ts";
 import { getGroups } from "../../meta/groups.ts";
-import { manifestKey, repositoryKey } from "../../meta/keys.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { readable } from "../../meta/record-bytes.ts";
 import { millisecondsOf } from "../backup/origin.store.ts";
-import { manifestPullKey, repositoryPullsKey } from "./pull-keys.store.ts";
-import { decodeNumber, parseNumber, putNumber } from "./pull-records.store.ts";
+import { decodeNumber, pullCounts, pullTimes } from "./tables.store.ts";
 
 export interface RepositoryPulls {
   readonly repository: RepositoryName;
@@ -48,7 +45,7 @@ export function addPulls(
   pulls: readonly RepositoryPulls[],
   clock?: Clock,
 ): Promise<Result<null, CommitFailure>> {
-  const counted = pulls.map(({ repository }) => repositoryPullsKey(repository));
+  const counted = pulls.map(({ repository }) => pullCounts.key(repository));
   const isAhead = (ms: number) => clock !== undefined && isFuture(clock, ms);
   const isSettled = clock !== undefined && trustedTime(clock).history().leaps.length === 0;
   const isWrong = (ms: number) => isSettled && isAhead(ms) && wasAhead(clock, ms);
@@ -57,13 +54,13 @@ export function addPulls(
       await transaction.lock(counted.toSorted(Buffer.compare), { hot: true });
     }
     const records = await getGroups(transaction, {
-      repositories: pulls.map(({ repository }) => repositoryKey(repository)),
+      repositories: pulls.map(({ repository }) => repositoryRecords.key(repository)),
       counts: counted,
       manifests: pulls.flatMap(({ repository, pulledMs }) =>
-        [...pulledMs.keys()].map((digest) => manifestKey(repository, digest)),
+        [...pulledMs.keys()].map((digest) => manifestLinks.key({ repository, digest })),
       ),
       times: pulls.flatMap(({ repository, pulledMs }) =>
-        [...pulledMs.keys()].map((digest) => manifestPullKey(repository, digest)),
+        [...pulledMs.keys()].map((digest) => pullTimes.key({ repository, digest })),
       ),
     });
     const links = records.manifests.values();
@@ -74,7 +71,7 @@ export function addPulls(
       const isLive = record !== null && decodeRepository(record).state.type === "live";
       const before = decodeNumber(records.counts[index] ?? null);
       const isAdded = isLive && count > 0 && !attempt.mayBeDone;
-      if (isAdded) putNumber(transaction, repositoryPullsKey(repository), before + count);
+      if (isAdded) pullCounts.put(transaction, repository, before + count);
       for (const [digest, atMs] of pulledMs) {
         const [link = null, pull = null] = [links.next().value, times.next().value];
         const storedMs = decodeNumber(pull);
@@ -108,7 +105,7 @@ async function putPullTimes(
   pulls: readonly (Listed & { readonly pulledMs: number })[],
 ): Promise<void> {
   for (const { repository, digest, pulledMs } of pulls) {
-    putNumber(transaction, manifestPullKey(repository, digest), pulledMs);
+    pullTimes.put(transaction, { repository, digest }, pulledMs);
   }
   await movePullRows(transaction, pulls);
 }
@@ -123,7 +120,7 @@ export function logPulls(
   store: Store,
   pulls: readonly PullEvent[],
 ): Promise<Result<null, CommitFailure>> {
-  const keys = pulls.map(({ repository, digest }) => manifestKey(repository, digest));
+  const keys = pulls.map(({ repository, digest }) => manifestLinks.key({ repository, digest }));
   return runTransaction<null, never>(store, async (transaction) => {
     const links = await transaction.getMany(keys);
     const isThere = (_: unknown, index: number) => (links[index] ?? null) !== null;
@@ -138,7 +135,7 @@ export async function readPullCounts(
   reader: Reader,
   repositories: readonly RepositoryName[],
 ): Promise<number[]> {
-  return (await reader.getMany(repositories.map(repositoryPullsKey))).map(decodeNumber);
+  return (await pullCounts.getMany(reader, repositories)).map((count) => count ?? 0);
 }
 
 /** In the order of `digests`; null for a manifest that was never pulled. */
@@ -154,10 +151,9 @@ export function readPullTimes(
 }
 
 /** Like `readPullTimes`, for manifests of any repositories. */
-export async function readPullTimesOf(
+export function readPullTimesOf(
   reader: Reader,
   manifests: readonly { readonly repository: RepositoryName; readonly digest: Digest }[],
 ): Promise<(number | null)[]> {
-  const keys = manifests.map(({ repository, digest }) => manifestPullKey(repository, digest));
-  return (await reader.getMany(keys)).map((value) => readable(value, parseNumber));
+  return pullTimes.readable.getMany(reader, manifests);
 }
