@@ -12,7 +12,7 @@ import { type Api, admin, check } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { type ApiAccessRow, accessCsvLine } from "../../schema/index.ts";
-import { accessTokenKey } from "../logins/login-keys.store.ts";
+import { accessTokens } from "../logins/access-tokens.store.ts";
 import { createUser } from "../users/users.store.ts";
 import { recordsPerPage } from "./pages.api.ts";
 
@@ -225,7 +225,7 @@ check(
       await createUser(api.store, { ...blank, name: `user${count}`, actor: "admin", nowMs: 0 });
     }
     await runTransaction(api.store, async (transaction) => {
-      transaction.put(accessTokenKey(2, 1), Buffer.from("\x01{"));
+      transaction.put(accessTokens.key({ userId: 2, id: 1 }), Buffer.from("\x01{"));
       return success(null);
     });
     const rows = (await report(api)).filter(({ name }) => name.startsWith("user"));

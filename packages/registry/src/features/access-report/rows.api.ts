@@ -15,7 +15,7 @@ import type { ApiAccessRow } from "../../schema/index.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
 import { adminGroupOf, isOfOtherIssuer, issuersInUse } from "../groups/group-issuers.store.ts";
 import { findGroup, findGroupById, type Group } from "../groups/group-records.store.ts";
-import { hasEnded, listAccessTokens } from "../logins/access-tokens.store.ts";
+import { accessTokens, hasEnded, listAccessTokens } from "../logins/access-tokens.store.ts";
 import { listGroupMembers, type Membership } from "../members/members.store.ts";
 import { listRoles, withPermissions } from "../members/roles.store.ts";
 import { findProjectNames, type Project } from "../projects/projects.store.ts";
@@ -127,7 +127,8 @@ async function* userAndTokenRows(source: Source, user: User): Rows {
     ...timesOf(user),
   };
   yield* rowsOf(account, await accessOf(userIdentity(user)));
-  for (const token of await listAccessTokens(reader, user.id)) {
+  // A damaged token throws, so that the report shows the damage.
+  for (const token of await listAccessTokens(reader, user.id, accessTokens)) {
     const ofToken: Account = {
       type: "token",
       name: `${name}/${token.name}`,

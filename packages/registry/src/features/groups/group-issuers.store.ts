@@ -8,7 +8,6 @@ import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Configuration } from "../configuration/configuration.core.ts";
 import { parseServerUrls } from "../ldap/servers.core.ts";
@@ -26,12 +25,18 @@ import {
   type Verdict,
 } from "./directory-identity.core.ts";
 import type { GroupFields, GroupType } from "./group.core.ts";
-import { findGroup, findGroupsById, type Group, listGroups } from "./group-records.store.ts";
+import {
+  findGroup,
+  findGroupsById,
+  type Group,
+  groupRecords,
+  knownDirectory,
+  listGroups,
+} from "./group-records.store.ts";
 import { ensureGroups, type GroupActor, groupEvent, putGroup } from "./groups.store.ts";
 
 /** Groups changed per transaction. Each costs three keys. */
 const changedTogetherMax = 250;
-const directorySetting = "ldap-directory";
 
 type Settings = Pick<
   Configuration,
@@ -97,7 +102,7 @@ export async function tieGroups(
 }
 
 async function findDirectory(reader: Reader): Promise<KnownDirectory> {
-  return (await findSetting<KnownDirectory>(reader, directorySetting)) ?? { entries: [] };
+  return (await knownDirectory.get(reader, null)) ?? { entries: [] };
 }
 
 function serversOf({ ldap_url }: Settings): string[] {
@@ -109,7 +114,7 @@ async function noteServers(store: Store, settings: Settings): Promise<Result<nul
   const servers = serversOf(settings);
   if (servers.length === 0 || (await scanExternalUsers(store, "ldap").next()).done) return ok(null);
   return runTransaction<null, never>(store, async (transaction) => {
-    putSetting(transaction, directorySetting, { servers, ...(await findDirectory(transaction)) });
+    knownDirectory.put(transaction, null, { servers, ...(await findDirectory(transaction)) });
     return ok(null);
   });
 }
@@ -143,7 +148,7 @@ export async function noteDirectory(
     // A concurrent login may have recorded another directory, whose accounts must not prove the old one.
     const current = await findDirectory(transaction);
     if (current.sinceMs !== known.sinceMs) return ok(verdict === "other" ? entries : null);
-    putSetting(transaction, directorySetting, next);
+    knownDirectory.put(transaction, null, next);
     return ok(next.entries);
   });
 }
@@ -185,8 +190,9 @@ async function hasAccounts(store: Store, issuer: string): Promise<boolean> {
 }
 
 async function listIds(store: Store, type: GroupType, issuer: Group["issuer"]): Promise<number[]> {
+  // An unreadable group fails the change, because it would not be tied.
   const groups = await withSnapshot(store, (reader) =>
-    listGroups(reader, (group) => group.type === type && group.issuer === issuer),
+    listGroups(reader, (group) => group.type === type && group.issuer === issuer, groupRecords),
   );
   return groups.map(({ id }) => id);
 }

@@ -5,7 +5,6 @@ import { test } from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { withAuth } from "../../auth/testing/auth-world.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { encodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { value } from "../../meta/testing/meta-world.ts";
 import {
@@ -14,8 +13,7 @@ import {
   listGroupMemberships,
   putMember,
 } from "../members/members.store.ts";
-import { groupCountKey } from "./group-keys.store.ts";
-import { groupVersion, listGroups } from "./group-records.store.ts";
+import { groupCount, listGroups } from "./group-records.store.ts";
 import {
   createGroup,
   deleteGroup,
@@ -65,7 +63,7 @@ test("a user with too many groups keeps those that have roles", () =>
 test("at the limit of groups, a login succeeds with the groups that exist", () =>
   withAuth(async ({ store }) => {
     await store.transact(async (transaction) =>
-      transaction.put(groupCountKey(), encodeJson(groupVersion, { count: groupsMax - 1 })),
+      groupCount.put(transaction, null, { count: groupsMax - 1 }),
     );
     deepEqual(value(await ensureGroups(store, [oidc("a"), oidc("b")], by)), [1]);
     deepEqual(await createGroup(store, oidc("b"), by), {

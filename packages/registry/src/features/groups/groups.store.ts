@@ -6,12 +6,11 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import { groupMembershipKeys } from "../members/member-keys.store.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
+import { membershipKeys } from "../members/tables.store.ts";
 import {
   type GroupFields,
   identityOf,
@@ -20,13 +19,14 @@ import {
   reportedGroupsMax,
   reservedNameOf,
 } from "./group.core.ts";
-import { groupCountKey, groupIdentityKey, groupKey } from "./group-keys.store.ts";
 import {
-  decodeId,
   findGroup,
   findGroupById,
   type Group,
-  groupVersion,
+  groupCount,
+  groupIdentities,
+  groupRecords,
+  identityDigestOf,
 } from "./group-records.store.ts";
 
 const groupSequence = idSequences.group;
@@ -62,8 +62,8 @@ export async function ensureGroups(
   const groups = [...distinct.values()];
   if (groups.length === 0) return ok([]);
   const { ids, missing } = await withSnapshot(store, async (reader) => {
-    const values = await reader.getMany(groups.map(groupIdentityKey));
-    const known = values.filter((value) => value !== null).map(decodeId);
+    const values = await groupIdentities.getMany(reader, groups.map(identityDigestOf));
+    const known = values.flatMap((value) => value?.id ?? []);
     const room = Math.min(groupsPerUserMax - known.length, groupsMax - (await countGroups(reader)));
     return {
       ids: known.length > groupsPerUserMax ? await preferMembers(reader, known) : known,
@@ -94,8 +94,8 @@ function createMissing(
 ): Promise<Result<number[], CommitFailure>> {
   return runTransaction<number[], never>(store, async (transaction, attempt) => {
     await lineUpForNumber(transaction, groupSequence, attempt);
-    const values = await transaction.getMany(groups.map(groupIdentityKey));
-    const known = values.filter((value) => value !== null).map(decodeId);
+    const values = await groupIdentities.getMany(transaction, groups.map(identityDigestOf));
+    const known = values.flatMap((value) => value?.id ?? []);
     const missing = groups.filter((_, index) => values[index] === null);
     return ok([...known, ...(await addGroups(transaction, missing, by))]);
   });
@@ -138,7 +138,7 @@ async function addGroups(
     outbox.add(groupEvent("create", fields.name));
     ids.push(id);
   }
-  if (ids.length > 0) putCount(transaction, count + ids.length);
+  if (ids.length > 0) groupCount.put(transaction, null, { count: count + ids.length });
   return ids;
 }
 
@@ -151,10 +151,10 @@ export function renameGroup(
     const group = await findGroupById(transaction, id);
     if (group === null) return err({ code: "group-unknown" });
     if (group.name === name) return ok(null);
-    const renamed = { ...group, name };
+    const renamed = { ...group, name, lostIdentity: undefined };
     const other = await findGroup(transaction, renamed);
     if (other !== null && other.id !== id) return err({ code: "group-exists", id: other.id });
-    transaction.delete(groupIdentityKey(group));
+    groupIdentities.delete(transaction, identityDigestOf(group));
     putGroup(transaction, renamed);
     createOutbox(transaction, { actor, occurredMs: nowMs }).add(groupEvent("update", name));
     return ok(null);
@@ -177,13 +177,13 @@ export async function deleteGroup(
         if (group === null) return attempt.mayBeDone ? ok(true) : err({ code: "group-unknown" });
         const memberships = await listGroupMemberships(transaction, [id], removedTogetherMax);
         for (const { project } of memberships) {
-          for (const key of groupMembershipKeys(project, id)) transaction.delete(key);
+          for (const key of membershipKeys({ project, kind: "group", id })) transaction.delete(key);
         }
         if (memberships.length === removedTogetherMax) return ok(false);
         // Adding a member locks the group, so no role can be added concurrently.
-        transaction.delete(groupKey(id));
-        transaction.delete(groupIdentityKey(group));
-        putCount(transaction, (await countGroups(transaction)) - 1);
+        groupRecords.delete(transaction, id);
+        groupIdentities.delete(transaction, identityDigestOf(group));
+        groupCount.put(transaction, null, { count: (await countGroups(transaction)) - 1 });
         const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
         outbox.add(groupEvent("delete", group.name));
         return ok(true);
@@ -195,17 +195,12 @@ export async function deleteGroup(
 }
 
 export function putGroup(transaction: Transaction, group: Group): void {
-  transaction.put(groupKey(group.id), encodeJson(groupVersion, group));
-  transaction.put(groupIdentityKey(group), encodeJson(groupVersion, { id: group.id }));
+  groupRecords.put(transaction, group.id, group);
+  groupIdentities.put(transaction, identityDigestOf(group), { id: group.id });
 }
 
 async function countGroups(reader: Reader): Promise<number> {
-  const value = await reader.get(groupCountKey());
-  return value === null ? 0 : decodeJson<{ count: number }>(value, groupVersion).count;
-}
-
-function putCount(transaction: Transaction, count: number): void {
-  transaction.put(groupCountKey(), encodeJson(groupVersion, { count }));
+  return (await groupCount.get(reader, null))?.count ?? 0;
 }
 
 export function groupEvent(operation: "create" | "update" | "delete", name: string) {

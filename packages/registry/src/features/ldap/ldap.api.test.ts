@@ -11,8 +11,9 @@ import { BerWriter } from "ldapts";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { type Api, check, codeOf } from "../../management/testing/api-world.ts";
 import { findingsOf } from "../../management/testing/findings.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { baseItems } from "../configuration/tables.store.ts";
+import { knownDirectory } from "../groups/group-records.store.ts";
 import { findUser } from "../users/users.store.ts";
 import { createUseDirectory } from "./access.ts";
 
@@ -140,7 +141,7 @@ check("a ping sends the stored password only to the stored server, as the stored
         match((await ping(api, body)).message, /ldap_search_password is not set/);
       }
       // Release 0.3.0 fails if this record has an item that it does not know.
-      const old = await withSnapshot(api.store, (reader) => findSetting(reader, "configuration"));
+      const old = await withSnapshot(api.store, (reader) => baseItems.get(reader, null));
       ok(old !== null && "ldap_url" in old && !("ldap_start_tls" in old));
       ok(!api.lines.join().includes(secret));
     }),
@@ -454,7 +455,7 @@ for (const [before, after, change, hasRoles] of [
         await expectRoles("anna", true);
         // Release 0.4.0 records nothing about the directory.
         if (change.includes("release"))
-          await api.store.transact(async (at) => putSetting(at, "ldap-directory", { entries: [] }));
+          await api.store.transact(async (at) => knownDirectory.put(at, null, { entries: [] }));
         if (change.includes("URL")) await configure(api, second.url);
         if (change.includes("base"))
           await configure(api, first.url, { ldap_base_dn: "dc=y", ldap_group_base_dn: "dc=x" });

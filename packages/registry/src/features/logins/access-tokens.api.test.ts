@@ -8,7 +8,7 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { RepositoryAction } from "../../core/rbac.ts";
 import { type Api, check, codeOf, type Given } from "../../management/testing/api-world.ts";
-import { putSetting } from "../../meta/settings.ts";
+import { lastNumbers } from "../../meta/settings.ts";
 import { repository } from "../../meta/testing/meta-world.ts";
 
 const own = "/api/v2.0/users/current/tokens";
@@ -178,7 +178,7 @@ check("a bearer token does not pass for another access token with the same ID", 
     authorization,
   });
   await call(`DELETE ${own}/${id}`);
-  await store.transact(async (at) => putSetting(at, "access-token-id", { last: id - 1 }));
+  await store.transact(async (at) => lastNumbers.put(at, "access-token-id", { last: id - 1 }));
   equal((await create(api, {})).id, id);
   const auth = createAuth(env, { store }, { mode: "token" });
   equal(await verdict(auth, `Bearer ${granted.json.token}`, "team/app", "pull"), "unauthorized");

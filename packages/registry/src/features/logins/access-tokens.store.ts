@@ -1,21 +1,18 @@
 // Personal access tokens. Each has a name, an expiry and all or some of its user's permissions.
 // They are stored under their user and deleted with it.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Limit } from "../../core/rbac.ts";
 import { createOutbox, type Outbox } from "../../events/outbox.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { fields, u32 } from "../../meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { json, table } from "../../meta/table.ts";
 import { savedLoginDescription } from "../../schema/access-token.ts";
 import { findUserById, type User, userKeys } from "../users/users.store.ts";
-import { accessTokenKey, accessTokensRange } from "./login-keys.store.ts";
-
-const tokenVersion = 1;
 
 /** Per user. Expired tokens count until they are deleted or replaced. */
 export const accessTokensMax = 100;
@@ -40,9 +37,13 @@ export interface AccessToken {
 /** `birthTs` identifies the creating transaction, so that a retry recognizes its own token. */
 type TokenRecord = AccessToken & { readonly birthTs: string };
 
-function decodeToken(bytes: Uint8Array): TokenRecord {
-  return decodeJson<TokenRecord>(bytes, tokenVersion);
-}
+export const accessTokens = table({
+  prefix: "Sx",
+  key: fields({ userId: u32, id: u32 }),
+  value: json<TokenRecord>(),
+  name: "the access token",
+  repair: "delete",
+});
 
 export async function findAccessToken(
   reader: Reader,
@@ -50,14 +51,19 @@ export async function findAccessToken(
   id: number,
 ): Promise<AccessToken | null> {
   if (!isSequenceNumber(userId) || !isSequenceNumber(id)) return null;
-  const value = await reader.get(accessTokenKey(userId, id));
-  return value === null ? null : decodeToken(value);
+  return accessTokens.get(reader, { userId, id });
 }
 
-/** Returns the tokens in order of creation. */
-export async function listAccessTokens(reader: Reader, userId: number): Promise<AccessToken[]> {
-  const entries = await reader.scan(accessTokensRange(userId), { limit: accessTokensMax });
-  return entries.map(({ value }) => decodeToken(value));
+/** Returns the tokens in order of creation. A damaged token opens nothing, so by default it is left out. */
+export async function listAccessTokens(
+  reader: Reader,
+  userId: number,
+  tokens = accessTokens.readable,
+): Promise<AccessToken[]> {
+  const rows = await tokens.scan(reader, accessTokens.range({ userId }), {
+    limit: accessTokensMax,
+  });
+  return rows.map(({ value }) => value);
 }
 
 interface By {
@@ -89,9 +95,11 @@ export function createAccessToken(
     await lineUpForNumber(transaction, tokenSequence, attempt);
     const user = await findUserById(transaction, userId);
     if (user === null) return err({ code: "user-unknown" });
-    const range = accessTokensRange(userId);
+    const range = accessTokens.range({ userId });
     const entries = await transaction.scan(range, { limit: accessTokensMax });
-    const taken = entries.map(({ value }) => decodeToken(value)).find((one) => one.name === name);
+    const taken = entries
+      .flatMap(({ value }) => readable(value, accessTokens.decode) ?? [])
+      .find((one) => one.name === name);
     if (taken !== undefined && attempt.isOurs(BigInt(taken.birthTs))) return ok(taken);
     // The login may come from a cache, and a token must not outlive a revocation that came first.
     const isCurrent =
@@ -100,13 +108,13 @@ export function createAccessToken(
         login.factorId === user.secondFactor?.id);
     if (user.disabled || !isCurrent) return err({ code: "login-ended" });
     if (taken !== undefined && !hasEnded(taken, nowMs)) return err({ code: "token-exists" });
-    if (taken !== undefined) transaction.delete(accessTokenKey(userId, taken.id));
+    if (taken !== undefined) accessTokens.delete(transaction, taken);
     else if (entries.length === accessTokensMax) return err({ code: "tokens-too-many" });
     // Conflicts with a concurrent deletion of the user or a new password, which would miss the new token.
     await transaction.lock(userKeys(user));
     const id = await nextNumber(transaction, tokenSequence);
     const token: AccessToken = { ...given, id, createdMs: nowMs, usedMs: null };
-    putToken(transaction, { ...token, birthTs: String(transaction.startTs) });
+    accessTokens.put(transaction, token, { ...token, birthTs: String(transaction.startTs) });
     addEvent(transaction, { actor, nowMs }, { operation: "create", name: `${user.name}/${name}` });
     return ok(token);
   });
@@ -118,11 +126,6 @@ export function hasEnded({ expiresMs }: AccessToken, nowMs: number): boolean {
   return expiresMs !== null && expiresMs <= nowMs;
 }
 
-function putToken(transaction: Transaction, record: TokenRecord): void {
-  const key = accessTokenKey(record.userId, record.id);
-  transaction.put(key, encodeJson(tokenVersion, record));
-}
-
 export function deleteAccessToken(
   store: Store,
   { userId, id, actor, nowMs }: { readonly userId: number; readonly id: number } & By,
@@ -131,7 +134,7 @@ export function deleteAccessToken(
     const token = await findAccessToken(transaction, userId, id);
     if (token === null) return attempt.mayBeDone ? ok(null) : err({ code: "token-unknown" });
     const user = await findUserById(transaction, userId);
-    transaction.delete(accessTokenKey(userId, id));
+    accessTokens.delete(transaction, { userId, id });
     const name = `${user?.name ?? userId}/${token.name}`;
     addEvent(transaction, { actor, nowMs }, { operation: "delete", name });
     return ok(null);
@@ -144,12 +147,9 @@ export async function deleteSavedLogins(
   outbox: Outbox,
   user: User,
 ): Promise<void> {
-  const entries = await transaction.scan(accessTokensRange(user.id), { limit: accessTokensMax });
-  for (const { key, value } of entries) {
-    // A damaged token opens nothing, and must not prevent a new password.
-    const token = readable(value, decodeToken);
-    if (token?.description !== savedLoginDescription) continue;
-    transaction.delete(key);
+  for (const token of await listAccessTokens(transaction, user.id)) {
+    if (token.description !== savedLoginDescription) continue;
+    accessTokens.delete(transaction, token);
     const name = `${user.name}/${token.name}`;
     outbox.add({
       type: "managed",
@@ -164,7 +164,7 @@ export async function deleteSavedLogins(
 /** Returns the keys of all tokens of a user, for the user's deletion. */
 export async function accessTokenKeys(reader: Reader, userId: number): Promise<readonly Key[]> {
   const options = { limit: accessTokensMax, keysOnly: true };
-  return (await reader.scan(accessTokensRange(userId), options)).map(({ key }) => key);
+  return (await reader.scan(accessTokens.range({ userId }), options)).map(({ key }) => key);
 }
 
 const dayMs = 24 * 60 * 60_000;
@@ -175,8 +175,8 @@ export async function noteUse(store: Store, token: AccessToken, nowMs: number): 
     token.usedMs !== null && Math.floor(token.usedMs / dayMs) === Math.floor(nowMs / dayMs);
   if (isNoted) return;
   await runTransaction<null, never>(store, async (transaction) => {
-    const value = await transaction.get(accessTokenKey(token.userId, token.id));
-    if (value !== null) putToken(transaction, { ...decodeToken(value), usedMs: nowMs });
+    const record = await accessTokens.get(transaction, token);
+    if (record !== null) accessTokens.put(transaction, token, { ...record, usedMs: nowMs });
     return ok(null);
   });
 }

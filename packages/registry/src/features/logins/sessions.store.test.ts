@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { trustedTime } from "@sampan/env";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { value, withMeta } from "../../meta/testing/meta-world.ts";
-import { createSession, findSession } from "./sessions.store.ts";
+import { createSession, sessionRecords } from "./sessions.store.ts";
 
 const hourMs = 3_600_000;
 const startMs = Date.UTC(2027, 0, 1);
@@ -18,7 +18,8 @@ for (const byMs of [8 * hourMs, -8 * hourMs, 8_760 * hourMs, -startMs]) {
         const session = { userId: 1, stamp: "", createdMs: clock.now(), usedMs: clock.now() };
         value(await createSession(store, { ...common, name, session }));
       };
-      const find = (name: string) => withSnapshot(store, (reader) => findSession(reader, name));
+      const find = (name: string) =>
+        withSnapshot(store, (reader) => sessionRecords.get(reader, name));
       await logIn("d");
       wrongMs = byMs;
       await logIn("c");

@@ -2,18 +2,14 @@
 // checks the next few in the order of their random names and deletes those that have surely expired.
 // Expired sessions therefore do not accumulate, and no sweep is needed.
 
-import type { Result, TrustedTime } from "@sampan/env";
-import { ok } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import { ok, type Result, type TrustedTime } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
 import type { EventSource } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { text } from "../../meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { json, table } from "../../meta/table.ts";
 import { findUserById } from "../users/users.store.ts";
-import { sessionKey, sessionsRange } from "./login-keys.store.ts";
-
-const sessionVersion = 1;
 
 export interface Session {
   readonly userId: number;
@@ -34,11 +30,14 @@ export function isIdle({ usedMs }: Session, nowMs: number, idleMsMax: number): b
   return Math.abs(nowMs - usedMs) >= idleMsMax;
 }
 
-/** `name` is the hash of the session's secret. */
-export async function findSession(reader: Reader, name: string): Promise<Session | null> {
-  const value = await reader.get(sessionKey(name));
-  return value === null ? null : decodeJson<Session>(value, sessionVersion);
-}
+/** A session's name is the hash of its secret. */
+export const sessionRecords = table({
+  prefix: "SS",
+  key: text,
+  value: json<Session>(),
+  name: "the browser session",
+  repair: "delete",
+});
 
 export interface SessionCreation {
   readonly name: string;
@@ -57,15 +56,15 @@ export function createSession(
   { name, session, user, idleMsMax, time }: SessionCreation,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const next = await transaction.scan(sessionsRange(name), { limit: neighbours });
+    const scan = (after: string | null, limit: number) =>
+      sessionRecords.readable.scan(transaction, sessionRecords.range(null, after), { limit });
+    const next = await scan(name, neighbours);
     // The order wraps around, or the sessions with the lowest names would hardly ever be checked.
-    const limit = neighbours - next.length;
-    const first = limit > 0 ? await transaction.scan(sessionsRange(""), { limit }) : [];
-    for (const { key, value } of [...next, ...first]) {
-      const other = decodeJson<Session>(value, sessionVersion);
-      if (time.ageOf(other.usedMs) >= idleMsMax) transaction.delete(key);
+    const first = next.length < neighbours ? await scan(null, neighbours - next.length) : [];
+    for (const { id, value } of [...next, ...first]) {
+      if (time.ageOf(value.usedMs) >= idleMsMax) sessionRecords.delete(transaction, id);
     }
-    transaction.put(sessionKey(name), encodeJson(sessionVersion, session));
+    sessionRecords.put(transaction, name, session);
     const outbox = createOutbox(transaction, {
       actor: user,
       occurredMs: session.createdMs,
@@ -83,9 +82,9 @@ export function useSession(
   usedMs: number,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const session = await findSession(transaction, name);
+    const session = await sessionRecords.get(transaction, name);
     if (session === null || session.usedMs >= usedMs) return ok(null);
-    transaction.put(sessionKey(name), encodeJson(sessionVersion, { ...session, usedMs }));
+    sessionRecords.put(transaction, name, { ...session, usedMs });
     return ok(null);
   });
 }
@@ -97,9 +96,9 @@ export function deleteSession(
   nowMs: number,
 ): Promise<Result<Session | null, CommitFailure>> {
   return runTransaction<Session | null, never>(store, async (transaction) => {
-    const session = await findSession(transaction, name);
+    const session = await sessionRecords.get(transaction, name);
     if (session === null) return ok(null);
-    transaction.delete(sessionKey(name));
+    sessionRecords.delete(transaction, name);
     const user = await findUserById(transaction, session.userId);
     if (user === null) return ok(session);
     const outbox = createOutbox(transaction, {

@@ -1,20 +1,14 @@
-// The tokens that the provider issued for each person. The keys follow `featurePrefix("oidc", kind)`:
-//
-//   1  digest of the issuer and the subject      Grant
+// The tokens that the provider issued for each person.
 //
 // A grant is written only after the provider has authenticated the person, or by an import. A
 // refresh token may be valid only once, so a process takes the grant's lease before it uses the token.
 
 import { err, isDueAt, ok, type Result } from "@sampan/env";
-import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
-import { computeDigest } from "@sampan/oci/model";
-import { digestSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, keyAfter, under } from "../../meta/keys.ts";
+import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
+import { computeDigest, type Digest } from "@sampan/oci/model";
+import { digest } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-
-const version = 1;
-const prefix = featurePrefix("oidc", 1);
+import { json, table } from "../../meta/table.ts";
 
 export interface GrantId {
   readonly issuer: string;
@@ -36,24 +30,21 @@ export interface Lease {
   readonly untilMs: number;
 }
 
-function grantKey({ issuer, subject }: GrantId): Key {
-  const digest = computeDigest(Buffer.from(JSON.stringify([issuer, subject])));
-  return bytes(prefix + digestSegment(digest));
+export const oidcGrants = table({
+  prefix: ["oidc", 1],
+  key: digest,
+  value: json<Grant>(),
+  name: "the OIDC tokens",
+  // A user without a grant is not confirmed until the next sign-in.
+  repair: "delete",
+});
+
+function digestOf({ issuer, subject }: GrantId): Digest {
+  return computeDigest(Buffer.from(JSON.stringify([issuer, subject])));
 }
 
-export async function findGrant(reader: Reader, id: GrantId): Promise<Grant | null> {
-  const value = await reader.get(grantKey(id));
-  return value === null ? null : decodeJson<Grant>(value, version);
-}
-
-export async function listGrants(
-  reader: Reader,
-  { after, limit }: { readonly after: GrantId | null; readonly limit: number },
-): Promise<Grant[]> {
-  const { start, end } = under(prefix);
-  const range = { start: after === null ? start : keyAfter(grantKey(after)), end };
-  const entries = await reader.scan(range, { limit });
-  return entries.map(({ value }) => decodeJson<Grant>(value, version));
+export function findGrant(reader: Reader, id: GrantId): Promise<Grant | null> {
+  return oidcGrants.get(reader, digestOf(id));
 }
 
 /** Stores the grant of a new sign-in. It ends any lease, so an older refresh cannot overwrite it. */
@@ -62,7 +53,7 @@ export function putGrant(
   grant: Omit<Grant, "lease">,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    transaction.put(grantKey(grant), encodeJson(version, { ...grant, lease: null }));
+    oidcGrants.put(transaction, digestOf(grant), { ...grant, lease: null });
     return ok(null);
   });
 }
@@ -71,7 +62,7 @@ export function putGrant(
 export async function importGrant(transaction: Transaction, grant: Grant): Promise<void> {
   const current = await findGrant(transaction, grant);
   if (current !== null && (!current.imported || current.lease !== null)) return;
-  transaction.put(grantKey(grant), encodeJson(version, grant));
+  oidcGrants.put(transaction, digestOf(grant), grant);
 }
 
 /** Names the purpose for which a grant's tokens are encrypted, which binds them to the person. */
@@ -85,15 +76,15 @@ export async function moveGrant(
   from: GrantId,
   to: Grant | null,
 ): Promise<void> {
-  transaction.delete(grantKey(from));
+  oidcGrants.delete(transaction, digestOf(from));
   if (to === null) return;
   const other = await findGrant(transaction, to);
   if (other !== null && other.issuedMs >= to.issuedMs) return;
-  transaction.put(grantKey(to), encodeJson(version, { ...to, lease: null }));
+  oidcGrants.put(transaction, digestOf(to), { ...to, lease: null });
 }
 
 export async function countGrants(reader: Snapshot): Promise<number> {
-  return (await reader.count(under(prefix), { skip: 0, limit: 0 })).total;
+  return (await reader.count(oidcGrants.range(), { skip: 0, limit: 0 })).total;
 }
 
 const deletedTogetherMax = 1_000;
@@ -103,7 +94,7 @@ export async function deleteGrants(store: Store): Promise<Result<null, CommitFai
   for (;;) {
     const deleted = await runTransaction<number, never>(store, async (transaction) => {
       const page = { limit: deletedTogetherMax, keysOnly: true };
-      const entries = await transaction.scan(under(prefix), page);
+      const entries = await transaction.scan(oidcGrants.range(), page);
       for (const { key } of entries) transaction.delete(key);
       return ok(entries.length);
     });
@@ -131,7 +122,7 @@ export function leaseGrant(
       return err({ code: "leased" });
     }
     const leased = { ...grant, lease };
-    transaction.put(grantKey(id), encodeJson(version, leased));
+    oidcGrants.put(transaction, digestOf(id), leased);
     return ok(leased);
   });
 }
@@ -149,8 +140,8 @@ export function changeGrant(
     const current = await findGrant(transaction, grant);
     if (current === null || current.lease?.id !== grant.lease?.id) return ok(null);
     if (grant.lease === null && current.sealed !== grant.sealed) return ok(null);
-    if (change === null) transaction.delete(grantKey(grant));
-    else transaction.put(grantKey(grant), encodeJson(version, { ...current, ...change }));
+    if (change === null) oidcGrants.delete(transaction, digestOf(grant));
+    else oidcGrants.put(transaction, digestOf(grant), { ...current, ...change });
     return ok(null);
   });
 }

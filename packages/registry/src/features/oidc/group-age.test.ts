@@ -2,9 +2,8 @@
 
 import { equal } from "node:assert/strict";
 import { ok } from "@sampan/env";
-import { settingKey } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { groupAgeSetting } from "./group-age.store.ts";
+import { defaultGroupAge } from "./group-age.store.ts";
 import { checkOidc } from "./testing/world.ts";
 
 const hourMs = 60 * 60_000;
@@ -21,7 +20,7 @@ for (const { when, keeps, setting, isUpgraded, renews, inUserInfo } of [
     const { provider } = world;
     if (isUpgraded) {
       await runTransaction(world.store, async (transaction) =>
-        ok(transaction.delete(settingKey(groupAgeSetting))),
+        ok(defaultGroupAge.delete(transaction, null)),
       );
     }
     if (setting) await world.configure({ oidc_groups_max_age: setting });

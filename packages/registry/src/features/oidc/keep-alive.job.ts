@@ -52,6 +52,8 @@ export async function keepGrantsAlive(
 }
 
 async function* allGrants(store: Store): AsyncGenerator<Grant> {
-  const pages = oidcGrants.pages(snapshotPerRead(store), oidcGrants.range(), { limit: pageSize });
+  const pages = oidcGrants.readable.pages(snapshotPerRead(store), oidcGrants.range(), {
+    limit: pageSize,
+  });
   for await (const page of pages) yield* page.map(({ value }) => value);
 }

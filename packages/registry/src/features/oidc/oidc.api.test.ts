@@ -2,9 +2,9 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { basic } from "../../auth/testing/auth-world.ts";
 import { codeOf } from "../../management/testing/api-world.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { disablePolicies } from "../backup/restore-policies.ts";
+import { baseItems } from "../configuration/tables.store.ts";
 import { unverifiedClaims } from "./claims.core.ts";
 import { issuerLimits } from "./issuers.ts";
 import { keepGrantsAlive } from "./keep-alive.job.ts";
@@ -385,7 +385,7 @@ checkOidc("a nested claim of an earlier release counts once it is saved again", 
   const nested = { oidc_groups_claim: "realm_access.roles" };
   const stored = { ...(await world.auth.configuration()), ...nested };
   await runTransaction(world.store, async (transaction) => {
-    putSetting(transaction, "configuration", stored);
+    baseItems.put(transaction, null, stored);
     return { ok: true, value: null };
   });
   // This is what a client sends that changes one setting and returns the others.

@@ -3,86 +3,37 @@
 // reused, so no robot has access to a new project with an old name.
 
 import { isDeepStrictEqual } from "node:util";
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { ProjectName } from "../../core/project-name.ts";
-import type { RobotGrant } from "../../core/rbac.ts";
 import { isLimited } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { keyPrefixes, under } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable, unlessUnreadable } from "../../meta/record-bytes.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
+import { scanValues } from "../../meta/table-scans.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
-import { scanRecords } from "../replication/records.store.ts";
-import { robotKey, robotNameKey, robotNamesRange, workloadRulesKey } from "./robot-keys.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
+import { workloadRules } from "../workload-identity/tables.store.ts";
+import {
+  type Robot,
+  type RobotProject,
+  type RobotRecord,
+  robotNames,
+  robotRecords,
+} from "./tables.store.ts";
 
-const robotVersion = 1;
-/** A release without limits must refuse a limited robot's record, or it would give the whole project. */
-const limitedVersion = 2;
-
-export interface Robot {
-  readonly id: number;
-  /** The name without the robot prefix and the project. */
-  readonly name: string;
-  /** Null for a system robot. */
-  readonly project: RobotProject | null;
-  readonly description: string;
-  /** Days from creation to expiry, or -1 to never expire. */
-  readonly durationDays: number;
-  readonly disabled: boolean;
-  readonly grants: readonly RobotGrant[];
-  /** In the format of auth/robots/robot-secrets.ts. Never logged. */
-  readonly secretHash: string;
-  readonly creator: { readonly type: "user" | "robot"; readonly id: number };
-  /** The creator's name at the time. Records of 0.4.0 lack this field and the next. */
-  readonly creatorName?: string;
-  /** If a robot created it, the user who created the first robot of that chain. */
-  readonly originUserId?: number;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly createdMs: number;
-  readonly updatedMs: number;
-  /** A time on the day of its last recorded use. */
-  readonly usedMs?: number;
-  /** The expiry that was last announced. */
-  readonly announcedExpiryS?: number;
-  /** The fingerprints of the secret before the first import, and of the last imported one. */
-  readonly imported?: { readonly placeholder: string; readonly base: { readonly secret: string } };
-}
-
-export interface RobotProject {
-  readonly id: number;
-  readonly name: ProjectName;
-}
-
-/** `birthTs` identifies the creating transaction, so that a retry recognizes its own robot. */
-type RobotRecord = Robot & { readonly birthTs: string };
+export type { Robot, RobotProject };
 
 const projectIdOf = (project: RobotProject | null): number => project?.id ?? 0;
 
-export function encodeRobot(record: RobotRecord): Uint8Array {
-  return encodeJson(record.grants.some(isLimited) ? limitedVersion : robotVersion, record);
-}
-
 /** Returns the stored value of a robot with the robot disabled. */
 export function disableEncodedRobot(value: Uint8Array, updatedMs: number): Uint8Array {
-  return encodeRobot({
-    ...decodeJson<RobotRecord>(value, limitedVersion),
-    disabled: true,
-    updatedMs,
-  });
+  return robotRecords.encode({ ...robotRecords.decode(value), disabled: true, updatedMs });
 }
 
 function robotIn({ birthTs: _, ...robot }: RobotRecord): Robot {
   return robot;
-}
-
-export function decodeRobot(value: Uint8Array): Robot {
-  return robotIn(decodeJson<RobotRecord>(value, limitedVersion));
 }
 
 /** Returns the name as Harbor stores it: `ci`, or `team+ci` in the project `team`. */
@@ -107,9 +58,7 @@ export async function findRobot(reader: Reader, id: number): Promise<Robot | nul
 }
 
 async function findRecord(reader: Reader, id: number): Promise<RobotRecord | null> {
-  if (!isSequenceNumber(id)) return null;
-  const value = await reader.get(robotKey(id));
-  return value === null ? null : decodeJson<RobotRecord>(value, limitedVersion);
+  return isSequenceNumber(id) ? robotRecords.get(reader, id) : null;
 }
 
 /** `project` is null for a system robot. */
@@ -127,8 +76,8 @@ async function findRecordByName(
   project: RobotProject | null,
   name: string,
 ): Promise<RobotRecord | null> {
-  const value = await reader.get(robotNameKey(projectIdOf(project), name));
-  return value === null ? null : findRecord(reader, decodeNumber(value));
+  const row = await robotNames.get(reader, { projectId: projectIdOf(project), name });
+  return row && findRecord(reader, row.id);
 }
 
 /** If a project or the system has more robots, only the first by name are listed. */
@@ -136,14 +85,13 @@ const robotsListedMax = 10_000;
 
 /** Returns the robots of a project, or the system robots for null, sorted by name. */
 export async function listRobots(reader: Reader, project: RobotProject | null): Promise<Robot[]> {
-  const range = robotNamesRange(projectIdOf(project));
-  const entries = await reader.scan(range, { limit: robotsListedMax });
-  const values = await reader.getMany(entries.map(({ value }) => robotKey(decodeNumber(value))));
-  return values.flatMap((value) => readable(value, decodeRobot) ?? []);
-}
-
-function decodeNumber(value: Uint8Array): number {
-  return decodeJson<{ readonly id: number }>(value, robotVersion).id;
+  const range = robotNames.range({ projectId: projectIdOf(project) });
+  const rows = await robotNames.readable.scan(reader, range, { limit: robotsListedMax });
+  const records = await robotRecords.readable.getMany(
+    reader,
+    rows.map(({ value }) => value.id),
+  );
+  return records.flatMap((record) => (record === null ? [] : robotIn(record)));
 }
 
 interface By {
@@ -178,15 +126,14 @@ export function createRobot(
       const found = await findProject(transaction, project.name);
       if (found?.id !== project.id) return err({ code: "project-unknown" });
       // Conflicts with a concurrent deletion of the project, which would miss the new robot.
-      await transaction.lock([projectKey(project.name)]);
+      await transaction.lock([projectRecords.key(project.name)]);
     }
     const id = await takeId(transaction, "robot", { project: project?.name, name, actor });
     const origin = { creatorName: actor, ...(await originOf(transaction, given.creator)) };
     const robot: Robot = { ...given, ...origin, id, createdMs: nowMs, updatedMs: nowMs };
     const birthTs = String(transaction.startTs);
-    transaction.put(robotKey(id), encodeRobot({ ...robot, birthTs }));
-    const nameKey = robotNameKey(projectIdOf(project), name);
-    transaction.put(nameKey, encodeJson(robotVersion, { id }));
+    robotRecords.put(transaction, id, { ...robot, birthTs });
+    robotNames.put(transaction, { projectId: projectIdOf(project), name }, { id });
     addEvent(transaction, robot, { operation: "create", actor, nowMs });
     return ok(robot);
   });
@@ -230,7 +177,7 @@ export async function updateRobot(
   const record = await findRecord(transaction, id);
   if (record === null) return err({ code: "robot-unknown" });
   const changed = { ...record, ...change, updatedMs: nowMs };
-  transaction.put(robotKey(id), encodeRobot(changed));
+  robotRecords.put(transaction, id, changed);
   addEvent(transaction, changed, {
     operation: "update",
     actor,
@@ -254,7 +201,7 @@ export async function replaceSecretHash(
 ): Promise<void> {
   const record = await findRecord(transaction, id);
   if (record?.secretHash !== from) return;
-  transaction.put(robotKey(id), encodeRobot({ ...record, secretHash: to }));
+  robotRecords.put(transaction, id, { ...record, secretHash: to });
 }
 
 /** A use is not an event, and does not count as an update. */
@@ -264,15 +211,12 @@ export async function putRobotUse(
   usedMs: number,
 ): Promise<void> {
   const record = await findRecord(transaction, id);
-  if (record !== null) transaction.put(robotKey(id), encodeRobot({ ...record, usedMs }));
+  if (record !== null) robotRecords.put(transaction, id, { ...record, usedMs });
 }
 
 /** Yields the robots of the system and of all projects. */
 export function scanRobots(reader: Reader): AsyncGenerator<Robot> {
-  return scanRecords<Robot>(reader, under(keyPrefixes.robot), {
-    versionMax: limitedVersion,
-    skipsDamaged: true,
-  });
+  return scanValues(reader, robotRecords, robotRecords.range(), { skipsDamaged: true });
 }
 
 /** The mark commits with the event, so an expiry is announced once, whichever processes try. */
@@ -284,7 +228,7 @@ export async function announceExpiry(
   const record = await findRecord(transaction, id);
   if (record === null || expiryOf(record) !== expiresS || record.announcedExpiryS === expiresS)
     return;
-  transaction.put(robotKey(id), encodeRobot({ ...record, announcedExpiryS: expiresS }));
+  robotRecords.put(transaction, id, { ...record, announcedExpiryS: expiresS });
   const robot = { name: nameInSystem(record), project: record.project?.name ?? null };
   const outbox = createOutbox(transaction, { actor: "system", occurredMs: nowMs });
   outbox.add({
@@ -305,9 +249,9 @@ export function deleteRobot(
     if (record === null) {
       return attempt.mayBeDone ? ok(null) : err({ code: "robot-unknown" as const });
     }
-    transaction.delete(robotKey(id));
-    transaction.delete(workloadRulesKey(id));
-    transaction.delete(robotNameKey(projectIdOf(record.project), record.name));
+    robotRecords.delete(transaction, id);
+    workloadRules.delete(transaction, id);
+    robotNames.delete(transaction, { projectId: projectIdOf(record.project), name: record.name });
     addEvent(transaction, record, { operation: "delete", actor, nowMs });
     return ok(null);
   });
@@ -332,13 +276,13 @@ export async function removeProjectRobots(
   projectId: number,
   keep: ((transaction: Transaction, projectId: number, robot: RemovedRobot) => void) | null,
 ): Promise<boolean> {
-  const range = robotNamesRange(projectId);
+  const range = robotNames.range({ projectId });
   const entries = await transaction.scan(range, { limit: removedTogetherMax });
   for (const { key, value } of entries) {
     transaction.delete(key);
-    const id = unlessUnreadable(() => decodeNumber(value));
-    if (id === null) continue;
-    const keys = [robotKey(id), workloadRulesKey(id)];
+    const id = readable(value, robotNames.decode)?.id;
+    if (id === undefined) continue;
+    const keys = [robotRecords.key(id), workloadRules.key(id)];
     const [record = null, rules = null] = await transaction.getMany(keys);
     if (record !== null) keep?.(transaction, projectId, { id, record, rules });
     for (const each of keys) transaction.delete(each);
@@ -355,15 +299,18 @@ export async function restoreRobot(
   removed: Omit<RemovedRobot, "id">,
   { project, ...by }: By & { readonly project: RobotProject },
 ): Promise<string | null> {
-  const record = { ...decodeJson<RobotRecord>(removed.record, limitedVersion), project };
-  const nameKey = robotNameKey(project.id, record.name);
-  const [named, numbered] = await transaction.getMany([nameKey, robotKey(record.id)]);
+  const record = { ...robotRecords.decode(removed.record), project };
+  const nameId = { projectId: project.id, name: record.name };
+  const [named, numbered] = await transaction.getMany([
+    robotNames.key(nameId),
+    robotRecords.key(record.id),
+  ]);
   if (named !== null) return nameInSystem(record);
   // An import may have given the ID to another robot.
   const id = numbered === null ? record.id : await nextNumber(transaction, robotSequence);
-  transaction.put(robotKey(id), encodeRobot({ ...record, id }));
-  transaction.put(nameKey, encodeJson(robotVersion, { id }));
-  if (removed.rules !== null) transaction.put(workloadRulesKey(id), removed.rules);
+  robotRecords.put(transaction, id, { ...record, id });
+  robotNames.put(transaction, nameId, { id });
+  if (removed.rules !== null) transaction.put(workloadRules.key(id), removed.rules);
   addEvent(transaction, record, { operation: "create", ...by });
   return null;
 }

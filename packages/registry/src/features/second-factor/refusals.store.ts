@@ -4,8 +4,7 @@
 import { ok } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import { runTransaction } from "../../meta/outcome.ts";
-import { isUnreadable } from "../../meta/record-bytes.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
+import { setting } from "../../meta/table.ts";
 
 export interface Refusal {
   readonly userId: number;
@@ -13,20 +12,22 @@ export interface Refusal {
   readonly atMs: number;
 }
 
-const setting = "second-factor-refusals";
+export const codeRefusals = setting<{ readonly refusals: readonly Refusal[] }>(
+  "second-factor-refusals",
+  {
+    name: "the logins that lacked a second factor",
+    ifDamaged: "absent",
+    repair: "delete",
+  },
+);
+
 /** Beyond this many users, the oldest entry is dropped. */
 const refusalsMax = 100;
 /** A user's entry is written at most once in this time. */
 const rewriteMs = 60 * 60_000;
 
-/** A damaged record counts as empty, and the next refusal replaces it. */
 export async function readRefusals(reader: Reader): Promise<readonly Refusal[]> {
-  try {
-    return (await findSetting<{ refusals: Refusal[] }>(reader, setting))?.refusals ?? [];
-  } catch (error) {
-    if (!isUnreadable(error)) throw error;
-    return [];
-  }
+  return (await codeRefusals.get(reader, null))?.refusals ?? [];
 }
 
 export async function noteRefusal(store: Store, refusal: Refusal): Promise<void> {
@@ -35,7 +36,7 @@ export async function noteRefusal(store: Store, refusal: Refusal): Promise<void>
     const last = all.find(({ userId }) => userId === refusal.userId);
     if (last !== undefined && Math.abs(refusal.atMs - last.atMs) < rewriteMs) return ok(null);
     const refusals = [...all.filter((each) => each !== last), refusal].slice(-refusalsMax);
-    putSetting(transaction, setting, { refusals });
+    codeRefusals.put(transaction, null, { refusals });
     return ok(null);
   });
 }
@@ -44,7 +45,7 @@ export async function forgetRefusal(store: Store, userId: number): Promise<void>
   await runTransaction<null, never>(store, async (transaction) => {
     const all = await readRefusals(transaction);
     const refusals = all.filter((each) => each.userId !== userId);
-    if (refusals.length < all.length) putSetting(transaction, setting, { refusals });
+    if (refusals.length < all.length) codeRefusals.put(transaction, null, { refusals });
     return ok(null);
   });
 }

@@ -15,7 +15,7 @@ import {
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { userKey } from "../users/user-keys.store.ts";
+import { userRecords } from "../users/tables.store.ts";
 import { findUser, putUser, type User } from "../users/users.store.ts";
 import { createLazyRuleMatcher } from "../workload-identity/index.ts";
 
@@ -112,7 +112,7 @@ check(
   "the record holds no usable secret, and no password hash that release 0.4.0 would accept",
   async (api) => {
     const { secret, recovery } = await enrolled(api, "admin");
-    const bytes = await withSnapshot(api.store, (reader) => reader.get(userKey("admin")));
+    const bytes = await withSnapshot(api.store, (reader) => reader.get(userRecords.key("admin")));
     ok(bytes !== null);
     const record = decodeJson<User>(bytes, 1);
     for (const text of [secret, ...recovery])

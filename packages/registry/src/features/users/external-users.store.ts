@@ -14,7 +14,13 @@ import {
   mergeIdentities,
   subjectsOf,
 } from "./entry-identity.core.ts";
-import { entryKeys, entryRange, externalUserKey, userIdIn } from "./user-keys.store.ts";
+import {
+  digestOfText,
+  entryKeys,
+  entryUsers,
+  externalDigestOf,
+  externalUsers,
+} from "./tables.store.ts";
 import {
   type CliSecret,
   type ExternalId,
@@ -27,7 +33,6 @@ import {
   lineUpForUserId,
   listUsers,
   moveEmail,
-  nameIn,
   type ProviderName,
   putExternalKey,
   putUser,
@@ -40,8 +45,8 @@ export async function findExternalUser(
   reader: Reader,
   id: ExternalId,
 ): Promise<ExternalUser | null> {
-  const value = await reader.get(externalUserKey(id));
-  const user = value === null ? null : await findUser(reader, nameIn(value));
+  const row = await externalUsers.get(reader, externalDigestOf(id));
+  const user = row && (await findUser(reader, row.name));
   return user !== null && isExternal(user) ? user : null;
 }
 
@@ -69,9 +74,9 @@ export async function findAccount(
   for (const subject of subjectsOf(entry)) {
     const first = await findExternalUser(reader, { ...id, subject });
     if (isOwn(first)) return first;
-    const options = { limit: accountsPerSubjectMax, keysOnly: true };
-    for (const { key } of await reader.scan(entryRange(subject), options)) {
-      const user = await findUserById(reader, userIdIn(key));
+    const range = entryUsers.range({ subject: digestOfText(subject) });
+    for (const row of await entryUsers.scanIds(reader, range, { limit: accountsPerSubjectMax })) {
+      const user = await findUserById(reader, row.id);
       if (isOwn(user)) return user;
     }
   }
@@ -135,7 +140,7 @@ export function changeIssuer(
   const isShort = user.external.subject.length < uniqueSubjectCharsMin;
   const mark = isShort ? ({ unverifiedMove: true, confirmedMs: 0 } as const) : {};
   const moved = { ...user, external: { ...user.external, issuer, ...mark }, updatedMs: nowMs };
-  transaction.delete(externalUserKey(user.external));
+  externalUsers.delete(transaction, externalDigestOf(user.external));
   putExternalKey(transaction, moved);
   putUser(transaction, moved);
   addEvent(transaction, user, { operation: "update", actor, nowMs });

@@ -7,7 +7,7 @@ import unhomoglyph from "unhomoglyph";
  * Returns one or two skeletons of a name. Two names look alike if they share a skeleton.
  *
  * Case matters to the table: "I" looks like "l", but "i" does not. So one skeleton ignores case first,
- * and the other replaces look-alikes first. Skeletons are stored (user-keys.store.ts), so a change here
+ * and the other replaces look-alikes first. Skeletons are stored (tables.store.ts), so a change here
  * or in the library's table needs a migration.
  */
 export function skeletonsOf(name: string): string[] {

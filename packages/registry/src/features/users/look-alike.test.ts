@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { check } from "../../management/testing/api-world.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { formatRecord } from "../../meta/format.ts";
 import { failure, nowMs, overlapped, value, withMeta } from "../../meta/testing/meta-world.ts";
 import { garbageCollection } from "../gc/collect.job.ts";
 import { upgrade } from "../system/upgrade.store.ts";
-import { lookAlikeKeys } from "./user-keys.store.ts";
+import { lookAlikeKeys } from "./tables.store.ts";
 import { deleteUser } from "./user-removal.store.ts";
 import { addUser, changeUser, createUser, findLogin } from "./users.store.ts";
 
@@ -60,7 +60,7 @@ test("users of an earlier release keep their names, and are protected after the 
       await store.transact(async (transaction) => {
         const { id } = await addUser(transaction, person(name));
         for (const key of lookAlikeKeys(name, id)) transaction.delete(key);
-        transaction.put(formatKey(), Uint8Array.of(2));
+        transaction.put(formatRecord.key(null), Uint8Array.of(2));
       });
     }
     value(await upgrade(store));

@@ -2,14 +2,13 @@
 // removed first, in pages, because they may not fit in one transaction. A crash in between leaves
 // the user with fewer of them.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { accessTokenKeys } from "../logins/access-tokens.store.ts";
-import { listMemberships, membershipKeys } from "../members/members.store.ts";
+import { listMemberships } from "../members/members.store.ts";
+import { membershipKeys } from "../members/tables.store.ts";
 import { findUserById, leavesAdministrator, userKeys } from "./users.store.ts";
 
 /** Memberships removed per transaction. Each costs two keys. */
@@ -55,7 +54,7 @@ async function removePart(
   if (!(await leavesAdministrator(transaction, user, actorId))) return "last-administrator";
   const memberships = await listMemberships(transaction, id, togetherMax);
   for (const { project } of memberships) {
-    for (const key of membershipKeys(project, id)) transaction.delete(key);
+    for (const key of membershipKeys({ project, kind: "user", id })) transaction.delete(key);
   }
   if (memberships.length === togetherMax) return "more";
   // Creating a membership or a token locks the user, so none can be added concurrently.

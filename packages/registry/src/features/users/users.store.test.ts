@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { ProjectName } from "../../core/project-name.ts";
-import { keyPrefixes, readKey, under } from "../../meta/keys.ts";
+import { under } from "../../meta/keys.ts";
 import {
   failure,
   type MetaWorld,
@@ -17,13 +17,16 @@ import {
   withMeta,
 } from "../../meta/testing/meta-world.ts";
 import {
+  accessTokens,
   createAccessToken,
   deleteAccessToken,
   listAccessTokens,
 } from "../logins/access-tokens.store.ts";
 import { addMember, listMemberships } from "../members/members.store.ts";
+import { memberProjects } from "../members/tables.store.ts";
 import { createProject } from "../projects/projects.store.ts";
 import { saveExternalUser } from "./external-users.store.ts";
+import { userEmails, userIds } from "./tables.store.ts";
 import { deleteUser } from "./user-removal.store.ts";
 import { changeUser, createUser, findLogin, findUserById, listUsers } from "./users.store.ts";
 
@@ -61,16 +64,14 @@ async function faults({ read }: MetaWorld): Promise<string[]> {
       if (byEmail?.id !== user.id) found.push(`${user.email} is not ${user.name}'s`);
     }
     const all = (prefix: string) => reader.scan(under(prefix), { limit: 1_000 });
-    const emails = await all(keyPrefixes.userEmail);
+    const emails = await all(userEmails.prefix);
     if (emails.length !== users.filter(({ email }) => email !== "").length) found.push("emails");
-    if ((await all(keyPrefixes.userId)).length !== users.length) found.push("numbers");
-    for (const { key } of await all(keyPrefixes.accessToken)) {
-      if (!ids.has(readKey(key).u32())) found.push("a token without a user");
+    if ((await all(userIds.prefix)).length !== users.length) found.push("numbers");
+    for (const { key } of await all(accessTokens.prefix)) {
+      if (!ids.has(accessTokens.idOf(key).userId)) found.push("a token without a user");
     }
-    for (const { key } of await all(keyPrefixes.memberProject)) {
-      const segments = readKey(key);
-      segments.u8();
-      if (!ids.has(segments.u32())) found.push("a member without a user");
+    for (const { key } of await all(memberProjects.prefix)) {
+      if (!ids.has(memberProjects.idOf(key).id)) found.push("a member without a user");
     }
     return found;
   });

@@ -2,109 +2,41 @@
 // email address are both unique.
 
 import { isDeepStrictEqual } from "node:util";
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { prefixBytes, readKey } from "../../meta/keys.ts";
-import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { underAfter } from "../../meta/keys.ts";
+import { type Attempt, type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withNewFingerprint } from "../../meta/secret-fingerprint.ts";
 import { isSequenceNumber, lineUpForNumber, reserveNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import type { SecondFactor } from "../second-factor/second-factor.core.ts";
-import type { EntryIdentity } from "./entry-identity.core.ts";
 import {
+  type CliSecret,
+  type External,
+  type ExternalId,
   entryKeys,
-  externalUserKey,
+  externalDigestOf,
+  externalUsers,
+  firstAdminId,
+  type ImportedUser,
   lookAlikeKeys,
-  lookAlikeRanges,
-  userEmailKey,
-  userIdIn,
-  userIdKey,
-  userKey,
-  usersRange,
-} from "./user-keys.store.ts";
+  lookAlikes,
+  type ProviderName,
+  skeletonDigestsOf,
+  type User,
+  type UserFields,
+  type UserRecord,
+  userEmails,
+  userIds,
+  userRecords,
+} from "./tables.store.ts";
 
-/** The administrator that the first start creates. It cannot be deleted or demoted. */
-export const firstAdminId = 1;
+export type { CliSecret, External, ExternalId, ImportedUser, ProviderName, User };
+export { firstAdminId };
 
-const userVersion = 1;
 const userSequence = idSequences.user;
-
-export interface User {
-  readonly id: number;
-  readonly name: string;
-  /** Empty if unknown, as for the first administrator. */
-  readonly email: string;
-  readonly realName: string;
-  readonly comment: string;
-  /** System administrators may do everything. */
-  readonly admin: boolean;
-  /** A disabled user cannot log in with any credential. */
-  readonly disabled: boolean;
-  /** The algorithm, parameters, salt and hash, in the format of auth/passwords/passwords.ts. Never logged. */
-  readonly passwordHash: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly createdMs: number;
-  readonly updatedMs: number;
-  /** A time on the day of its last recorded use. */
-  readonly usedMs?: number;
-  /** The name of the account that created it. Records of 0.4.0 lack it. */
-  readonly creator?: string;
-  /** Absent for a local user. With it, `passwordHash` matches no password. */
-  readonly external?: External;
-  /** The groups that the provider last reported. Absent for a local user. */
-  readonly groupIds?: readonly number[];
-  readonly imported?: ImportedUser;
-  readonly secondFactor?: SecondFactor;
-}
-
-/** What the next import of a user needs. */
-export interface ImportedUser {
-  /** Identifies the account in the other registry. */
-  readonly origin: string;
-  /** The fingerprint of the user's secret until one is imported or set. */
-  readonly placeholder: string;
-  /** The values that were last imported. `secret` and `tokens` are fingerprints. */
-  readonly base: Required<UserChange["fields"]> & Readonly<Record<"secret" | "tokens", string>>;
-}
-
-export type ProviderName = "ldap" | "oidc";
-
-/** Identifies a person at an outside login provider. */
-export interface ExternalId {
-  readonly provider: ProviderName;
-  readonly issuer: string;
-  readonly subject: string;
-  /** For a directory's user, everything that identifies the entry. The subject is only a part of it. */
-  readonly entry?: EntryIdentity;
-}
-
-export interface External extends ExternalId {
-  /** The user is in the provider's administrator group. This is independent of `User.admin`. */
-  readonly admin: boolean;
-  /** When the provider last confirmed the user, in milliseconds since the epoch. */
-  readonly confirmedMs: number;
-  /** The provider no longer confirms the user. */
-  readonly removed?: true;
-  /** The account was moved to this issuer, where its subject may be another person's. */
-  readonly unverifiedMove?: true;
-  readonly cliSecret?: CliSecret;
-  /** ID tokens issued at or before this time, on the provider's clock, are refused. */
-  readonly idTokensEndedMs?: number;
-  /** When the user was last disabled, on the registry's clock. Earlier ID tokens are refused. */
-  readonly disabledMs?: number;
-}
-
-/** What an OIDC user gives docker in place of a password. Never logged. */
-export interface CliSecret {
-  readonly hash: string;
-  /** Encrypted, so that its owner can read it again. */
-  readonly sealed: string;
-}
 
 export type ExternalUser = User & { readonly external: External };
 
@@ -117,45 +49,21 @@ export function isAdministrator({ admin, external }: User): boolean {
   return admin || external?.admin === true;
 }
 
-/** `birthTs` identifies the creating transaction, so that a retry recognizes its own user. */
-type UserRecord = User & { readonly birthTs?: string };
-
-/**
- * Release 0.4.0 ignores a second factor. The stored `passwordHash` of a user who has one therefore
- * matches no password, and the real hash is in `guardedHash`.
- */
-const guardHash = `$scrypt$ln=6,r=8,p=1$AAAA$${"A".repeat(43)}`;
-
-type StoredUser = Partial<UserRecord> &
-  Omit<UserRecord, OptionalField> & { readonly guardedHash?: string };
-
-function decodeRecord(bytes: Uint8Array): UserRecord {
-  const { guardedHash = guardHash, ...stored } = decodeJson<StoredUser>(bytes, userVersion);
-  const record =
-    stored.passwordHash === guardHash ? { ...stored, passwordHash: guardedHash } : stored;
-  return { ...record, email: "", realName: "", comment: "", disabled: false, ...record };
-}
-
-/** Older records lack these fields. */
-type OptionalField = "email" | "realName" | "comment" | "disabled";
-
-export function decodeUser(bytes: Uint8Array): User {
-  const { birthTs: _, ...user } = decodeRecord(bytes);
+function userIn({ birthTs: _, ...user }: UserRecord): User {
   return user;
 }
 
 export async function findUser(reader: Reader, name: string): Promise<User | null> {
   // A name with a zero byte cannot be encoded in a key, so no user has it.
   if (name.includes("\0") || name.length > userNameCharsMax) return null;
-  const value = await reader.get(userKey(name));
-  return value === null ? null : decodeUser(value);
+  const record = await userRecords.get(reader, name);
+  return record && userIn(record);
 }
 
 export async function findUserById(reader: Reader, id: number): Promise<User | null> {
   if (!isSequenceNumber(id)) return null;
-  const value = await reader.get(userIdKey(id));
-  if (value === null) return null;
-  return findUser(reader, nameIn(value));
+  const row = await userIds.get(reader, id);
+  return row && findUser(reader, row.name);
 }
 
 /** Finds a user by name or email address, as either can be used to log in. */
@@ -166,8 +74,8 @@ export async function findLogin(reader: Reader, name: string): Promise<User | nu
 
 export async function findUserByEmail(reader: Reader, email: string): Promise<User | null> {
   if (!email.includes("@") || email.includes("\0") || email.length > userNameCharsMax) return null;
-  const value = await reader.get(emailKey(email));
-  return value === null ? null : findUser(reader, nameIn(value));
+  const row = await userEmails.get(reader, email.toLowerCase());
+  return row && findUser(reader, row.name);
 }
 
 /** Returns the names by id, omitting deleted users. At most `readKeysMax` ids. */
@@ -175,13 +83,8 @@ export async function findUserNames(
   reader: Reader,
   ids: readonly number[],
 ): Promise<ReadonlyMap<number, string>> {
-  const values = await reader.getMany(ids.map(userIdKey));
-  const named = ids.flatMap((id, index) => {
-    const value = values[index] ?? null;
-    if (value === null) return [];
-    return [[id, nameIn(value)] as const];
-  });
-  return new Map(named);
+  const rows = await userIds.getMany(reader, ids);
+  return new Map(ids.flatMap((id, index) => (rows[index] ? [[id, rows[index].name]] : [])));
 }
 
 /** Harbor's limit. */
@@ -198,12 +101,15 @@ export async function listUsers(
   reader: Reader,
   page: { readonly after: string | null; readonly limit: number },
 ): Promise<UserPage> {
-  const entries = await reader.scan(usersRange(page.after), { limit: page.limit + 1 });
-  const users = entries
-    .slice(0, page.limit)
-    .flatMap(({ value }) => readable(value, decodeUser) ?? []);
+  const range = underAfter(userRecords.prefix, page.after);
+  const entries = await reader.scan(range, { limit: page.limit + 1 });
+  const users = readableUsers(entries.slice(0, page.limit).map(({ value }) => value));
   const last = entries.length > page.limit ? entries[page.limit - 1] : undefined;
-  return { users, next: last ? readKey(last.key).text() : null };
+  return { users, next: last ? userRecords.idOf(last.key) : null };
+}
+
+function readableUsers(values: readonly (Uint8Array | null)[]): User[] {
+  return values.flatMap((value) => readable(value, userRecords.decode) ?? []).map(userIn);
 }
 
 export interface FoundUsers {
@@ -221,10 +127,9 @@ export async function findUsers(
 ): Promise<FoundUsers> {
   const { part, skip, limit } = page;
   const bytes = Buffer.from(part ?? "", "utf8");
-  const keyPart = part === null ? {} : { keyPart: { from: prefixBytes, bytes } };
-  const { total, keys } = await reader.count(usersRange(null), { skip, limit, ...keyPart });
-  const values = await reader.getMany(keys);
-  return { items: values.flatMap((value) => readable(value, decodeUser) ?? []), total };
+  const keyPart = part === null ? {} : { keyPart: { from: userRecords.prefix.length, bytes } };
+  const { total, keys } = await reader.count(userRecords.range(), { skip, limit, ...keyPart });
+  return { items: readableUsers(await reader.getMany(keys)), total };
 }
 
 export interface UserCreation {
@@ -271,8 +176,7 @@ export async function insertUser(
   attempt: Attempt,
   creation: UserCreation,
 ): Promise<Result<User, UserCreationFailure>> {
-  const value = await transaction.get(userKey(creation.name));
-  const found = value === null ? null : decodeRecord(value);
+  const found = await userRecords.get(transaction, creation.name);
   if (found !== null) {
     const isOurs = found.birthTs !== undefined && attempt.isOurs(BigInt(found.birthTs));
     return isOurs ? ok(found) : err({ code: "user-exists" });
@@ -300,8 +204,7 @@ export async function hasLookAlike(
   { name, external, imported }: Pick<User, "name" | "external" | "imported">,
 ): Promise<boolean> {
   if (imported !== undefined && external?.provider !== "ldap") return false;
-  const lookAlikes = await findLookAlikes(reader, name);
-  return lookAlikes.some(
+  return (await findLookAlikes(reader, name)).some(
     (other) => external?.provider !== "ldap" || blocksDirectoryName(other, name),
   );
 }
@@ -335,18 +238,15 @@ export async function findTaken(
   { name, email }: Pick<User, "name" | "email">,
 ): Promise<UserCreationFailure["code"] | null> {
   const ofName = emailKey(name);
-  const ofEmail = email === "" ? [] : [emailKey(email), userKey(email)];
+  const ofEmail = email === "" ? [] : [emailKey(email), userRecords.key(email)];
   const [byName = null, ...byEmail] = await transaction.getMany([ofName, ...ofEmail]);
-  const isOthers = (value: Uint8Array | null) => value !== null && nameIn(value) !== name;
+  // The record of a user has a name too, so it can be read as a row of the index.
+  const isOthers = (value: Uint8Array | null) =>
+    value !== null && userEmails.decode(value).name !== name;
   if (isOthers(byName)) return "user-exists";
   if (byEmail.some(isOthers)) return "email-taken";
   await transaction.lock([ofName, ...ofEmail]);
   return null;
-}
-
-/** Decodes the user name from a record that has one. */
-export function nameIn(value: Uint8Array): string {
-  return decodeJson<{ readonly name: string }>(value, userVersion).name;
 }
 
 /** The transaction must have checked that the name and the email address are free. */
@@ -355,12 +255,10 @@ export async function addUser(transaction: Transaction, creation: UserCreation):
   const id = await takeId(transaction, "user", creation);
   const user: User = { id, ...given, creator, disabled: false, createdMs: nowMs, updatedMs: nowMs };
   putUser(transaction, { ...user, birthTs: String(transaction.startTs) });
-  transaction.put(userIdKey(id), encodeJson(userVersion, { name: user.name }));
+  userIds.put(transaction, id, { name: user.name });
   putLookAlikeKeys(transaction, user);
   if (isExternal(user)) putExternalKey(transaction, user);
-  if (user.email !== "") {
-    transaction.put(emailKey(user.email), encodeJson(userVersion, { name: user.name }));
-  }
+  if (user.email !== "") userEmails.put(transaction, user.email.toLowerCase(), { name: user.name });
   return user;
 }
 
@@ -368,7 +266,7 @@ export function putExternalKey(
   transaction: Transaction,
   { id, name, external }: ExternalUser,
 ): void {
-  transaction.put(externalUserKey(external), encodeJson(userVersion, { name }));
+  externalUsers.put(transaction, externalDigestOf(external), { name });
   for (const key of entryKeys(external.entry, id)) transaction.put(key, Buffer.alloc(0));
 }
 
@@ -382,9 +280,10 @@ const lookAlikesMax = 100;
 /** This needs no lock: concurrent creations conflict on the sequence of user IDs. */
 async function findLookAlikes(reader: Reader, name: string): Promise<User[]> {
   const found: User[] = [];
-  for (const range of lookAlikeRanges(name)) {
-    for (const { key } of await reader.scan(range, { limit: lookAlikesMax, keysOnly: true })) {
-      const user = await findUserById(reader, userIdIn(key));
+  for (const skeleton of skeletonDigestsOf(name)) {
+    const range = lookAlikes.range({ skeleton });
+    for (const { id } of await lookAlikes.scanIds(reader, range, { limit: lookAlikesMax })) {
+      const user = await findUserById(reader, id);
       if (user !== null) found.push(user);
     }
   }
@@ -392,11 +291,7 @@ async function findLookAlikes(reader: Reader, name: string): Promise<User[]> {
 }
 
 export function putUser(transaction: Transaction, record: UserRecord): void {
-  const guard = record.secondFactor && {
-    passwordHash: guardHash,
-    guardedHash: record.passwordHash,
-  };
-  transaction.put(userKey(record.name), encodeJson(userVersion, { ...record, ...guard }));
+  userRecords.put(transaction, record.name, record);
 }
 
 /** A use is not an event, and does not count as an update. */
@@ -411,18 +306,18 @@ export async function putUserUse(
 
 /** Writes the id index for a user that was stored without one. Used by the migration. */
 export async function putUserNumber(transaction: Transaction, user: User): Promise<void> {
-  transaction.put(userIdKey(user.id), encodeJson(userVersion, { name: user.name }));
+  userIds.put(transaction, user.id, { name: user.name });
   await reserveNumber(transaction, userSequence, user.id);
 }
 
 function emailKey(email: string) {
-  return userEmailKey(email.toLowerCase());
+  return userEmails.key(email.toLowerCase());
 }
 
 export interface UserChange {
   readonly id: number;
   /** Omitted fields stay unchanged. */
-  readonly fields: Partial<Pick<User, "email" | "realName" | "comment" | "admin" | "disabled">>;
+  readonly fields: Partial<UserFields>;
   readonly actor: string;
   /** The ID of the user who makes the change; absent for a robot. */
   readonly actorId?: number;
@@ -499,7 +394,7 @@ export async function leavesAdministrator(
     const other = await findUserById(transaction, id);
     // An external administrator does not count, because the provider may be down.
     if (other === null || !isEnabledAdmin(other) || isExternal(other)) continue;
-    await transaction.lock([userKey(other.name)]);
+    await transaction.lock([userRecords.key(other.name)]);
     return true;
   }
   return false;
@@ -507,18 +402,18 @@ export async function leavesAdministrator(
 
 export function moveEmail(transaction: Transaction, { name, email }: User, to: string): void {
   if (email !== "") transaction.delete(emailKey(email));
-  if (to !== "") transaction.put(emailKey(to), encodeJson(userVersion, { name }));
+  if (to !== "") userEmails.put(transaction, to.toLowerCase(), { name });
 }
 
 /** Returns the keys of the user's record and its indexes. */
 export function userKeys({ id, name, email, external }: User): readonly Key[] {
   return [
-    userKey(name),
-    userIdKey(id),
+    userRecords.key(name),
+    userIds.key(id),
     ...lookAlikeKeys(name, id),
     ...(email === "" ? [] : [emailKey(email)]),
     ...(external === undefined
       ? []
-      : [externalUserKey(external), ...entryKeys(external.entry, id)]),
+      : [externalUsers.key(externalDigestOf(external)), ...entryKeys(external.entry, id)]),
   ];
 }

@@ -1,22 +1,18 @@
-// The workload identity rules of a robot, in one record, so that a login needs one read.
-//
-//   SV workloadIdentity 1 robotId:u32    the rules, sorted by name
+// Reads and changes the workload identity rules of a robot.
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
-import { robotKey, workloadRulesKey } from "../robots/robot-keys.store.ts";
 import { findRobot, nameInSystem, type Robot } from "../robots/robots.store.ts";
+import { robotRecords } from "../robots/tables.store.ts";
 import type { WorkloadRule } from "./rule.core.ts";
+import { workloadRules } from "./tables.store.ts";
 
-const rulesVersion = 1;
 export const rulesPerRobotMax = 16;
 
 export async function listRules(reader: Reader, robotId: number): Promise<readonly WorkloadRule[]> {
-  const value = await reader.get(workloadRulesKey(robotId));
-  return value === null ? [] : decodeJson<{ rules: WorkloadRule[] }>(value, rulesVersion).rules;
+  return (await workloadRules.get(reader, robotId))?.rules ?? [];
 }
 
 export type RuleFailure =
@@ -45,7 +41,7 @@ export function saveRule(
     const others = rules.filter(({ name }) => name !== rule.name);
     if (others.length >= rulesPerRobotMax) return err({ code: "rules-too-many" });
     // Conflicts with a concurrent deletion of the robot, which would leave the record behind.
-    await transaction.lock([robotKey(id)]);
+    await transaction.lock([robotRecords.key(id)]);
     const operation = others.length === rules.length ? "create" : "update";
     const sorted = [...others, rule].sort((a, b) => (a.name < b.name ? -1 : 1));
     write(transaction, change, { rules: sorted, operation, name: rule.name });
@@ -80,8 +76,8 @@ function write(
   { robot, actor, nowMs }: Change,
   { rules, operation, name }: Written,
 ): void {
-  if (rules.length === 0) transaction.delete(workloadRulesKey(robot.id));
-  else transaction.put(workloadRulesKey(robot.id), encodeJson(rulesVersion, { rules }));
+  if (rules.length === 0) workloadRules.delete(transaction, robot.id);
+  else workloadRules.put(transaction, robot.id, { rules });
   createOutbox(transaction, { actor, occurredMs: nowMs }).add({
     type: "managed",
     resource: "workload-identity",

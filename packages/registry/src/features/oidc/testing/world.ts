@@ -4,7 +4,8 @@ import { equal } from "node:assert/strict";
 import type { AddressInfo } from "node:net";
 import { type Api, check } from "../../../management/testing/api-world.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
-import { listGrants } from "../grants.store.ts";
+import { listValues } from "../../../meta/table-scans.ts";
+import { oidcGrants } from "../grants.store.ts";
 import { clientId, clientSecret, startProvider, type TestProvider } from "./provider.ts";
 import { createVisitor, type Visitor } from "./visitor.ts";
 
@@ -34,8 +35,7 @@ export function checkOidc(sentence: string, body: (world: World) => Promise<void
       return ann;
     };
     const subjects = async () => {
-      const all = { after: null, limit: 10 };
-      const grants = await withSnapshot(api.store, (reader) => listGrants(reader, all));
+      const grants = await withSnapshot(api.store, (reader) => listValues(reader, oidcGrants));
       return grants.map((grant) => grant.subject).sort();
     };
     try {
