@@ -16,6 +16,11 @@ export interface ImmutableRule {
   readonly tags: Selector;
 }
 
+const all = { pattern: "**", excludes: false };
+
+/** Replaces lost rules, which may have protected any tag. */
+export const allTagsRule = { disabled: false, repositories: all, tags: all };
+
 /** Returns a tag predicate for each enabled rule that applies to the repository. */
 export function rulesFor(
   rules: readonly ImmutableRule[],

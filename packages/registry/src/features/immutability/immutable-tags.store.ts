@@ -5,31 +5,32 @@
 // not queue on them. A rule therefore applies to transactions that start after it was created. A
 // push that was already in progress is ordered before it.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { isMarked } from "../../core/selector.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { manifestTagsRange, readKey, tagsRange } from "../../meta/keys.ts";
-import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { project as projectKey } from "../../meta/key-formats.ts";
+import { type Attempt, type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { encodeJson } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { lineUpForNumber, nextNumber } from "../../meta/settings.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { json, table } from "../../meta/table.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
-import { decodeMinimums, minimumsKey } from "../system-policy/policy.store.ts";
-import type { ImmutableRule } from "./immutability.core.ts";
-import { immutableRulesMax, rulesFor } from "./immutability.core.ts";
-import { immutableTagsKey } from "./immutable-keys.store.ts";
-
-/** Only rules with a marked pattern have version 2. 0.2.0 then refuses them, and moves no tag. */
-const rulesVersion = 2;
+import { projectRecords } from "../projects/tables.store.ts";
+import { policyMinimums } from "../system-policy/policy.store.ts";
+import {
+  allTagsRule,
+  type ImmutableRule,
+  immutableRulesMax,
+  rulesFor,
+} from "./immutability.core.ts";
 
 interface Rules {
   readonly rules: readonly (ImmutableRule & {
@@ -40,10 +41,29 @@ interface Rules {
   })[];
 }
 
-const noRules: Rules = { rules: [] };
+export const immutableRules = table<ProjectName, Rules>({
+  prefix: "SI",
+  key: projectKey,
+  // Only rules with a marked pattern have version 2. 0.2.0 then refuses them, and moves no tag.
+  value: {
+    ...json(2),
+    encode: (record) =>
+      encodeJson(
+        record.rules.some((rule) => isMarked(rule.tags) || isMarked(rule.repositories)) ? 2 : 1,
+        record,
+      ),
+  },
+  name: "the immutability rules of project",
+  async repair({ transaction }, project) {
+    if ((await transaction.get(projectRecords.key(project))) === null) return null;
+    const id = await nextNumber(transaction, ruleSequence);
+    return { rules: [{ ...allTagsRule, id, birthTs: String(transaction.startTs) }] };
+  },
+  deletedWith: { project: (transaction, { name }) => putRules(transaction, name, { rules: [] }) },
+});
 
 function decodeRules(value: Uint8Array | null): Rules {
-  return value === null ? noRules : decodeJson<Rules>(value, rulesVersion);
+  return value === null ? { rules: [] } : immutableRules.decode(value);
 }
 
 /** Returns the rules in order of creation. */
@@ -51,7 +71,7 @@ export async function listImmutableRules(
   reader: Reader,
   project: ProjectName,
 ): Promise<ImmutableRule[]> {
-  const { rules } = decodeRules(await reader.get(immutableTagsKey(project)));
+  const { rules } = decodeRules(await reader.get(immutableRules.key(project)));
   return rules.map(({ birthTs: _, ...rule }) => rule);
 }
 
@@ -74,9 +94,12 @@ export async function readImmutableTags(
   const project = projectOf(repository);
   if (project === null) return { isEmpty: true, has: () => false };
   const [value = null, system = null] =
-    stored ?? (await reader.getMany([immutableTagsKey(project), minimumsKey]));
+    stored ?? (await reader.getMany([immutableRules.key(project), policyMinimums.key(null)]));
   const rules = [...rulesFor(decodeRules(value).rules, repository)];
-  const minimums = rulesFor(decodeMinimums(system).immutability, repository);
+  const minimums = rulesFor(
+    system === null ? [] : policyMinimums.decode(system).immutability,
+    repository,
+  );
   if (minimums.length > 0 && (await findProject(reader, project))?.registryId === undefined) {
     rules.push((tag) => subjectOfTag(tag) === null && minimums.some((selects) => selects(tag)));
   }
@@ -99,16 +122,15 @@ export async function findImmutable(
 ): Promise<TagImmutable | null> {
   if (immutable.isEmpty) return null;
   const { repository, digest } = of;
-  const all = digest === null ? tagsRange(repository, null) : manifestTagsRange(repository, digest);
-  for await (const page of scanPages(oneSnapshot(reader), all, {
+  const range =
+    digest === null ? tagRecords.range({ repository }) : manifestTags.range({ repository, digest });
+  const { idOf } = digest === null ? tagRecords : manifestTags;
+  for await (const page of scanPages(oneSnapshot(reader), range, {
     limit: tagsPage,
     keysOnly: true,
   })) {
     for (const { key } of page) {
-      const segments = readKey(key);
-      segments.text();
-      if (digest !== null) segments.digest();
-      const tag = segments.text() as Tag;
+      const { tag } = idOf(key);
       if (immutable.has(tag)) return { code: "tag-immutable", tag };
     }
   }
@@ -138,7 +160,7 @@ export function createImmutableRule(
 ): Promise<Result<number, ImmutableRuleFailure | CommitFailure>> {
   return runTransaction<number, ImmutableRuleFailure>(store, async (transaction, attempt) => {
     await lineUpForNumber(transaction, ruleSequence, attempt);
-    const keys = [projectKey(what.project), immutableTagsKey(what.project)];
+    const keys = [projectRecords.key(what.project), immutableRules.key(what.project)];
     const [project = null, value = null] = await transaction.getMany(keys);
     if (project === null) return err({ code: "project-unknown" });
     const { rules } = decodeRules(value);
@@ -147,7 +169,7 @@ export function createImmutableRule(
     if (rules.some((rule) => isSameRule(rule, what.rule))) return err({ code: "rule-exists" });
     if (rules.length >= immutableRulesMax) return err({ code: "rules-too-many" });
     // Conflicts with a concurrent deletion of the project, which would miss the new rule.
-    await transaction.lock([projectKey(what.project)]);
+    await transaction.lock([projectRecords.key(what.project)]);
     const id = await takeId(transaction, "immutability rule", { ...what, name: nameOf(what.rule) });
     const rule = { ...what.rule, id, birthTs: String(transaction.startTs) };
     putRules(transaction, what.project, { rules: [...rules, rule] });
@@ -190,7 +212,7 @@ export function changeImmutableRule(
 ): Promise<Result<null, ImmutableRuleFailure | CommitFailure>> {
   const { id } = what.rule;
   return runTransaction<null, ImmutableRuleFailure>(store, async (transaction) => {
-    const { rules } = decodeRules(await transaction.get(immutableTagsKey(what.project)));
+    const { rules } = decodeRules(await transaction.get(immutableRules.key(what.project)));
     if (!rules.some((rule) => rule.id === id)) return err({ code: "rule-unknown" });
     const changed = rules.map((rule) => (rule.id === id ? { ...rule, ...what.rule } : rule));
     putRules(transaction, what.project, { rules: changed });
@@ -213,7 +235,7 @@ async function removeRule(
   what: By & { readonly id: number },
   attempt: Attempt,
 ): Promise<Result<null, ImmutableRuleFailure>> {
-  const { rules } = decodeRules(await transaction.get(immutableTagsKey(what.project)));
+  const { rules } = decodeRules(await transaction.get(immutableRules.key(what.project)));
   const left = rules.filter(({ id }) => id !== what.id);
   if (left.length === rules.length) {
     return attempt.mayBeDone ? ok(null) : err({ code: "rule-unknown" });
@@ -224,15 +246,8 @@ async function removeRule(
 }
 
 function putRules(transaction: Transaction, project: ProjectName, record: Rules): void {
-  const key = immutableTagsKey(project);
-  const hasMark = record.rules.some((rule) => isMarked(rule.tags) || isMarked(rule.repositories));
-  if (record.rules.length === 0) transaction.delete(key);
-  else transaction.put(key, encodeJson(hasMark ? rulesVersion : 1, record));
-}
-
-/** Called in the transaction that deletes the project. */
-export function removeImmutableRules(transaction: Transaction, project: ProjectName): void {
-  transaction.delete(immutableTagsKey(project));
+  if (record.rules.length === 0) immutableRules.delete(transaction, project);
+  else immutableRules.put(transaction, project, record);
 }
 
 function addEvent(

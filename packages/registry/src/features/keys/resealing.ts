@@ -4,13 +4,16 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Entry, Store } from "@sampan/kv/txn";
-import { u8Segment } from "../../meta/key-segments.ts";
-import { featureBytes, keyPrefixes, under } from "../../meta/keys.ts";
+import { featureBytes, under } from "../../meta/keys.ts";
 import { masterKeysOf } from "../../meta/master-keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeVersionedJson, encodeJson, readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
+import { lastNumbers } from "../../meta/settings.ts";
 import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { sessionRecords } from "../logins/sessions.store.ts";
+import { remoteRegistries } from "../registries/remote-registries.store.ts";
+import { userRecords } from "../users/tables.store.ts";
 import { hideStoredAddresses } from "../webhooks/hidden-addresses.ts";
 import { unwrapRing } from "./open-keys.store.ts";
 import type { Ring } from "./rings.store.ts";
@@ -28,13 +31,14 @@ const skippedFeatures: readonly number[] = [
 ];
 
 export const searchedPrefixes: readonly string[] = [
-  keyPrefixes.setting,
-  keyPrefixes.user,
-  keyPrefixes.session,
-  keyPrefixes.remoteRegistry,
+  // The settings share the prefix of the sequences.
+  lastNumbers.prefix,
+  userRecords.prefix,
+  sessionRecords.prefix,
+  remoteRegistries.prefix,
   ...Object.values(featureBytes)
     .filter((byte) => !skippedFeatures.includes(byte))
-    .map((byte) => keyPrefixes.feature + u8Segment(byte)),
+    .map((byte) => `SV${String.fromCharCode(byte)}`),
 ];
 
 /** Other properties may hold a user's text, which must stay as it is even if it looks sealed. */

@@ -1,16 +1,11 @@
 // The stored keys. Each kind has a ring: its active key, followed by those that it has replaced.
-//
-//   featurePrefix("keys", 1) ‖ kind:text   `Ring` as JSON
-//   featurePrefix("keys", 2) ‖ kind:text   `Request` as JSON
-//
 // Until its first rotation, a kind has one key, in the setting where 0.4.0 reads it.
 
-import type { Entry, Key, Reader, Transaction } from "@sampan/kv/txn";
+import type { Entry, Reader, Transaction } from "@sampan/kv/txn";
 import { fingerprintOf } from "../../meta/box.ts";
-import { textSegment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, settingKey } from "../../meta/keys.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-import { decodeSetting, putSetting } from "../../meta/settings.ts";
+import { type KeyFormat, text } from "../../meta/key-formats.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { json, setting, table } from "../../meta/table.ts";
 
 export const ringKinds = ["sealing", "token"] as const;
 export type RingKind = (typeof ringKinds)[number];
@@ -48,34 +43,67 @@ interface Original {
   readonly key?: string;
   readonly kid?: string;
   readonly privateKey?: object;
+  readonly publicKey?: object;
 }
 
-const version = 1;
-const originalSettings = { sealing: "secret-key", token: "token-key" } as const;
+const byKind = text as KeyFormat<RingKind>;
+// A revocation replaces the token key without reading it. A new sealing key would give up all secrets.
+const revoke = "run: sampan keys rotate token --revoke";
+const restore = "restore a backup from before the damage";
 
-export const ringKey = (kind: RingKind): Key => bytes(featurePrefix("keys", 1) + textSegment(kind));
-const requestKey = (kind: RingKind): Key => bytes(featurePrefix("keys", 2) + textSegment(kind));
+export const keyRings = table({
+  prefix: ["keys", 1],
+  key: byKind,
+  value: json<Ring>(),
+  name: (kind) => `the ${kind} keys`,
+  repair: { advice: `for the sealing keys, ${restore}; for the token keys, ${revoke}` },
+});
+
+export const originalSealingKey = setting<Original>("secret-key", {
+  name: originalName("sealing"),
+  repair: { advice: restore },
+});
+
+export const originalTokenKey = setting<Original>("token-key", {
+  name: originalName("token"),
+  repair: { advice: revoke },
+});
+
+const originals = { sealing: originalSealingKey, token: originalTokenKey };
+
+/** The setting is not read once the kind has a ring. */
+function originalName(kind: RingKind) {
+  return async (_: null, reader: Reader) =>
+    (await reader.get(keyRings.key(kind))) === null ? `the ${kind} key` : null;
+}
+
+export const rotationRequests = table({
+  prefix: ["keys", 2],
+  key: byKind,
+  value: json<Request>(),
+  name: (kind) => `the request to rotate the ${kind} key`,
+  ifDamaged: "absent",
+  repair: "delete",
+});
 
 /** The ring is empty until a key is first needed. */
 export async function readRing(reader: Reader, kind: RingKind): Promise<Ring> {
-  const [ring, setting = null] = await reader.getMany([
-    ringKey(kind),
-    settingKey(originalSettings[kind]),
-  ]);
-  if (ring != null) return decodeJson<Ring>(ring, version);
-  const { key, kid, privateKey }: Original = decodeSetting<Original>(setting) ?? {};
+  const [ring, original] = await reader.getMany([keyRings.key(kind), originals[kind].key(null)]);
+  if (ring != null) return keyRings.decode(ring);
+  const { key, kid, privateKey }: Original =
+    original == null ? {} : originals[kind].decode(original);
   const material = privateKey ? Buffer.from(JSON.stringify(privateKey)).toString("base64url") : key;
   if (material === undefined) return { masterId: null, keys: [] };
   const id = kid ?? fingerprintOf(Buffer.from(material, "base64url"));
   return { masterId: null, keys: [{ id, material, isOriginal: true }] };
 }
 
-const ringKeys = ringKinds.map(ringKey);
+const ringKeys = ringKinds.map(keyRings.key);
 
 /** For a reader of a backup's records. Returns null unless the record is a ring under a master key. */
 export function masterIdIn({ key, value }: Entry): string | null {
   if (!ringKeys.some((each) => Buffer.compare(each, key) === 0)) return null;
-  return readable(value, (ring) => decodeJson<Ring>(ring, version))?.masterId ?? null;
+  return readable(value, keyRings.decode)?.masterId ?? null;
 }
 
 export function putOriginal(
@@ -85,31 +113,16 @@ export function putOriginal(
   key: Buffer,
 ): void {
   if (kind === "sealing") {
-    putSetting(transaction, originalSettings.sealing, { key: key.toString("base64url") });
+    originalSealingKey.put(transaction, null, { key: key.toString("base64url") });
     return;
   }
   const privateKey: Record<string, string> = JSON.parse(key.toString());
   const { d: _, ...publicKey } = privateKey;
-  putSetting(transaction, originalSettings.token, { kid: id, privateKey, publicKey });
+  originalTokenKey.put(transaction, null, { kid: id, privateKey, publicKey });
 }
 
 export function putRing(transaction: Transaction, kind: RingKind, ring: Ring): void {
-  transaction.put(ringKey(kind), encodeJson(version, ring));
+  keyRings.put(transaction, kind, ring);
   // Without the setting, an older release that was only paused would make a key of its own.
-  putSetting(transaction, originalSettings[kind], {});
-}
-
-export async function readRequest(reader: Reader, kind: RingKind): Promise<Request | null> {
-  return readable(await reader.get(requestKey(kind)), (value) =>
-    decodeJson<Request>(value, version),
-  );
-}
-
-export function setRequest(
-  transaction: Transaction,
-  kind: RingKind,
-  request: Request | null,
-): void {
-  if (request === null) transaction.delete(requestKey(kind));
-  else transaction.put(requestKey(kind), encodeJson(version, request));
+  originals[kind].put(transaction, null, {});
 }

@@ -9,7 +9,8 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import type { KeyKind } from "../../schema/keys.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { type CounterRecord, listCounters } from "../pulls/counters.store.ts";
+import { listCounters } from "../pulls/counters.store.ts";
+import type { CounterRecord } from "../pulls/tables.store.ts";
 import { excludeOlderReleases } from "../system/releases.store.ts";
 import { mayHaveAddresses } from "../webhooks/hidden-addresses.ts";
 import {
@@ -20,13 +21,12 @@ import {
   wrapRing,
 } from "./open-keys.store.ts";
 import {
+  keyRings,
   putRing,
   type RingKind,
-  readRequest,
   readRing,
-  ringKey,
   ringKinds,
-  setRequest,
+  rotationRequests,
 } from "./rings.store.ts";
 
 export interface KeyDeps {
@@ -120,10 +120,10 @@ export function rotate(
       }
       rings.set(kind, [key, ...kept]);
     }
-    await transaction.lock(ringKinds.map(ringKey));
+    await transaction.lock(ringKinds.map(keyRings.key));
     for (const [kind, keys] of rings) {
       putRing(transaction, kind, wrapRing(env, master, keys));
-      setRequest(transaction, kind, null);
+      rotationRequests.delete(transaction, kind);
     }
     await excludeOlderReleases(transaction);
     const details = `rotate, and ${oldKeys} the old key`;
@@ -167,8 +167,8 @@ export function requestRotation(
   { actor, nowMs }: { readonly actor: string; readonly nowMs: number },
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const sinceMs = (await readRequest(transaction, kind))?.sinceMs ?? nowMs;
-    setRequest(transaction, kind, { actor, sinceMs });
+    const sinceMs = (await rotationRequests.get(transaction, kind))?.sinceMs ?? nowMs;
+    rotationRequests.put(transaction, kind, { actor, sinceMs });
     auditKey(transaction, kind, { details: "rotate after the upgrade", actor, nowMs });
     return ok(null);
   });

@@ -1,29 +1,24 @@
-// The labels of artifacts. Each assignment has two records, one under the manifest and one under
-// the label. Adding one locks both the manifest and the label, so it conflicts with the deletion of
-// either.
+// The labels of artifacts. Adding one locks both the manifest and the label, so it conflicts with the
+// deletion of either.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
+import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { manifestKey, readKey } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import {
-  labelKey,
-  labelManifestKey,
-  manifestLabelKey,
-  manifestLabelsRange,
-  repositoryLabelsRange,
-} from "./label-keys.store.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { findLabel, findLabels, type Label } from "./labels.store.ts";
+import {
+  artifactLabelsMax,
+  deleteAssignment,
+  labelIdsOf,
+  labelManifests,
+  labelRecords,
+  manifestLabels,
+} from "./tables.store.ts";
 
-interface ManifestOf {
-  readonly repository: RepositoryName;
-  readonly digest: Digest;
-}
+export { artifactLabelsMax, labelIdsOf };
 
 export interface ArtifactLabel extends ManifestOf {
   readonly labelId: number;
@@ -31,9 +26,6 @@ export interface ArtifactLabel extends ManifestOf {
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: number;
 }
-
-/** Per artifact, because deleting it removes all its labels in one transaction. */
-export const artifactLabelsMax = 100;
 
 export type ArtifactLabelFailure =
   | { readonly code: "manifest-unknown" }
@@ -44,19 +36,17 @@ export type ArtifactLabelFailure =
   | { readonly code: "labels-too-many" }
   | { readonly code: "label-not-added" };
 
-const noBytes = Buffer.alloc(0);
-
 export function addArtifactLabel(
   store: Store,
   what: ArtifactLabel,
 ): Promise<Result<null, ArtifactLabelFailure | CommitFailure>> {
   const { repository, digest, labelId } = what;
-  const contested = [manifestKey(repository, digest), labelKey(labelId)];
+  const contested = [manifestLinks.key({ repository, digest }), labelRecords.key(labelId)];
   return runTransaction<null, ArtifactLabelFailure>(store, async (transaction, attempt) => {
     if (attempt.isRetry) await transaction.lock(contested, { hot: true });
     const label = await findLabel(transaction, labelId);
     if (label === null || !mayHave(repository, label)) return err({ code: "label-unknown" });
-    const link = await transaction.get(manifestKey(repository, digest));
+    const link = await transaction.get(manifestLinks.key({ repository, digest }));
     if (link === null) return err({ code: "manifest-unknown" });
     const ids = await labelIdsOf(transaction, what);
     if (ids.includes(labelId)) {
@@ -89,28 +79,6 @@ export function removeArtifactLabel(
   });
 }
 
-/** Called in the transaction that deletes the manifest. */
-export async function removeLabelsOf(transaction: Transaction, of: ManifestOf): Promise<void> {
-  for (const id of await labelIdsOf(transaction, of)) {
-    for (const key of keysOf(of, id)) transaction.delete(key);
-  }
-}
-
-function keysOf(of: ManifestOf, labelId: number) {
-  return [manifestLabelKey(of, labelId), labelManifestKey(labelId, of)];
-}
-
-export async function labelIdsOf(reader: Reader, of: ManifestOf): Promise<number[]> {
-  const range = manifestLabelsRange(of);
-  const entries = await reader.scan(range, { limit: artifactLabelsMax, keysOnly: true });
-  return entries.map(({ key }) => {
-    const segments = readKey(key);
-    segments.text();
-    segments.digest();
-    return segments.u32();
-  });
-}
-
 /**
  * Returns the labels of each artifact of one repository, in the order of `digests`. For a
  * repository without labels this costs one read.
@@ -120,7 +88,7 @@ export async function labelsOfArtifacts(
   repository: RepositoryName,
   digests: readonly Digest[],
 ): Promise<Label[][]> {
-  const all = repositoryLabelsRange(repository);
+  const all = manifestLabels.range({ repository });
   const some = await reader.scan(all, { limit: 1, keysOnly: true });
   if (some.length === 0) return digests.map(() => []);
   const ids = await Promise.all(
@@ -139,11 +107,11 @@ export async function writeArtifactLabel(
   what: { readonly operation: "create" | "delete"; readonly name: string },
 ): Promise<void> {
   const { operation } = what;
-  const keys = keysOf({ repository, digest }, labelId);
+  const id = { repository, digest, labelId };
   if (operation === "create") {
-    await transaction.lock([manifestKey(repository, digest), labelKey(labelId)]);
-    for (const key of keys) transaction.put(key, noBytes);
-  } else for (const key of keys) transaction.delete(key);
+    await transaction.lock([manifestLinks.key({ repository, digest }), labelRecords.key(labelId)]);
+    for (const each of [manifestLabels, labelManifests]) each.put(transaction, id, true);
+  } else deleteAssignment(transaction, id);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   const name = `${what.name} on ${repository}@${digest}`;
   const project = projectOf(repository);

@@ -4,8 +4,8 @@
 import type { Reader } from "@sampan/kv/txn";
 import { compileFilters } from "../replication/policies/filters.core.ts";
 import { listPolicies } from "../replication/policies/policies.store.ts";
-import { labelManifestsRange } from "./label-keys.store.ts";
-import { type Label, manifestIn } from "./labels.store.ts";
+import type { Label } from "./labels.store.ts";
+import { labelManifests } from "./tables.store.ts";
 
 /** A label on this many artifacts counts as being in every repository. */
 const artifactsMax = 1_000;
@@ -23,11 +23,9 @@ export async function findExcludingPolicy(reader: Reader, label: Label): Promise
       ),
   );
   if (policies.length === 0) return null;
-  const entries = await reader.scan(labelManifestsRange(label.id, null), {
-    limit: artifactsMax,
-    keysOnly: true,
-  });
-  const repositories = [...new Set(entries.map(({ key }) => manifestIn(key).repository))];
+  const range = labelManifests.range({ labelId: label.id });
+  const entries = await labelManifests.scanIds(reader, range, { limit: artifactsMax });
+  const repositories = [...new Set(entries.map(({ repository }) => repository))];
   const found = policies.find(
     ({ filters }) =>
       entries.length === artifactsMax || repositories.some(compileFilters(filters).repository),

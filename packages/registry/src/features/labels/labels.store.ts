@@ -4,62 +4,34 @@
 // removes the label from its artifacts in pages, and deletes the record last. Adding a label to an
 // artifact locks the label's record, so a condemned label gains no artifacts.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import type { Digest, RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { readKey } from "../../meta/keys.ts";
-import type { Attempt, CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { type Attempt, type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
 import { findProject } from "../projects/projects.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import {
-  labelKey,
-  labelManifestsRange,
-  labelNameKey,
-  labelNamesRange,
-  manifestLabelKey,
-} from "./label-keys.store.ts";
+  deleteAssignment,
+  type Label,
+  type LabelProject,
+  type LabelRecord,
+  labelManifests,
+  labelNames,
+  labelRecords,
+} from "./tables.store.ts";
 
-const labelVersion = 1;
-
-export interface Label {
-  readonly id: number;
-  readonly name: string;
-  readonly description: string;
-  readonly color: string;
-  /** Null for a global label, which every project may use. */
-  readonly project: LabelProject | null;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly createdMs: number;
-  readonly updatedMs: number;
-}
-
-export interface LabelProject {
-  /** Ids are never reused, so a new project with the same name does not inherit the labels. */
-  readonly id: number;
-  readonly name: ProjectName;
-}
-
-interface LabelRecord extends Label {
-  readonly condemned: boolean;
-  /** The start timestamp of the creating transaction, by which a retry recognizes its own label. */
-  readonly birthTs: string;
-}
+export type { Label, LabelProject };
 
 /** If a scope has more labels, only the first by name are listed. */
 export const labelsListedMax = 10_000;
 
-const projectIdOf = (project: LabelProject | null): number => project?.id ?? 0;
-
-function decodeLabel(value: Uint8Array): LabelRecord {
-  return decodeJson<LabelRecord>(value, labelVersion);
-}
+const nameIdOf = ({ project, name }: Pick<Label, "project" | "name">) => ({
+  projectId: project?.id ?? 0,
+  name,
+});
 
 function labelIn({ condemned: _, birthTs: __, ...label }: LabelRecord): Label {
   return label;
@@ -72,7 +44,7 @@ export async function findLabel(reader: Reader, id: number): Promise<Label | nul
 
 /** Like `findLabel`, but also returns a label whose deletion was interrupted. */
 export async function findLabelToDelete(reader: Reader, id: number): Promise<Label | null> {
-  const record = isSequenceNumber(id) ? await findRecord(reader, id) : null;
+  const record = isSequenceNumber(id) ? await labelRecords.get(reader, id) : null;
   return record === null ? null : labelIn(record);
 }
 
@@ -81,33 +53,22 @@ export async function findLabels(
   reader: Reader,
   ids: readonly number[],
 ): Promise<(Label | null)[]> {
-  const values = await reader.getMany(ids.filter(isSequenceNumber).map(labelKey));
   const labels = new Map<number, Label>();
-  for (const value of values) {
-    if (value === null) continue;
-    const record = decodeLabel(value);
-    if (!record.condemned) labels.set(record.id, labelIn(record));
+  for (const record of await labelRecords.getMany(reader, ids.filter(isSequenceNumber))) {
+    if (record !== null && !record.condemned) labels.set(record.id, labelIn(record));
   }
   return ids.map((id) => labels.get(id) ?? null);
 }
 
-/** Returns the labels of a project, or the global ones for null, sorted by name. */
+/** Returns the readable labels of a project, or the global ones for null, sorted by name. */
 export async function listLabels(reader: Reader, project: LabelProject | null): Promise<Label[]> {
-  const range = labelNamesRange(projectIdOf(project));
-  const entries = await reader.scan(range, { limit: labelsListedMax });
-  const labels = await findLabels(
+  const range = labelNames.range({ projectId: project?.id ?? 0 });
+  const rows = await labelNames.readable.scan(reader, range, { limit: labelsListedMax });
+  const records = await labelRecords.readable.getMany(
     reader,
-    entries.map(({ value }) => decodeNumber(value)),
+    rows.map(({ value }) => value.id),
   );
-  return labels.filter((label) => label !== null);
-}
-
-function encodeNumber(id: number): Uint8Array {
-  return encodeJson(labelVersion, { id });
-}
-
-export function decodeNumber(value: Uint8Array): number {
-  return decodeJson<{ readonly id: number }>(value, labelVersion).id;
+  return records.flatMap((record) => (record === null || record.condemned ? [] : labelIn(record)));
 }
 
 export interface LabelFields {
@@ -144,7 +105,7 @@ export function createLabel(
       const found = await findProject(transaction, project.name);
       if (found?.id !== project.id) return err({ code: "project-unknown" });
       // Conflicts with a concurrent deletion of the project, which would miss the new label.
-      await transaction.lock([projectKey(project.name)]);
+      await transaction.lock([projectRecords.key(project.name)]);
     }
     const label: Label = {
       id: await takeId(transaction, "label", { ...what, project: project?.name }),
@@ -168,12 +129,12 @@ export function restoreLabel(
   project: LabelProject,
 ): Promise<Result<null, LabelFailure | CommitFailure>> {
   return runTransaction<null, LabelFailure>(store, async (transaction) => {
-    if ((await findRecord(transaction, label.id)) !== null) return ok(null);
+    if ((await labelRecords.get(transaction, label.id)) !== null) return ok(null);
     if ((await findByName(transaction, project, label.name)) !== null)
       return err({ code: "label-exists" });
     const found = await findProject(transaction, project.name);
     if (found?.id !== project.id) return err({ code: "project-unknown" });
-    await transaction.lock([projectKey(project.name)]);
+    await transaction.lock([projectRecords.key(project.name)]);
     putLabel(transaction, {
       ...label,
       project,
@@ -199,19 +160,13 @@ async function findByName(
   project: LabelProject | null,
   name: string,
 ): Promise<LabelRecord | null> {
-  const value = await reader.get(labelNameKey(projectIdOf(project), name));
-  return value === null ? null : findRecord(reader, decodeNumber(value));
-}
-
-async function findRecord(reader: Reader, id: number): Promise<LabelRecord | null> {
-  const value = await reader.get(labelKey(id));
-  return value === null ? null : decodeLabel(value);
+  const row = await labelNames.get(reader, nameIdOf({ project, name }));
+  return row && labelRecords.get(reader, row.id);
 }
 
 function putLabel(transaction: Transaction, record: LabelRecord): void {
-  transaction.put(labelKey(record.id), encodeJson(labelVersion, record));
-  const name = labelNameKey(projectIdOf(record.project), record.name);
-  transaction.put(name, encodeNumber(record.id));
+  labelRecords.put(transaction, record.id, record);
+  labelNames.put(transaction, nameIdOf(record), { id: record.id });
 }
 
 export function changeLabel(
@@ -220,12 +175,12 @@ export function changeLabel(
 ): Promise<Result<null, LabelFailure | CommitFailure>> {
   const { id, name, description, color, actor, nowMs } = what;
   return runTransaction<null, LabelFailure>(store, async (transaction) => {
-    const record = await findRecord(transaction, id);
+    const record = await labelRecords.get(transaction, id);
     if (record === null || record.condemned) return err({ code: "label-unknown" });
     if (name !== record.name) {
       const taken = await findByName(transaction, record.project, name);
       if (taken !== null) return err({ code: "label-exists" });
-      transaction.delete(labelNameKey(projectIdOf(record.project), record.name));
+      labelNames.delete(transaction, nameIdOf(record));
     }
     const changed = { ...record, name, description, color, updatedMs: nowMs };
     putLabel(transaction, changed);
@@ -251,14 +206,11 @@ export async function deleteLabel(
   if (!condemned.ok) return condemned;
   for (;;) {
     const page = await runTransaction<boolean, never>(store, async (transaction) => {
-      const range = labelManifestsRange(what.id, null);
-      const entries = await transaction.scan(range, { limit: manifestsPage, keysOnly: true });
-      for (const { key } of entries) {
-        transaction.delete(key);
-        transaction.delete(manifestLabelKey(manifestIn(key), what.id));
-      }
-      if (entries.length === manifestsPage) return ok(true);
-      transaction.delete(labelKey(what.id));
+      const range = labelManifests.range({ labelId: what.id });
+      const ids = await labelManifests.scanIds(transaction, range, { limit: manifestsPage });
+      for (const id of ids) deleteAssignment(transaction, id);
+      if (ids.length === manifestsPage) return ok(true);
+      labelRecords.delete(transaction, what.id);
       return ok(false);
     });
     if (!page.ok) return page;
@@ -271,20 +223,13 @@ async function condemn(
   { id, actor, nowMs }: By & { readonly id: number },
   attempt: Attempt,
 ): Promise<Result<null, { readonly code: "label-unknown" }>> {
-  const record = await findRecord(transaction, id);
+  const record = await labelRecords.get(transaction, id);
   if (record === null) return attempt.mayBeDone ? ok(null) : err({ code: "label-unknown" });
   if (record.condemned) return ok(null);
-  transaction.put(labelKey(id), encodeJson(labelVersion, { ...record, condemned: true }));
-  transaction.delete(labelNameKey(projectIdOf(record.project), record.name));
+  labelRecords.put(transaction, id, { ...record, condemned: true });
+  labelNames.delete(transaction, nameIdOf(record));
   addEvent(transaction, record, { operation: "delete", actor, nowMs });
   return ok(null);
-}
-
-/** Decodes the manifest from a key of `labelManifestsRange`. */
-export function manifestIn(key: Uint8Array): { repository: RepositoryName; digest: Digest } {
-  const segments = readKey(key);
-  segments.u32();
-  return { repository: segments.text() as RepositoryName, digest: segments.digest() };
 }
 
 /** Labels removed per transaction when a project is deleted. Each costs two keys. */
@@ -299,14 +244,15 @@ export async function removeProjectLabels(
   projectId: number,
   onRemoved?: (label: Label) => void,
 ): Promise<boolean> {
-  const range = labelNamesRange(projectId);
-  const entries = await transaction.scan(range, { limit: removedTogetherMax });
-  const keys = entries.flatMap(({ value }) => readable(value, decodeNumber) ?? []).map(labelKey);
-  for (const value of await transaction.getMany(keys)) {
-    const record = readable(value, decodeLabel);
+  const entries = await transaction.scan(labelNames.range({ projectId }), {
+    limit: removedTogetherMax,
+  });
+  const ids = entries.flatMap(({ value }) => readable(value, labelNames.decode)?.id ?? []);
+  for (const record of await labelRecords.readable.getMany(transaction, ids)) {
     if (record !== null && !record.condemned) onRemoved?.(labelIn(record));
   }
-  for (const key of [...entries.map((entry) => entry.key), ...keys]) transaction.delete(key);
+  for (const { key } of entries) transaction.delete(key);
+  for (const id of ids) labelRecords.delete(transaction, id);
   return entries.length === removedTogetherMax;
 }
 

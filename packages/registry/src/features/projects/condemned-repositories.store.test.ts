@@ -1,7 +1,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { overriding } from "../../blobs/overriding.ts";
-import { keyPrefixes, readKey } from "../../meta/keys.ts";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
 import {
   pushImage,
@@ -30,9 +30,9 @@ test("only a repository that is empty, and unchanged since the wait began, loses
       value(await deleteRepository(calm, of("again")));
     };
     await sweepRepositories(overriding(store, { outlive }), t.signal);
-    const left = await read((reader) => entriesOf(reader, keyPrefixes.repository));
+    const left = await read((reader) => entriesOf(reader, repositoryRecords.prefix));
     deepEqual(
-      left.map(({ key }) => readKey(key).text()),
+      left.map(({ key }) => repositoryRecords.idOf(key)),
       staying.map((name) => `library/${name}`),
     );
   }));

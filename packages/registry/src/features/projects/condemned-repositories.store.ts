@@ -3,10 +3,13 @@
 import { ok } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import type { Entry, Store, Transaction } from "@sampan/kv/txn";
-import type { RepositoryName } from "@sampan/oci/model";
-import { decodeRepository } from "../../content/repositories/repositories.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import {
+  decodeRepository,
+  repositoriesRange,
+  repositoryRecords,
+} from "../../content/repositories/repositories.ts";
 import { isBeingDeleted } from "../../content/repositories/repository-removal.ts";
-import { manifestsRange, readKey, repositoriesRange } from "../../meta/keys.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead } from "../../meta/snapshot.ts";
@@ -32,11 +35,11 @@ export async function sweepRepositories(store: Store, signal: AbortSignal): Prom
 }
 
 async function removeIfEmpty(transaction: Transaction, { key, value }: Entry): Promise<void> {
-  const repository = readKey(key).text() as RepositoryName;
+  const repository = repositoryRecords.idOf(key);
   const [current, isUnfinished, manifests] = await Promise.all([
     transaction.get(key),
     isBeingDeleted(transaction, repository),
-    transaction.scan(manifestsRange(repository, null), { limit: 1, keysOnly: true }),
+    transaction.scan(manifestLinks.range({ repository }), { limit: 1, keysOnly: true }),
   ]);
   // Another value means that it was revived, or condemned again, during the wait.
   const isSame = current !== null && Buffer.compare(current, value) === 0;

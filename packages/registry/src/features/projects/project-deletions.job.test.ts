@@ -5,7 +5,7 @@ import test from "node:test";
 import type { Store } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import { mountBlob } from "../../content/blobs/blob-links.ts";
-import { projectDeletionKey } from "../../content/gc/gc-keys.ts";
+import { projectDeletions } from "../../content/gc/tables.ts";
 import { createTag } from "../../content/tags/tag-creation.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
@@ -49,7 +49,7 @@ function storeWith(store: Store, methods: Partial<Store>): Store {
 
 /** Commits a push as one does that read the project before it was closed. */
 async function pushInFlight(store: Store, name: string): Promise<void> {
-  const key = projectDeletionKey(team);
+  const key = projectDeletions.key(team);
   const taken = await store.transact(async (transaction) => {
     const record = await transaction.get(key);
     transaction.delete(key);

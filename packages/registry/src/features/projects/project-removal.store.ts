@@ -8,71 +8,55 @@
 // Each step can be repeated, so any number of processes may work on one deletion, and resume it.
 
 import { isDeepStrictEqual } from "node:util";
-import type { Env, Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { type Env, err, ok, type Result } from "@sampan/env";
 import { unlessAborted } from "@sampan/env/async";
 import type { Key, Range, Store, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { condemnLinksPage } from "../../content/blobs/blob-links.ts";
-import { deferredProjectCleanups, projectCleanups } from "../../content/cleanup.ts";
-import { projectDeletionKey } from "../../content/gc/gc-keys.ts";
+import { type PendingProjectDeletion, projectDeletions } from "../../content/gc/tables.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { blobLinks } from "../../content/references.ts";
 import {
   decodeRepository,
-  encodeRepository,
   listRepositoryNames,
   type RepositoryCursor,
+  repositoriesRange,
+  repositoryRecords,
 } from "../../content/repositories/repositories.ts";
 import { advanceDeletion, listDeletions } from "../../content/repositories/repository-removal.ts";
+import { deleteRecordsOf } from "../../content/tables.ts";
 import { removeProjectTombstones } from "../../content/tags/tag-versions.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { endProjectLog } from "../../events/event-index.ts";
 import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import {
-  blobLinksRange,
-  manifestsRange,
-  readKey,
-  repositoriesRange,
-  repositoryKey,
-} from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { inProject } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { deletePage } from "../../meta/table-scans.ts";
 import { isReadOnly, readConfiguration } from "../configuration/configuration.store.ts";
 import { findImmutable, readImmutableTags } from "../immutability/immutable-tags.store.ts";
 import { type Label, removeProjectLabels } from "../labels/labels.store.ts";
 import { removeProjectMembers } from "../members/members.store.ts";
-import { unlinkUpstream } from "../proxy-cache/upstream-links.store.ts";
-import { quotaKey } from "../quotas/quota-keys.store.ts";
-import { decodeQuota } from "../quotas/quota-records.store.ts";
-import { removeQuota } from "../quotas/quotas.store.ts";
-import { deletePage } from "../replication/records.store.ts";
+import { upstreamLinks } from "../proxy-cache/upstream-links.store.ts";
+import { quotaRecords, removeQuota } from "../quotas/tables.store.ts";
 import { removeProjectRobots } from "../robots/robots.store.ts";
 import { setLocalName } from "../routing/local-names.store.ts";
 import { moveMirror, reserveName } from "../routing/names.store.ts";
-import { putOverride } from "../routing/overrides.store.ts";
+import { overrides } from "../routing/overrides.store.ts";
 import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import { keepProject, keepSetting } from "../trash/projects/deleted.store.ts";
 import { keepRobot } from "../trash/projects/robots.store.ts";
-import {
-  keptRobotsRange,
-  settingsRange,
-  undoneDeletionsRange,
-} from "../trash/restore/keys.store.ts";
-import {
-  findProjectDeletion,
-  type PendingProjectDeletion,
-  putProjectDeletion,
-  runDeletionStep,
-  type StepBody,
-  type StepFailure,
-} from "./project-deletions.store.ts";
-import { projectIdKey, projectKey, publicProjectKey } from "./project-keys.store.ts";
+import { keptRobots, keptSettings } from "../trash/projects/tables.store.ts";
+import { undoneDeletions } from "../trash/restore/restored.store.ts";
+import { runDeletionStep, type StepBody, type StepFailure } from "./project-deletions.store.ts";
 import { findProject, type Project } from "./projects.store.ts";
 import { condemnLive } from "./repository-deletion.store.ts";
+import { projectIds, projectRecords, publicProjects } from "./tables.store.ts";
 
 export interface ProjectDeletion {
   readonly name: ProjectName;
@@ -120,7 +104,7 @@ export function beginProjectDeletion(
     if (project === null || (id ?? project.id) !== project.id)
       return err({ code: "project-unknown" });
     if ((await readConfiguration(transaction)).read_only) return err({ code: "read-only" });
-    const stored = await findProjectDeletion(transaction, name);
+    const stored = await projectDeletions.get(transaction, name);
     const earlier = stored?.id === project.id ? stored : null;
     const pending = {
       ...(earlier ?? { id: project.id, actor, nowMs }),
@@ -130,8 +114,8 @@ export function beginProjectDeletion(
     if (!pending.isRecursive && (await readCondemned(transaction, name)) === null)
       return err({ code: "project-not-empty" });
     // Conflicts with a push that creates a repository.
-    await transaction.lock([projectKey(name)]);
-    putProjectDeletion(transaction, name, pending);
+    await transaction.lock([projectRecords.key(name)]);
+    projectDeletions.put(transaction, name, pending);
     return ok(project.id);
   });
 }
@@ -198,7 +182,7 @@ async function condemnRepositories(run: Run): Promise<Stage> {
       // This is a later deletion than the one that was checked.
       if (pending.isChecked !== true) return false;
       const { actor, nowMs, isPermanent } = pending;
-      const values = await transaction.getMany(names.map(repositoryKey));
+      const values = await transaction.getMany(names.map(repositoryRecords.key));
       for (const [index, repository] of names.entries()) {
         const record = values[index] && decodeRepository(values[index]);
         if (record?.state.type !== "live") continue;
@@ -220,8 +204,8 @@ async function checkRepositories(run: Run): Promise<Result<null, StepFailure>> {
   const isAllowed = seen.value.isRecursive && !(await hasImmutableTag(run));
   const decided = await step(run, async (transaction, pending) => {
     if (!isDeepStrictEqual(pending, seen.value)) return true;
-    if (isAllowed) putProjectDeletion(transaction, run.name, { ...pending, isChecked: true });
-    else transaction.delete(projectDeletionKey(run.name));
+    if (isAllowed) projectDeletions.put(transaction, run.name, { ...pending, isChecked: true });
+    else projectDeletions.delete(transaction, run.name);
     return isAllowed;
   });
   if (!decided.ok) return decided;
@@ -250,8 +234,9 @@ async function removeRepositories(run: Run): Promise<Stage> {
   const read = await step(run, async (transaction) => {
     const found = await readCondemned(transaction, name);
     // Every deletion of a manifest would fail to update an unreadable quota.
-    const quota = found && (await transaction.get(quotaKey(name)));
-    if (quota !== null && readable(quota, decodeQuota) === null) removeQuota(transaction, name);
+    const quota = found && (await transaction.get(quotaRecords.key(name)));
+    if (quota !== null && readable(quota, quotaRecords.decode) === null)
+      removeQuota(transaction, name);
     return found;
   });
   if (!read.ok) return read;
@@ -290,17 +275,17 @@ async function readCondemned(
   project: ProjectName,
 ): Promise<Condemned | null> {
   const condemned = new Map<string, Timestamp>();
-  for (let after: string | null = null; ; ) {
-    const range = repositoriesRange(project, after);
-    const entries = await transaction.scan(range, { limit: repositoriesPage });
-    for (const { key, value } of entries) {
+  const range = repositoriesRange(project, null);
+  for await (const page of scanPages(oneSnapshot(transaction), range, {
+    limit: repositoriesPage,
+  })) {
+    for (const { key, value } of page) {
       const { state } = decodeRepository(value);
       if (state.type === "live") return null;
-      after = readKey(key).text();
-      condemned.set(after, state.atTs);
+      condemned.set(repositoryRecords.idOf(key), state.atTs);
     }
-    if (entries.length < repositoriesPage) return condemned;
   }
+  return condemned;
 }
 
 /** Repositories per transaction. Each costs two reads and one write. */
@@ -319,17 +304,17 @@ async function sweepCondemned(
   const entries = await transaction.scan(range, { limit: sweptPage });
   for (const { key, value } of entries) {
     const record = decodeRepository(value);
-    const repository = readKey(key).text() as RepositoryName;
+    const repository = repositoryRecords.idOf(key);
     const waited =
       record.state.type === "condemned" && condemned.get(repository) === record.state.atTs;
     // The repository was revived, created or condemned again during the wait.
     if (!waited) return "refilled";
-    const manifests = manifestsRange(repository, null);
+    const manifests = manifestLinks.range({ repository });
     const reached = (await transaction.scan(manifests, { limit: 1, keysOnly: true })).length > 0;
     if (reached) {
-      transaction.put(repositoryKey(repository), encodeRepository({ ...record, state: live }));
+      repositoryRecords.put(transaction, repository, { ...record, state: live });
     } else {
-      transaction.delete(repositoryKey(repository));
+      repositoryRecords.delete(transaction, repository);
     }
   }
   return entries.length > 0 ? "more" : "done";
@@ -339,7 +324,7 @@ async function sweepCondemned(
 async function removeLeftovers(run: Run): Promise<Stage> {
   const { env, store, name } = run;
   // A later project of this name must not inherit blobs that were uploaded but never referenced.
-  const links = blobLinksRange({ project: name });
+  const links = inProject(blobLinks, name);
   for (let start: Key | null = links.start; start !== null; ) {
     const range: Range = { ...links, start };
     const page = await step(run, (transaction, { isPermanent }) =>
@@ -379,26 +364,30 @@ async function removeProject(
   const keepLabel = (value: Label) => {
     if (isKept) keepSetting(transaction, project.id, { part: "label", value });
   };
-  if (!isKept && (await deletePage(transaction, settingsRange(project.id)))) return "more";
-  if (!isKept && (await deletePage(transaction, keptRobotsRange(project.id)))) return "more";
-  if (await deletePage(transaction, undoneDeletionsRange(project.id))) return "more";
+  if (!isKept && (await deletePage(transaction, keptSettings.range({ projectId: project.id }))))
+    return "more";
+  if (!isKept && (await deletePage(transaction, keptRobots.range({ projectId: project.id }))))
+    return "more";
+  if (await deletePage(transaction, undoneDeletions.range({ projectId: project.id })))
+    return "more";
   if (await removeProjectLabels(transaction, project.id, keepLabel)) return "more";
   if (await removeProjectRobots(transaction, project.id, isKept ? keepRobot : null)) return "more";
   if (await removeProjectTombstones(transaction, name)) return "more";
   if (isKept) await keepProject(transaction, project, what);
-  else for (const cleanup of deferredProjectCleanups) await cleanup(transaction, project);
-  transaction.delete(projectKey(name));
-  transaction.delete(projectDeletionKey(name));
-  transaction.delete(projectIdKey(project.id));
-  if (project.public || project.internal) transaction.delete(publicProjectKey(name));
-  if (project.registryId !== undefined) unlinkUpstream(transaction, project.registryId, name);
+  else await deleteRecordsOf(transaction, "purgedProject", project);
+  projectRecords.delete(transaction, name);
+  projectDeletions.delete(transaction, name);
+  projectIds.delete(transaction, project.id);
+  if (project.public || project.internal) publicProjects.delete(transaction, name);
+  if (project.registryId !== undefined)
+    upstreamLinks.delete(transaction, { registryId: project.registryId, project: name });
   else reserveName(transaction, name);
   // A virtual project has no repositories whose names would stay reserved.
   if (project.virtualOf !== undefined)
-    putOverride(transaction, { name, origin: "declared", actor, createdMs: nowMs });
+    overrides.put(transaction, name, { name, origin: "declared", actor, createdMs: nowMs });
   if (project.registryId ?? project.virtualOf) await setLocalName(transaction, name, "routed");
   await moveMirror(transaction, { name }, project.mirrorHost);
-  for (const cleanup of projectCleanups) await cleanup(transaction, project);
+  await deleteRecordsOf(transaction, "project", project);
   await removeProjectMembers(transaction, name);
   if (what.isPermanent) auditPurge(transaction, what, { resource: "project", name });
   endProjectLog(transaction, name, (await readHead(transaction)).seq);

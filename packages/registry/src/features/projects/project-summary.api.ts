@@ -11,7 +11,7 @@ import type { ApiProjectDeletable, ApiProjectSummary } from "../../schema/index.
 import { projectDeletableSchema, projectSummarySchema } from "../../schema/index.ts";
 import { listGroupMembers, listMembers } from "../members/members.store.ts";
 import { readQuota } from "../quotas/quotas.store.ts";
-import { findRemoteRegistry } from "../registries/remote-registries.store.ts";
+import { remoteRegistries } from "../registries/remote-registries.store.ts";
 import { countRepositories, hasRepositories } from "./project.api.ts";
 import { findObstacle, recursiveQuery } from "./project-contents.api.ts";
 import type { Project } from "./projects.store.ts";
@@ -73,7 +73,8 @@ async function upstreamOf(
   reader: Snapshot,
   { registryId }: Project,
 ): Promise<Pick<ApiProjectSummary, "registry">> {
-  const found = registryId === undefined ? null : await findRemoteRegistry(reader, registryId);
+  const found =
+    registryId === undefined ? null : await remoteRegistries.readable.get(reader, registryId);
   if (found === null) return {};
   return {
     registry: {

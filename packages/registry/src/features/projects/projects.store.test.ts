@@ -8,12 +8,11 @@ import { findManifest } from "../../content/manifests/manifests.ts";
 import { findRepository, listRepositories } from "../../content/repositories/repositories.ts";
 import { listTags } from "../../content/tags/tags.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import { exclusiveFormat } from "../../meta/format.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { exclusiveFormat, formatRecord } from "../../meta/format.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
-import type { MetaWorld } from "../../meta/testing/meta-world.ts";
 import {
   failure,
+  type MetaWorld,
   nowMs,
   pushImage,
   pushManifest,
@@ -89,7 +88,9 @@ check("the first start makes the public project library and the administrator", 
 });
 
 check("a store of a newer format is refused", async (meta) => {
-  await meta.calm.transact(async (transaction) => transaction.put(formatKey(), Uint8Array.of(9)));
+  await meta.calm.transact(async (transaction) =>
+    transaction.put(formatRecord.key(null), Uint8Array.of(9)),
+  );
   const refused = { ok: false, error: { code: "format-newer", found: 9, known: exclusiveFormat } };
   assert.deepEqual(await isInstalled(meta.store), refused);
   assert.deepEqual(await install(meta.store, { adminPasswordHash: "x", nowMs }), refused);

@@ -2,16 +2,15 @@
 // only because Harbor's clients need them.
 
 import { isDeepStrictEqual } from "node:util";
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Snapshot, Store, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox, type Outbox } from "../../events/outbox.ts";
-import { prefixBytes, readKey } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
+import { underAfter } from "../../meta/keys.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
@@ -26,72 +25,21 @@ import {
   moveMirror,
   reserveMember,
 } from "../routing/names.store.ts";
-import { userIdKey } from "../users/user-keys.store.ts";
+import { userIds } from "../users/tables.store.ts";
 import { type CveAllowlist, emptyAllowlist, replacedAllowlist } from "./allowlist.core.ts";
 import { auditPolicyChange } from "./policy-audit.store.ts";
 import { withPolicyDefaults } from "./policy-defaults.core.ts";
 import {
-  projectIdKey,
-  projectKey,
-  projectsRange,
-  publicProjectKey,
-  publicProjectsRange,
-} from "./project-keys.store.ts";
+  type Project,
+  type ProjectMetadata,
+  type ProjectRecord,
+  projectIds,
+  projectRecords,
+  publicProjects,
+  type Routing,
+} from "./tables.store.ts";
 
-export type { CveAllowlist };
-
-const projectVersion = 1;
-
-export interface Routing {
-  /** The host for which a proxy cache project answers without its prefix. */
-  readonly mirrorHost?: string | undefined;
-  /** While its mirror is off, the cache still requests the images of this host from its endpoint. */
-  readonly formerMirrorHost?: string | undefined;
-  /** The members of a virtual project, in order. The name is used only after a member's deletion. */
-  readonly virtualOf?: readonly { readonly id: number; readonly name: ProjectName }[];
-}
-
-export interface Project extends Routing {
-  readonly id: number;
-  readonly name: ProjectName;
-  /** Anyone may pull. */
-  readonly public: boolean;
-  /** Every account may pull. A project is not both public and internal. */
-  readonly internal?: boolean;
-  readonly owner: string;
-  /** The owner's user ID, or 0 if the owner is not a user, for example a robot. */
-  readonly ownerId: number;
-  /** Harbor's project metadata, except for `public`. */
-  readonly metadata: ProjectMetadata;
-  /** The vulnerabilities that do not block a pull, unless the project reuses the system's list. */
-  readonly cveAllowlist: CveAllowlist;
-  /** The project with the settings of the minimums. `effectiveProject` adds it; it is never stored. */
-  readonly minimum?: Project;
-  /** The upstream registry of a proxy cache project. It never changes. */
-  readonly registryId?: number;
-  /** When `lazy_pull` was turned on. Absent if it is off, was always on, or release 0.4.0 set it. */
-  readonly lazyPullSinceMs?: number;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly createdMs: number;
-  readonly updatedMs: number;
-}
-
-export type ProjectMetadata = Readonly<Record<string, string>>;
-
-/** `birthTs` identifies the creating transaction, so that a retry recognizes its own commit. */
-type ProjectRecord = Project & { readonly birthTs: string };
-
-/** Older records lack these fields. */
-type OptionalField = "ownerId" | "metadata" | "cveAllowlist";
-
-export function decodeProject(bytes: Uint8Array): ProjectRecord {
-  const record = decodeJson<Partial<ProjectRecord> & Omit<ProjectRecord, OptionalField>>(
-    bytes,
-    projectVersion,
-  );
-  const { ownerId = 1, metadata = {}, cveAllowlist = emptyAllowlist } = record;
-  return { ...record, ownerId, metadata, cveAllowlist };
-}
+export type { CveAllowlist, Project, ProjectMetadata, Routing };
 
 function projectIn(record: ProjectRecord): Project {
   const { birthTs: _, ...project } = record;
@@ -99,25 +47,18 @@ function projectIn(record: ProjectRecord): Project {
 }
 
 function readableProjects(values: readonly (Uint8Array | null)[]): Project[] {
-  return values.flatMap((value) => readable(value, decodeProject) ?? []).map(projectIn);
+  return values.flatMap((value) => readable(value, projectRecords.decode) ?? []).map(projectIn);
 }
 
 export async function findProject(reader: Reader, name: ProjectName): Promise<Project | null> {
-  const record = await findRecord(reader, name);
+  const record = await projectRecords.get(reader, name);
   return record === null ? null : projectIn(record);
-}
-
-async function findRecord(reader: Reader, name: ProjectName): Promise<ProjectRecord | null> {
-  const value = await reader.get(projectKey(name));
-  return value === null ? null : decodeProject(value);
 }
 
 export async function findProjectById(reader: Reader, id: number): Promise<Project | null> {
   if (!isSequenceNumber(id)) return null;
-  const value = await reader.get(projectIdKey(id));
-  if (value === null) return null;
-  const { name } = decodeJson<{ readonly name: ProjectName }>(value, projectVersion);
-  return findProject(reader, name);
+  const row = await projectIds.get(reader, id);
+  return row && findProject(reader, row.name);
 }
 
 /** Returns the names by ID, omitting deleted projects. Accepts at most `readKeysMax` IDs. */
@@ -125,14 +66,8 @@ export async function findProjectNames(
   reader: Reader,
   ids: readonly number[],
 ): Promise<ReadonlyMap<number, ProjectName>> {
-  const values = await reader.getMany(ids.map(projectIdKey));
-  const named = ids.flatMap((id, index) => {
-    const value = values[index] ?? null;
-    if (value === null) return [];
-    const { name } = decodeJson<{ readonly name: ProjectName }>(value, projectVersion);
-    return [[id, name] as const];
-  });
-  return new Map(named);
+  const rows = await projectIds.getMany(reader, ids);
+  return new Map(ids.flatMap((id, index) => (rows[index] ? [[id, rows[index].name]] : [])));
 }
 
 export interface ProjectPage {
@@ -145,11 +80,10 @@ export async function listProjects(
   reader: Reader,
   page: { readonly after: string | null; readonly limit: number },
 ): Promise<ProjectPage> {
-  const entries = await reader.scan(projectsRange(page.after), { limit: page.limit + 1 });
-  const records = entries
-    .slice(0, page.limit)
-    .flatMap(({ value }) => readable(value, decodeProject) ?? []);
-  return { projects: records.map(projectIn), more: entries.length > page.limit };
+  const range = underAfter(projectRecords.prefix, page.after);
+  const entries = await reader.scan(range, { limit: page.limit + 1 });
+  const projects = readableProjects(entries.slice(0, page.limit).map(({ value }) => value));
+  return { projects, more: entries.length > page.limit };
 }
 
 /** Returns the projects that exist, in the order of `names`. */
@@ -159,7 +93,7 @@ export async function findProjects(
 ): Promise<Project[]> {
   const projects: Project[] = [];
   for (let start = 0; start < names.length; start += projectsTogether) {
-    const keys = names.slice(start, start + projectsTogether).map(projectKey);
+    const keys = names.slice(start, start + projectsTogether).map(projectRecords.key);
     const values = await reader.getMany(keys);
     projects.push(...readableProjects(values));
   }
@@ -172,13 +106,15 @@ export async function findProjects(
  */
 export async function listPublicProjects(reader: Reader): Promise<ProjectName[]> {
   const names: ProjectName[] = [];
-  for (let after: string | null = null; ; ) {
-    const range = publicProjectsRange(after);
-    const entries = await reader.scan(range, { limit: projectsTogether, keysOnly: true });
-    names.push(...entries.map(({ key }) => readKey(key).text() as ProjectName));
-    if (entries.length < projectsTogether) return names;
-    after = names.at(-1) ?? null;
+  const options = { limit: projectsTogether, keysOnly: true };
+  for await (const page of publicProjects.pages(
+    oneSnapshot(reader),
+    publicProjects.range(),
+    options,
+  )) {
+    names.push(...page.map(({ id }) => id));
   }
+  return names;
 }
 
 const projectsTogether = 1_000;
@@ -195,8 +131,8 @@ export async function pageProjects(
   },
 ): Promise<{ readonly projects: readonly Project[]; readonly total: number }> {
   const { part, skip, limit } = page;
-  const keyPart = { from: prefixBytes, bytes: Buffer.from(part ?? "", "utf8") };
-  const { total, keys } = await reader.count(projectsRange(null), { skip, limit, keyPart });
+  const keyPart = { from: projectRecords.prefix.length, bytes: Buffer.from(part ?? "", "utf8") };
+  const { total, keys } = await reader.count(projectRecords.range(), { skip, limit, keyPart });
   const values = keys.length === 0 ? [] : await reader.getMany(keys);
   const projects = readableProjects(values);
   return { projects, total };
@@ -237,7 +173,7 @@ export function createProject(
 ): Promise<Result<Project, ProjectCreationFailure | CommitFailure>> {
   return runTransaction<Project, ProjectCreationFailure>(store, async (transaction, attempt) => {
     await lineUpForNumber(transaction, projectSequence, attempt);
-    const found = await findRecord(transaction, creation.name);
+    const found = await projectRecords.get(transaction, creation.name);
     if (found !== null && attempt.isOurs(BigInt(found.birthTs))) return ok(projectIn(found));
     if (found !== null) return err({ code: "project-exists" as const });
     const { name, registryId, actor, nowMs } = creation;
@@ -292,8 +228,8 @@ export async function addProject(
 /** Writes the records of a new or restored project. */
 export function insertProject(transaction: Transaction, outbox: Outbox, project: Project): void {
   const { name } = project;
-  putProject(transaction, { ...project, birthTs: String(transaction.startTs) });
-  transaction.put(projectIdKey(project.id), encodeJson(projectVersion, { name }));
+  projectRecords.put(transaction, name, { ...project, birthTs: String(transaction.startTs) });
+  projectIds.put(transaction, project.id, { name });
   // Skipped for a private project: a delete writes a tombstone that every list would scan.
   if (project.public || project.internal) putIsPublic(transaction, project);
   outbox.add({ type: "project.created", project: name, public: project.public });
@@ -304,16 +240,12 @@ export function insertProject(transaction: Transaction, outbox: Outbox, project:
  * the user is already deleted.
  */
 async function lockOwner(transaction: Transaction, id: number): Promise<number> {
-  if (id === 0 || (await transaction.get(userIdKey(id))) === null) return 0;
-  await transaction.lock([userIdKey(id)]);
+  if (id === 0 || (await transaction.get(userIds.key(id))) === null) return 0;
+  await transaction.lock([userIds.key(id)]);
   return id;
 }
 
 const projectSequence = idSequences.project;
-
-function putProject(transaction: Transaction, record: ProjectRecord): void {
-  transaction.put(projectKey(record.name), encodeJson(projectVersion, record));
-}
 
 /** Returns who can pull. Without anonymous access, a public project is in effect internal. */
 export function effectiveVisibility(project: Project, allowsAnonymous: boolean): Visibility {
@@ -328,11 +260,11 @@ export async function restrictProject(
   { name, updatedMs }: Pick<Project, "name" | "updatedMs">,
   isInternal: boolean,
 ): Promise<void> {
-  const record = await findRecord(transaction, name);
+  const record = await projectRecords.get(transaction, name);
   if (record === null) return;
   const { internal: _, ...project } = record;
   const changed = { ...project, updatedMs, public: false, ...(isInternal && { internal: true }) };
-  putProject(transaction, changed);
+  projectRecords.put(transaction, name, changed);
   putIsPublic(transaction, changed);
   outbox.add({ type: "project.updated", project: project.name, public: false });
 }
@@ -342,8 +274,8 @@ export function putIsPublic(
   transaction: Transaction,
   { name, public: isPublic, internal }: Pick<Project, "name" | "public" | "internal">,
 ): void {
-  if (isPublic || internal) transaction.put(publicProjectKey(name), Buffer.alloc(0));
-  else transaction.delete(publicProjectKey(name));
+  if (isPublic || internal) publicProjects.put(transaction, name, true);
+  else publicProjects.delete(transaction, name);
 }
 
 export interface ProjectChange {
@@ -371,7 +303,7 @@ export function changeProject(
 ): Promise<Result<Project, ProjectChangeFailure | CommitFailure>> {
   const { name, actor, nowMs } = change;
   return runTransaction<Project, ProjectChangeFailure>(store, async (transaction) => {
-    const record = await findRecord(transaction, name);
+    const record = await projectRecords.get(transaction, name);
     if (record === null) return err({ code: "project-unknown" as const });
     const changed = {
       ...record,
@@ -390,7 +322,7 @@ export function changeProject(
     await reserveRemovedMembers(transaction, record, changed);
     if (!convertsPushes(changed)) delete changed.lazyPullSinceMs;
     else if (!convertsPushes(record)) changed.lazyPullSinceMs = nowMs;
-    putProject(transaction, { ...changed, updatedMs: nowMs });
+    projectRecords.put(transaction, name, { ...changed, updatedMs: nowMs });
     if (changed.public !== record.public || changed.internal !== record.internal)
       putIsPublic(transaction, changed);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
@@ -440,9 +372,12 @@ export async function putProjectMetadata(
   name: ProjectName,
   change: Readonly<Record<string, string | null>>,
 ): Promise<void> {
-  const record = await findRecord(transaction, name);
+  const record = await projectRecords.get(transaction, name);
   if (record === null) return;
-  putProject(transaction, { ...record, metadata: changedMetadata(record.metadata, change) });
+  projectRecords.put(transaction, name, {
+    ...record,
+    metadata: changedMetadata(record.metadata, change),
+  });
 }
 
 export function changedMetadata(

@@ -7,15 +7,15 @@
 // committed a manifest, the final check finds it and revives the repository too. Blob links are
 // condemned for the same reason (content/blobs/blob-links.ts); garbage collection removes them.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import {
   decodeRepository,
-  encodeRepository,
   findRepository,
   type RepositoryRecord,
+  repositoryDescriptions,
+  repositoryRecords,
 } from "../../content/repositories/repositories.ts";
 import {
   finishDeletion,
@@ -24,17 +24,15 @@ import {
 } from "../../content/repositories/repository-removal.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { repositoryDescriptionKey, repositoryKey } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import {
   findImmutable,
   readImmutableTags,
   type TagImmutable,
 } from "../immutability/immutable-tags.store.ts";
-import { importedRepositoryKey } from "../imported-content/import-keys.store.ts";
-import { repositoryCachesKey, repositoryPullsKey } from "../pulls/pull-keys.store.ts";
+import { importedRepositories } from "../imported-content/tables.store.ts";
+import { pullCounts, repositoryCaches } from "../pulls/tables.store.ts";
 import { reserveName } from "../routing/names.store.ts";
 import { keepDescription } from "../trash/entries/capture.store.ts";
 import { auditPurge } from "../trash/entries/purge.store.ts";
@@ -82,14 +80,14 @@ function condemn(
 ): Promise<Result<null, { readonly code: "repository-unknown" } | CommitFailure>> {
   const { repository } = what;
   return runTransaction(store, async (transaction) => {
-    const value = await transaction.get(repositoryKey(repository));
+    const value = await transaction.get(repositoryRecords.key(repository));
     if (value === null) return err({ code: "repository-unknown" as const });
     const record = decodeRepository(value);
     if (record.state.type === "live") await condemnLive(transaction, what, record);
     else {
       // The deletion starts over. The lock conflicts with a push that revives the repository.
       queueDeletion(transaction, what);
-      await transaction.lock([repositoryKey(repository)]);
+      await transaction.lock([repositoryRecords.key(repository)]);
     }
     return ok(null);
   });
@@ -104,15 +102,13 @@ export async function condemnLive(
   const { repository, actor, nowMs } = what;
   queueDeletion(transaction, what);
   const state = { type: "condemned", atTs: transaction.startTs } as const;
-  transaction.put(repositoryKey(repository), encodeRepository({ ...record, state }));
+  repositoryRecords.put(transaction, repository, { ...record, state });
   if (what.isPermanent) auditPurge(transaction, what, { resource: "repository", name: repository });
   else await keepDescription(transaction, repository);
   const owner = await findProject(transaction, projectOf(repository) as ProjectName);
   if (owner?.registryId === undefined) reserveName(transaction, repository);
-  transaction.delete(repositoryDescriptionKey(repository));
-  transaction.delete(repositoryPullsKey(repository));
-  transaction.delete(repositoryCachesKey(repository));
-  transaction.delete(importedRepositoryKey(repository));
+  for (const each of [repositoryDescriptions, pullCounts, repositoryCaches, importedRepositories])
+    each.delete(transaction, repository);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "repository.deleted", repository });
 }

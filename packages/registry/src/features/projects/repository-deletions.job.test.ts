@@ -17,7 +17,6 @@ import {
 import { createDeletionGate } from "../../distribution/deletion-gate.ts";
 import { afterDeletion } from "../../distribution/miss-handler.ts";
 import { worldTest } from "../../distribution/testing/registry-world.ts";
-import { decodeEvent } from "../../events/outbox.ts";
 import { outboxRows } from "../../events/tables.ts";
 import { check } from "../../management/testing/api-world.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
@@ -84,7 +83,7 @@ test("two registries resume an interrupted deletion, with one event for each art
     assert.equal(await usedBytes(meta), 0);
     assert.equal(await meta.read((reader) => findBlob(reader, app, digestOf("shared"))), null);
     const rows = await meta.read((reader) => reader.scan(outboxRows.range(), { limit: 1_000 }));
-    const events = rows.map((row) => decodeEvent(row.value));
+    const events = rows.map((row) => outboxRows.decode(row.value));
     const deleted = events.filter(({ type }) => type.endsWith(".deleted"));
     assert.deepEqual(
       deleted.map(({ type, actor }) => `${type} ${actor}`),

@@ -1,8 +1,7 @@
 import { equal, match } from "node:assert/strict";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { findingsOf } from "../../management/testing/findings.ts";
-import { exclusiveFormat } from "../../meta/format.ts";
-import { formatKey } from "../../meta/keys.ts";
+import { exclusiveFormat, formatRecord } from "../../meta/format.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { visibilityOf } from "../../schema/index.ts";
 import { checkIn } from "../pulls/counters.store.ts";
@@ -96,5 +95,8 @@ check("a restriction waits for older registries to stop, and then keeps them out
   equal((await configure(api, { anonymous_access: true })).status, 200);
   await checkIn(api.store, { ...older, isLast: true });
   equal((await configure(api, { anonymous_access: false })).status, 200);
-  equal((await withSnapshot(api.store, (reader) => reader.get(formatKey())))?.[0], exclusiveFormat);
+  equal(
+    (await withSnapshot(api.store, (reader) => reader.get(formatRecord.key(null))))?.[0],
+    exclusiveFormat,
+  );
 });

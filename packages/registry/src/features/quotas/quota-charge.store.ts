@@ -6,22 +6,20 @@
 // two of them conflict. A push takes over the reservations of its blobs
 // (quota-reservations.store.ts).
 
-import type { Result } from "@sampan/env";
-import { err, IoError, ok } from "@sampan/env";
+import { err, IoError, ok, type Result } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { projectReferencesRange } from "../../content/references.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { blobKey, projectReferencesRange } from "../../meta/keys.ts";
 import { charge, type QuotaExcess, refund } from "./quota.core.ts";
-import { quotaKey } from "./quota-keys.store.ts";
-import { decodeQuota, encodeQuota, type QuotaRecord } from "./quota-records.store.ts";
 import {
   claimReservations,
   findExcess,
   prefetchReservations,
   restoreReservations,
 } from "./quota-reservations.store.ts";
+import { type QuotaRecord, quotaRecords } from "./tables.store.ts";
 
 /** A blob that a manifest references, or the manifest itself. */
 export interface Named {
@@ -53,7 +51,7 @@ export async function chargeQuota(
   change: QuotaChange,
   overdraftBytes = 0,
 ): Promise<Result<QuotaCharged, QuotaExcess>> {
-  const before = decodeQuota(change.value);
+  const before = quotaRecords.decode(change.value);
   const { project, repository } = change;
   const manifest = { project, repository, blobs: change.named.filter(isBlob) };
   const [added] = await Promise.all([
@@ -75,14 +73,14 @@ export async function chargeQuota(
     changeBytes: before.changeBytes + addedBytes,
     updatedMs: change.nowMs,
   };
-  transaction.put(quotaKey(change.project), encodeQuota(quota));
+  quotaRecords.put(transaction, change.project, quota);
   await claimReservations(transaction, manifest);
   return ok({ quota, warns });
 }
 
 /** Call after the manifest's references are deleted. */
 export async function refundQuota(transaction: Transaction, change: QuotaChange): Promise<void> {
-  const before = decodeQuota(change.value);
+  const before = quotaRecords.decode(change.value);
   const { project, repository } = change;
   const freed = await findUnreferenced(transaction, change);
   const freedBytes = sumOf(freed);
@@ -94,7 +92,7 @@ export async function refundQuota(transaction: Transaction, change: QuotaChange)
     changeBytes: before.changeBytes - freedBytes,
     updatedMs: change.nowMs,
   };
-  transaction.put(quotaKey(change.project), encodeQuota(quota));
+  quotaRecords.put(transaction, change.project, quota);
 }
 
 /** Concurrent scans. A large manifest needs thousands. */
@@ -136,10 +134,10 @@ export async function isNamedIn(
  * Returns the blobs with their sizes. They must be referenced, so a missing record is corruption.
  */
 export async function sizedBlobs(reader: Reader, digests: readonly Digest[]): Promise<Named[]> {
-  const values = await reader.getMany(digests.map(blobKey));
+  const values = await reader.getMany(digests.map(blobRecords.key));
   return digests.map((digest, index) => {
     const value = values[index] ?? null;
     if (value === null) throw new IoError("corrupt", `the record of blob ${digest} is missing`);
-    return { kind: "blob", digest, bytes: decodeBlob(value).bytes };
+    return { kind: "blob", digest, bytes: blobRecords.decode(value).bytes };
   });
 }

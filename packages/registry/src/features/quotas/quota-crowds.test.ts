@@ -9,8 +9,7 @@ import { overriding } from "../../blobs/overriding.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { listWork } from "../../content/gc/work-queue.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { decodeEvent } from "../../events/outbox.ts";
-import { keyPrefixes } from "../../meta/keys.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import {
   blobBytes,
@@ -126,8 +125,8 @@ test("a crowd needs few transactions, and each push keeps its event and its entr
       meta,
       images.reduce((sum, { bytes }) => sum + bytes.length + 2 * blobBytes, 0),
     );
-    const outbox = await meta.read((reader) => entriesOf(reader, keyPrefixes.outbox));
-    const events = outbox.map(({ value }) => decodeEvent(value));
+    const outbox = await meta.read((reader) => entriesOf(reader, outboxRows.prefix));
+    const events = outbox.map(({ value }) => outboxRows.decode(value));
     assert.equal(events.filter(({ type }) => type === "artifact.pushed").length, crowd.length);
     const rows = await meta.read((reader) =>
       listWork(reader, "linked", { after: null, limit: 100 }),

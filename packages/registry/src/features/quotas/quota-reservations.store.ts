@@ -1,10 +1,6 @@
 // Quota reservations: a blob that was uploaded or mounted into a project with a limit counts against
 // the limit until a manifest references it or its link is gone.
 //
-//   quotas 1  project:text digest repository:text   pending link: the size of the blob
-//   quotas 2  project:text digest                   reservation: the size of the blob
-//   quotas 3  project:text                          sum of the project's reservations
-//
 // A link is pending while it is live and no manifest of its repository references the blob. A blob is
 // reserved while it has a pending link and no manifest of the whole project references it. The sum is
 // written together with the reservations, so it cannot drift from them.
@@ -13,34 +9,18 @@
 // derives what is still valid from links and references; it runs in the background and before a push
 // is rejected. Every writer locks or writes the project's quota key, so writers always conflict.
 
-import type { Result } from "@sampan/env";
-import { ok } from "@sampan/env";
+import { ok, type Result } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
-import type { Entry, Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Key, Range, Reader, Store, Transaction } from "@sampan/kv/txn";
 import { originOf } from "@sampan/kv/txn/drafts";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
-import { decodeBlobLink } from "../../content/blobs/blob-records.ts";
+import { blobLinks, projectReferencesRange, referenceRows } from "../../content/references.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { digestSegment, textSegment } from "../../meta/key-segments.ts";
-import {
-  blobLinkKey,
-  featurePrefix,
-  keyAfter,
-  bytes as keyOf,
-  projectReferencesRange,
-  readFeatureKey,
-  referencesRange,
-  under,
-} from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { varint } from "../../meta/value-formats.ts";
 import { excessOf, type QuotaExcess, type Usage } from "./quota.core.ts";
-import { quotaKey } from "./quota-keys.store.ts";
-import { decodeUsage, encodeUsage } from "./quota-records.store.ts";
-
-export const pendingLinkPrefix = featurePrefix("quotas", 1);
-export const reservationPrefix = featurePrefix("quotas", 2);
-export const reservedBytesPrefix = featurePrefix("quotas", 3);
+import { pendingLinks, quotaRecords, reservations, reservedTotals } from "./tables.store.ts";
 
 export interface SizedBlob {
   readonly digest: Digest;
@@ -52,32 +32,14 @@ export interface PendingLink extends SizedBlob {
   readonly repository: RepositoryName;
 }
 
-function pendingLinksPrefix(project: ProjectName, digest: Digest): string {
-  return pendingLinkPrefix + textSegment(project) + digestSegment(digest);
-}
-
-export function pendingLinkKey(link: Omit<PendingLink, "bytes">): Key {
-  return keyOf(pendingLinksPrefix(link.project, link.digest) + textSegment(link.repository));
-}
-
-function reservationKey(project: ProjectName, digest: Digest): Key {
-  return keyOf(reservationPrefix + textSegment(project) + digestSegment(digest));
-}
-
-export function reservedBytesKey(project: ProjectName): Key {
-  return keyOf(reservedBytesPrefix + textSegment(project));
-}
-
-/** Decodes the value of any of the three keys. An absent key holds no bytes. */
+/** Decodes a usage, a reservation or their sum. An absent key holds no bytes. */
 export function bytesIn(value: Uint8Array | null | undefined): number {
-  return value === null || value === undefined ? 0 : decodeUsage(value);
+  return value === null || value === undefined ? 0 : varint.decode(value);
 }
 
-function decodePendingLink({ key, value }: Entry): PendingLink {
-  const segments = readFeatureKey(key);
-  const project = segments.text() as ProjectName;
-  const digest = segments.digest();
-  return { project, digest, repository: segments.text() as RepositoryName, bytes: bytesIn(value) };
+async function scanLinks(reader: Reader, range: Range, limit: number): Promise<PendingLink[]> {
+  const rows = await pendingLinks.scan(reader, range, { limit });
+  return rows.map(({ id, value }) => ({ ...id, bytes: value }));
 }
 
 /**
@@ -90,7 +52,7 @@ export async function reserveBlob(
   usage: Usage,
 ): Promise<QuotaExcess | null> {
   const { project, digest, bytes } = link;
-  await transaction.lock([quotaKey(project)]);
+  await transaction.lock([quotaRecords.key(project)]);
   const [isPaid] = await Promise.all([
     isReferencedInProject(transaction, project, digest),
     prefetchReservations(transaction, { project, repository: link.repository, blobs: [link] }),
@@ -106,7 +68,7 @@ export async function reserveBlob(
     if (excess !== null) return excess;
     await setReservations(transaction, project, [{ digest, bytes }]);
   }
-  transaction.put(pendingLinkKey(link), encodeUsage(bytes));
+  pendingLinks.put(transaction, link, bytes);
   return null;
 }
 
@@ -143,9 +105,9 @@ async function releaseOutdated(transaction: Transaction, project: ProjectName): 
   refreshes.set(origin, byProject);
   const earlier = byProject.get(project);
   if (earlier !== undefined && !(await earlier)) return false;
-  const refresh = transaction
-    .scan(under(pendingLinkPrefix + textSegment(project)), { limit: refreshPage })
-    .then((page) => refreshPendingLinks(transaction, project, page.map(decodePendingLink)));
+  const refresh = scanLinks(transaction, pendingLinks.range({ project }), refreshPage).then(
+    (links) => refreshPendingLinks(transaction, project, links),
+  );
   byProject.set(
     project,
     refresh.catch(() => true),
@@ -155,9 +117,9 @@ async function releaseOutdated(transaction: Transaction, project: ProjectName): 
 
 async function readExcess(reader: Reader, addition: Addition): Promise<QuotaExcess | null> {
   const { project, usage, blobs } = addition;
-  const keys = blobs.map(({ digest }) => reservationKey(project, digest));
-  const [sum, ...reservations] = await reader.getMany([reservedBytesKey(project), ...keys]);
-  const prepaidBytes = reservations.reduce((total, value) => total + bytesIn(value), 0);
+  const keys = blobs.map(({ digest }) => reservations.key({ project, digest }));
+  const [sum, ...values] = await reader.getMany([reservedTotals.key(project), ...keys]);
+  const prepaidBytes = values.reduce((total, value) => total + bytesIn(value), 0);
   const usedBytes = usage.usedBytes + bytesIn(sum);
   return excessOf({ usedBytes, hardBytes: usage.hardBytes }, addition.addedBytes - prepaidBytes);
 }
@@ -168,7 +130,9 @@ export async function readPrepaidBytes(
   project: ProjectName,
   blobs: readonly SizedBlob[],
 ): Promise<number> {
-  const values = await reader.getMany(blobs.map(({ digest }) => reservationKey(project, digest)));
+  const values = await reader.getMany(
+    blobs.map(({ digest }) => reservations.key({ project, digest })),
+  );
   return values.reduce((total, value) => total + bytesIn(value), 0);
 }
 
@@ -196,10 +160,10 @@ function withinKeyBudget<Item>(items: readonly Item[], { blobs }: ManifestBlobs)
 export async function prefetchReservations(reader: Reader, manifest: ManifestBlobs): Promise<void> {
   const { project, repository } = manifest;
   const keys = withinKeyBudget(manifest.blobs, manifest).flatMap(({ digest }) => [
-    reservationKey(project, digest),
-    pendingLinkKey({ project, repository, digest }),
+    reservations.key({ project, digest }),
+    pendingLinks.key({ project, repository, digest }),
   ]);
-  await reader.getMany([reservedBytesKey(project), ...keys]);
+  await reader.getMany([reservedTotals.key(project), ...keys]);
 }
 
 /** Ends the pending links and reservations of a new manifest's blobs, which its push charges. */
@@ -209,7 +173,7 @@ export async function claimReservations(
 ): Promise<void> {
   const { project, repository } = manifest;
   const blobs = withinKeyBudget(manifest.blobs, manifest);
-  const keys = blobs.map(({ digest }) => pendingLinkKey({ project, repository, digest }));
+  const keys = blobs.map(({ digest }) => pendingLinks.key({ project, repository, digest }));
   const values = await transaction.getMany(keys);
   for (const [index, key] of keys.entries()) if (values[index] !== null) transaction.delete(key);
   const released = blobs.map(({ digest }) => ({ digest, bytes: 0 }));
@@ -228,10 +192,10 @@ export async function restoreReservations(
   const { project, repository } = manifest;
   const wanted: SizedBlob[] = [];
   for (const { digest, bytes } of withinKeyBudget(freed, manifest)) {
-    const range = under(pendingLinksPrefix(project, digest));
-    const links = (await transaction.scan(range, { limit: 2 })).map(decodePendingLink);
+    const range = pendingLinks.range({ project, digest });
+    const links = await scanLinks(transaction, range, 2);
     const own = links.find((link) => link.repository === repository);
-    if (own !== undefined) transaction.delete(pendingLinkKey(own));
+    if (own !== undefined) pendingLinks.delete(transaction, own);
     if (links.length > 0)
       wanted.push({ digest, bytes: links.some((link) => link !== own) ? bytes : 0 });
   }
@@ -253,16 +217,16 @@ export async function refreshPendingLinks(
   links: readonly PendingLink[],
 ): Promise<boolean> {
   const values = await transaction.getMany(
-    links.map(({ repository, digest }) => blobLinkKey(repository, digest)),
+    links.map(({ repository, digest }) => blobLinks.key({ repository, digest })),
   );
   const stillPending = new Set<Digest>();
   let hasRemoved = false;
   await forEachConcurrently(links, scansTogetherMax, async (link, index) => {
-    const isLive = readable(values[index], decodeBlobLink)?.state.type === "live";
+    const isLive = readable(values[index], blobLinks.decode)?.state.type === "live";
     if (isLive && !(await isReferencedInRepository(transaction, link))) {
       stillPending.add(link.digest);
     } else {
-      transaction.delete(pendingLinkKey(link));
+      pendingLinks.delete(transaction, link);
       hasRemoved = true;
     }
   });
@@ -271,35 +235,33 @@ export async function refreshPendingLinks(
   await forEachConcurrently(blobs, scansTogetherMax, async ([digest, bytes]) => {
     const isPending =
       stillPending.has(digest) ||
-      (await hasAny(transaction, under(pendingLinksPrefix(project, digest))));
+      (await hasAny(transaction, pendingLinks.range({ project, digest })));
     const isReserved = isPending && !(await isReferencedInProject(transaction, project, digest));
     wanted.push({ digest, bytes: isReserved ? bytes : 0 });
   });
   const hasChanged = await setReservations(transaction, project, wanted);
-  if (hasRemoved || hasChanged) await transaction.lock([quotaKey(project)]);
+  if (hasRemoved || hasChanged) await transaction.lock([quotaRecords.key(project)]);
   return hasRemoved || hasChanged;
 }
 
 /**
- * Refreshes one page of the pending links of one project, starting at the key `from` (null: at the
- * first project). Returns the key at which the next page starts, or null after the last page.
+ * Refreshes one page of the pending links of one project, which follow `after` (null: the first
+ * project). Returns the last link of the page, or null after the last page.
  */
 export function refreshReservations(
   store: Store,
-  from: Key | null,
-): Promise<Result<Key | null, CommitFailure>> {
+  after: PendingLink | null,
+): Promise<Result<PendingLink | null, CommitFailure>> {
   let contested: Key[] = [];
-  return runTransaction<Key | null, never>(store, async (transaction, attempt) => {
+  return runTransaction<PendingLink | null, never>(store, async (transaction, attempt) => {
     if (attempt.isRetry) await transaction.lock(contested, { hot: true });
-    const all = under(pendingLinkPrefix);
-    const range = { start: from ?? all.start, end: all.end };
-    const page = (await transaction.scan(range, { limit: refreshPage })).map(decodePendingLink);
+    const page = await scanLinks(transaction, pendingLinks.range(null, after), refreshPage);
     const links = page.filter(({ project }) => project === page[0]?.project);
     const last = links.at(-1);
     if (last === undefined) return ok(null);
-    contested = [quotaKey(last.project)];
+    contested = [quotaRecords.key(last.project)];
     await refreshPendingLinks(transaction, last.project, links);
-    return ok(keyAfter(pendingLinkKey(last)));
+    return ok(last);
   });
 }
 
@@ -309,28 +271,31 @@ async function setReservations(
   project: ProjectName,
   wanted: readonly SizedBlob[],
 ): Promise<boolean> {
-  const keys = wanted.map(({ digest }) => reservationKey(project, digest));
-  const [sum, ...values] = await transaction.getMany([reservedBytesKey(project), ...keys]);
+  const keys = wanted.map(({ digest }) => reservations.key({ project, digest }));
+  const [sum, ...values] = await transaction.getMany([reservedTotals.key(project), ...keys]);
   let reservedBytes = bytesIn(sum);
   let hasChanged = false;
   for (const [index, { digest, bytes }] of wanted.entries()) {
     const before = bytesIn(values[index]);
     if (bytes === before) continue;
-    putBytes(transaction, reservationKey(project, digest), bytes);
+    putBytes(transaction, reservations.key({ project, digest }), bytes);
     reservedBytes += bytes - before;
     hasChanged = true;
   }
-  if (hasChanged) putBytes(transaction, reservedBytesKey(project), reservedBytes);
+  if (hasChanged) putBytes(transaction, reservedTotals.key(project), reservedBytes);
   return hasChanged;
 }
 
 function putBytes(transaction: Transaction, key: Key, bytes: number): void {
   if (bytes === 0) transaction.delete(key);
-  else transaction.put(key, encodeUsage(bytes));
+  else transaction.put(key, varint.encode(bytes));
 }
 
 function isReferencedInRepository(reader: Reader, link: PendingLink): Promise<boolean> {
-  return hasAny(reader, referencesRange(link.digest, "blob", link.repository));
+  return hasAny(
+    reader,
+    referenceRows.range({ digest: link.digest, kind: "blob", repository: link.repository }),
+  );
 }
 
 function isReferencedInProject(

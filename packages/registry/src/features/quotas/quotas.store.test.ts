@@ -8,9 +8,9 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { commitBlob, mountBlob } from "../../content/blobs/blob-links.ts";
 import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
 import type { ProjectName } from "../../core/project-name.ts";
-import { decodeEvent } from "../../events/outbox.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { createSequencer } from "../../events/sequencer.ts";
+import { outboxRows } from "../../events/tables.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
 import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
 import {
@@ -152,7 +152,9 @@ quotaTest("a refused manifest leaves nothing behind", oneFits - 1, async (meta) 
 /** Returns the quota events in order. */
 async function told(meta: MetaWorld): Promise<string[]> {
   const rows = await meta.read((reader) => entriesOf(reader, "So"));
-  return rows.map((row) => decodeEvent(row.value).type).filter((type) => type.startsWith("quota"));
+  return rows
+    .map((row) => outboxRows.decode(row.value).type)
+    .filter((type) => type.startsWith("quota"));
 }
 
 quotaTest("a nearly full project is told of once, a refusal too", oneFits + 20, async (meta) => {

@@ -1,28 +1,28 @@
 // Sets and removes storage limits, and reads quotas for display.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { getGroups } from "../../meta/groups.ts";
-import { projectManifestsRange } from "../../meta/keys.ts";
+import { inProject } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
-import { quotaKey, usageCountKey, usageKey } from "./quota-keys.store.ts";
+import { bytesIn } from "./quota-reservations.store.ts";
 import {
-  decodeQuota,
-  decodeUsage,
-  encodeQuota,
-  encodeUsage,
   newQuota,
+  noteCount,
   type QuotaRecord,
-} from "./quota-records.store.ts";
-import { bytesIn, reservedBytesKey } from "./quota-reservations.store.ts";
-import { uploadGrantsKey } from "./upload-allowance.store.ts";
-import { countUsage, noteCount } from "./usage-count.store.ts";
+  quotaRecords,
+  reservedTotals,
+  uploadGrants,
+  usageCounts,
+  usageRecords,
+} from "./tables.store.ts";
+import { countUsage } from "./usage-count.store.ts";
 
 export interface QuotaSetting {
   readonly project: ProjectName;
@@ -46,53 +46,41 @@ export function setQuota(
 ): Promise<Result<null, { readonly code: "project-unknown" } | CommitFailure>> {
   const { project, hardBytes, actor, nowMs } = setting;
   return runTransaction(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([quotaKey(project)], { hot: true });
-    const keys = [projectKey(project), quotaKey(project)];
+    if (attempt.isRetry) await transaction.lock([quotaRecords.key(project)], { hot: true });
+    const keys = [projectRecords.key(project), quotaRecords.key(project)];
     const [owner = null, value = null] = await transaction.getMany(keys);
     if (owner === null) return err({ code: "project-unknown" as const });
-    const before = value === null ? null : decodeQuota(value);
+    const before = value === null ? null : quotaRecords.decode(value);
     if ((before?.hardBytes ?? unlimitedBytes) === hardBytes) return ok(null);
     // Conflicts with a concurrent deletion of the project.
-    await transaction.lock([projectKey(project)]);
+    await transaction.lock([projectRecords.key(project)]);
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "managed", resource: "quota", operation: "update", name: project, project });
     if (hardBytes === unlimitedBytes) {
       if (before !== null) endQuota(transaction, project, before);
     } else if (before === null) {
       const usedBytes = setting.estimateBytes;
-      putQuota(transaction, project, {
+      quotaRecords.put(transaction, project, {
         ...newQuota(hardBytes, nowMs),
         usedBytes,
         isEstimate: true,
       });
-      transaction.delete(usageKey(project));
+      usageRecords.delete(transaction, project);
       noteCount(transaction, project);
     } else {
       // Reset the flags, so that pushes emit the quota events again for the new limit.
       const told = { warned: false, refused: false };
-      putQuota(transaction, project, { ...before, ...told, hardBytes, updatedMs: nowMs });
+      quotaRecords.put(transaction, project, { ...before, ...told, hardBytes, updatedMs: nowMs });
     }
     return ok(null);
   });
 }
 
 function endQuota(transaction: Transaction, project: ProjectName, last: QuotaRecord): void {
-  transaction.delete(quotaKey(project));
-  transaction.delete(uploadGrantsKey(project));
-  transaction.put(usageKey(project), encodeUsage(last.usedBytes));
+  quotaRecords.delete(transaction, project);
+  uploadGrants.delete(transaction, project);
+  usageRecords.put(transaction, project, last.usedBytes);
   noteCount(transaction, project);
-}
-
-function putQuota(transaction: Transaction, project: ProjectName, record: QuotaRecord): void {
-  transaction.put(quotaKey(project), encodeQuota(record));
-}
-
-/** Call in the transaction that deletes the project's record. */
-export function removeQuota(transaction: Transaction, project: ProjectName): void {
-  transaction.delete(quotaKey(project));
-  transaction.delete(uploadGrantsKey(project));
-  transaction.delete(usageKey(project));
-  transaction.delete(usageCountKey(project));
 }
 
 /** Call in the transaction that creates the project. It is empty, so its usage is exact. */
@@ -102,14 +90,9 @@ export function addQuota(
   { hardBytes, nowMs }: { readonly hardBytes: number; readonly nowMs: number },
 ): void {
   // A count may have been queued for a deleted project of the same name.
-  transaction.delete(usageCountKey(project));
-  if (hardBytes !== unlimitedBytes) putQuota(transaction, project, newQuota(hardBytes, nowMs));
-}
-
-/** Returns null if the project has no limit. */
-export async function findQuota(reader: Reader, project: ProjectName): Promise<QuotaRecord | null> {
-  const value = await reader.get(quotaKey(project));
-  return value === null ? null : decodeQuota(value);
+  usageCounts.delete(transaction, project);
+  if (hardBytes !== unlimitedBytes)
+    quotaRecords.put(transaction, project, newQuota(hardBytes, nowMs));
 }
 
 /** A quota as the API shows it. */
@@ -130,18 +113,17 @@ export async function readQuotas(
   projects: readonly ProjectName[],
 ): Promise<ShownQuota[]> {
   const { quotas, reserved, usages } = await getGroups(reader, {
-    quotas: projects.map(quotaKey),
-    reserved: projects.map(reservedBytesKey),
-    usages: projects.map(usageKey),
+    quotas: projects.map(quotaRecords.key),
+    reserved: projects.map(reservedTotals.key),
+    usages: projects.map(usageRecords.key),
   });
   return projects.map((_, index) => {
     const quota = quotas[index] ?? null;
     if (quota !== null) {
-      const record = decodeQuota(quota);
+      const record = quotaRecords.decode(quota);
       return { ...record, usedBytes: record.usedBytes + bytesIn(reserved[index]) };
     }
-    const usage = usages[index] ?? null;
-    return { ...noLimit, usedBytes: usage === null ? 0 : decodeUsage(usage) };
+    return { ...noLimit, usedBytes: bytesIn(usages[index]) };
   });
 }
 
@@ -167,7 +149,7 @@ export async function readQuota(reader: Reader, project: ProjectName): Promise<S
 }
 
 async function hasMoreThan(reader: Reader, project: ProjectName, count: number): Promise<boolean> {
-  const manifests = projectManifestsRange(project, null);
+  const manifests = inProject(manifestLinks, project);
   const entries = await reader.scan(manifests, { limit: count + 1, keysOnly: true });
   return entries.length > count;
 }
@@ -184,10 +166,10 @@ export async function noteRefusal(
   const project = projectOf(repository);
   if (project === null) return;
   await runTransaction(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([quotaKey(project)], { hot: true });
-    const quota = await findQuota(transaction, project);
+    if (attempt.isRetry) await transaction.lock([quotaRecords.key(project)], { hot: true });
+    const quota = await quotaRecords.get(transaction, project);
     if (quota === null || quota.refused) return ok(null);
-    putQuota(transaction, project, { ...quota, refused: true });
+    quotaRecords.put(transaction, project, { ...quota, refused: true });
     const { usedBytes, hardBytes } = quota;
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "quota.exceeded", project, usedBytes, hardBytes, repository });

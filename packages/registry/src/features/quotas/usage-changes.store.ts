@@ -1,21 +1,15 @@
 // Follows the event log to find the projects whose usage changed since it was last counted.
 // Projects with a limit are skipped, because their pushes and deletions update the usage directly.
 
-import type { Result } from "@sampan/env";
-import { ok } from "@sampan/env";
+import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { LogEvent } from "../../events/event.ts";
 import { projectOfEvent } from "../../events/event-index.ts";
 import { readEvents, readHead } from "../../events/log.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
 import { listProjects } from "../projects/projects.store.ts";
-import { quotaKey } from "./quota-keys.store.ts";
-import { noteCount } from "./usage-count.store.ts";
-
-/** The setting that stores how far the log was read. */
-const positionSetting = "usage-position";
+import { noteCount, quotaRecords, usagePosition } from "./tables.store.ts";
 
 /** Events per transaction. */
 const eventsPage = 1_000;
@@ -27,7 +21,7 @@ export async function hasUnnotedEvents(reader: Reader): Promise<boolean> {
 }
 
 async function readPosition(reader: Reader): Promise<number> {
-  return (await findSetting<{ readonly seq: number }>(reader, positionSetting))?.seq ?? 0;
+  return (await usagePosition.get(reader, null))?.seq ?? 0;
 }
 
 /** Reads the next page of the log and queues the counts. Returns true if there is more to read. */
@@ -39,11 +33,11 @@ export function noteChangedUsages(store: Store): Promise<Result<boolean, CommitF
     const seq = more ? (events.at(-1)?.seq ?? after) : head.seq;
     const isWhole = events.length === seq - after;
     const changed = isWhole ? changedBy(events) : await someProjects(transaction);
-    const quotas = await transaction.getMany(changed.map(quotaKey));
+    const quotas = await transaction.getMany(changed.map(quotaRecords.key));
     for (const [index, project] of changed.entries()) {
       if ((quotas[index] ?? null) === null) noteCount(transaction, project);
     }
-    putSetting(transaction, positionSetting, { seq });
+    usagePosition.put(transaction, null, { seq });
     return ok(more);
   });
 }

@@ -9,23 +9,21 @@
 //   3. Take a snapshot and count what is referenced in it, however long that takes.
 //   4. The usage is that count plus the change of the record's running sum since the snapshot.
 
-import type { Result } from "@sampan/env";
-import { assert, ok } from "@sampan/env";
-import { type Reader, readKeysMax, type Store, type Transaction } from "@sampan/kv/txn";
+import { assert, ok, type Result } from "@sampan/env";
+import { type Reader, readKeysMax, type Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import { decodeBlob } from "../../content/blobs/blob-records.ts";
-import { decodeOutline } from "../../content/manifests/content-records.ts";
-import { describeManifest } from "../../content/manifests/manifest-records.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { getGroups } from "../../meta/groups.ts";
-import { blobKey, outlineKey, projectManifestsRange, readKey } from "../../meta/keys.ts";
+import { inProject, underAfter } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { isNamedIn } from "./quota-charge.store.ts";
-import { quotaKey, usageCountKey, usageCountsRange, usageKey } from "./quota-keys.store.ts";
-import { decodeQuota, encodeQuota, encodeUsage } from "./quota-records.store.ts";
+import { quotaRecords, usageCounts, usageRecords } from "./tables.store.ts";
 
 /** Manifests that are read at once. */
 const countPage = 256;
@@ -48,28 +46,23 @@ export async function countUsage(
   const seen = new Set<Digest>();
   const seenBlobs = new Set<Digest>();
   let bytes = 0;
-  let after: Uint8Array | null = null;
+  let range = inProject(manifestLinks, project);
   for (let left = manifestsMax; left > 0; left -= countPage) {
     const limit = Math.min(left, countPage);
-    const links = await reader.scan(projectManifestsRange(project, after), { limit });
+    const links = await reader.scan(range, { limit });
     const fresh: Digest[] = [];
     for (const { key, value } of links) {
-      const digest = digestIn(key);
+      const { digest } = manifestLinks.idOf(key);
       if (!addNew(seen, digest)) continue;
       bytes += describeManifest(value).bytes;
       fresh.push(digest);
     }
     bytes += await newBlobBytes(reader, project, fresh, seenBlobs);
-    if (links.length < limit) return { bytes, more: false };
-    after = links.at(-1)?.key ?? null;
+    const last = links[limit - 1];
+    if (last === undefined) return { bytes, more: false };
+    range = inProject(manifestLinks, project, manifestLinks.idOf(last.key));
   }
   return { bytes, more: true };
-}
-
-function digestIn(manifestKey: Uint8Array): Digest {
-  const segments = readKey(manifestKey);
-  segments.text();
-  return segments.digest();
 }
 
 function addNew(seen: Set<Digest>, digest: Digest): boolean {
@@ -85,10 +78,10 @@ async function newBlobBytes(
   manifests: readonly Digest[],
   seen: Set<Digest>,
 ): Promise<number> {
-  const outlines = await reader.getMany(manifests.map(outlineKey));
+  const outlines = await reader.getMany(manifests.map(manifestOutlines.key));
   const fresh: Digest[] = [];
   for (const value of outlines) {
-    const { blobs = [], optionalBlobs = [] } = readable(value, decodeOutline) ?? {};
+    const { blobs = [], optionalBlobs = [] } = readable(value, manifestOutlines.decode) ?? {};
     for (const blob of blobs) if (addNew(seen, blob)) fresh.push(blob);
     for (const digest of optionalBlobs) {
       if (!addNew(seen, digest)) continue;
@@ -97,8 +90,10 @@ async function newBlobBytes(
   }
   let bytes = 0;
   for (let start = 0; start < fresh.length; start += readKeysMax) {
-    const values = await reader.getMany(fresh.slice(start, start + readKeysMax).map(blobKey));
-    for (const value of values) bytes += readable(value, decodeBlob)?.bytes ?? 0;
+    const values = await reader.getMany(
+      fresh.slice(start, start + readKeysMax).map(blobRecords.key),
+    );
+    for (const value of values) bytes += readable(value, blobRecords.decode)?.bytes ?? 0;
   }
   return bytes;
 }
@@ -121,27 +116,19 @@ export async function listDueCounts(
   reader: Reader,
   page: { readonly after: string | null; readonly limit: number },
 ): Promise<ListedCount[]> {
-  const entries = await reader.scan(usageCountsRange(page.after), { limit: page.limit });
-  const projects = entries.map(({ key }) => readKey(key).text() as ProjectName);
+  const range = underAfter(usageCounts.prefix, page.after);
+  const rows = await usageCounts.scan(reader, range, { limit: page.limit });
+  const projects = rows.map(({ id }) => id);
   const { quotas, usages } = await getGroups(reader, {
-    quotas: projects.map(quotaKey),
-    usages: projects.map(usageKey),
+    quotas: projects.map(quotaRecords.key),
+    usages: projects.map(usageRecords.key),
   });
-  return entries.map(({ value }, index) => ({
-    project: projects[index] as ProjectName,
-    note: noteIn(value),
+  return rows.map(({ id: project, value: note }, index) => ({
+    project,
+    note,
     isLimited: quotas[index] !== null,
     isFirst: quotas[index] === null && usages[index] === null,
   }));
-}
-
-/** Queues a count of the project's usage. */
-export function noteCount(transaction: Transaction, project: ProjectName): void {
-  transaction.put(usageCountKey(project), Buffer.from(String(transaction.startTs), "latin1"));
-}
-
-function noteIn(value: Uint8Array): string {
-  return Buffer.from(value).toString("latin1");
 }
 
 /**
@@ -155,38 +142,38 @@ export async function storeCount(
 ): Promise<Result<null, CommitFailure>> {
   if (isLimited) {
     const fenced = await runTransaction<null, never>(store, async (transaction, attempt) => {
-      await transaction.lock([quotaKey(project)], { hot: attempt.isRetry });
+      await transaction.lock([quotaRecords.key(project)], { hot: attempt.isRetry });
       return ok(null);
     });
     if (!fenced.ok) return fenced;
   }
   const counted = await countNow(store, project);
   return runTransaction<null, never>(store, async (transaction, attempt) => {
-    if (attempt.isRetry) await transaction.lock([quotaKey(project)], { hot: true });
-    const keys = [usageCountKey(project), quotaKey(project), projectKey(project)];
+    if (attempt.isRetry) await transaction.lock([quotaRecords.key(project)], { hot: true });
+    const keys = [usageCounts.key(project), quotaRecords.key(project), projectRecords.key(project)];
     const [noted = null, value = null, owner = null] = await transaction.getMany(keys);
     if (noted === null) return ok(null);
-    if (noteIn(noted) !== note) {
+    if (usageCounts.decode(noted) !== note) {
       // Show this count until the next one. Otherwise a project that keeps changing while it is
       // counted would never get one.
       const isShown = owner !== null && value === null && counted.changeBytes === null;
-      if (isShown) transaction.put(usageKey(project), encodeUsage(counted.bytes));
+      if (isShown) usageRecords.put(transaction, project, counted.bytes);
       return ok(null);
     }
-    transaction.delete(usageCountKey(project));
+    usageCounts.delete(transaction, project);
     // The project was deleted before the events of its last deletions were read.
     if (owner === null) return ok(null);
-    const quota = value === null ? null : decodeQuota(value);
+    const quota = value === null ? null : quotaRecords.decode(value);
     // Setting or removing a limit, and creating a project, also write the count request's key.
     assert(
       (quota === null) === (counted.changeBytes === null),
       "a limit comes and goes with a note",
     );
     if (quota === null || counted.changeBytes === null) {
-      transaction.put(usageKey(project), encodeUsage(counted.bytes));
+      usageRecords.put(transaction, project, counted.bytes);
     } else {
       const usedBytes = counted.bytes + quota.changeBytes - counted.changeBytes;
-      transaction.put(quotaKey(project), encodeQuota({ ...quota, usedBytes, isEstimate: false }));
+      quotaRecords.put(transaction, project, { ...quota, usedBytes, isEstimate: false });
     }
     return ok(null);
   });
@@ -194,8 +181,8 @@ export async function storeCount(
 
 async function countNow(store: Store, project: ProjectName) {
   return withSnapshot(store, async (snapshot) => {
-    const quota = await snapshot.get(quotaKey(project));
+    const quota = await quotaRecords.get(snapshot, project);
     const { bytes } = await countUsage(snapshot, project, Number.POSITIVE_INFINITY);
-    return { bytes, changeBytes: quota === null ? null : decodeQuota(quota).changeBytes };
+    return { bytes, changeBytes: quota?.changeBytes ?? null };
   });
 }

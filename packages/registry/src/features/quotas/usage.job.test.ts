@@ -24,8 +24,9 @@ import {
 import { createProject } from "../projects/projects.store.ts";
 import { unlimitedBytes } from "./quota.core.ts";
 import { readQuotas, setQuota } from "./quotas.store.ts";
+import { noteCount } from "./tables.store.ts";
 import { createUsageCounter } from "./usage.job.ts";
-import { countUsage, listDueCounts, noteCount, storeCount } from "./usage-count.store.ts";
+import { countUsage, listDueCounts, storeCount } from "./usage-count.store.ts";
 
 const team = "team" as ProjectName;
 const images = Array.from({ length: 40 }, (_, number) =>

@@ -4,14 +4,17 @@ import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { settingKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { decodeSetting, findSetting, putSetting } from "../../meta/settings.ts";
-import type { PolicySetting } from "../../schema/project-settings.ts";
-import { initialPolicySettings, projectSetting } from "../../schema/project-settings.ts";
+import { setting } from "../../meta/table.ts";
+import {
+  initialPolicySettings,
+  type PolicySetting,
+  projectSetting,
+} from "../../schema/project-settings.ts";
 import { isEnforced, type SystemPolicyName } from "../../schema/system-policy.ts";
-import type { ImmutableRule } from "../immutability/immutability.core.ts";
+import { allTagsRule, type ImmutableRule } from "../immutability/immutability.core.ts";
 import { findProject, type Project, type ProjectMetadata } from "../projects/projects.store.ts";
+import { strictestPolicy } from "../projects/tables.store.ts";
 import type { Rule } from "../retention/policy.core.ts";
 
 export interface SystemPolicy {
@@ -25,19 +28,42 @@ export interface SystemPolicy {
 
 const empty: SystemPolicy = { metadata: {}, immutability: [], retention: [], cron: "" };
 
+const strictest: SystemPolicy = {
+  ...empty,
+  metadata: strictestPolicy,
+  immutability: [{ id: 1, ...allTagsRule }],
+};
+const everything = [{ pattern: "**", excludes: false, untagged: true }];
+const retainAll: Rule = {
+  id: 1,
+  priority: 0,
+  disabled: false,
+  template: "always",
+  amount: 0,
+  repositories: everything,
+  tags: everything,
+};
+
+export const policyMinimums = setting<SystemPolicy>("policy-minimums", {
+  name: "the minimum policies of all projects",
+  repair: () => ({ ...strictest, retention: [retainAll] }),
+});
+
+export const policyDefaults = setting<SystemPolicy>("policy-defaults", {
+  name: "the default policies of new projects",
+  repair: () => strictest,
+});
+
+const policies = { minimums: policyMinimums, defaults: policyDefaults };
+
 export async function readSystemPolicy(
   reader: Reader,
   name: SystemPolicyName,
 ): Promise<SystemPolicy> {
-  return (await findSetting<SystemPolicy>(reader, `policy-${name}`)) ?? empty;
+  return (await policies[name].get(reader, null)) ?? empty;
 }
 
 export const readMinimums = (reader: Reader) => readSystemPolicy(reader, "minimums");
-
-/** A push reads the minimums in its one batch of keys. */
-export const minimumsKey = settingKey("policy-minimums");
-export const decodeMinimums = (value: Uint8Array | null) =>
-  decodeSetting<SystemPolicy>(value) ?? empty;
 
 /** Returns the project as pull checks need it: with its `minimum`, if the system has one. */
 export async function effectiveProject(reader: Reader, project: Project): Promise<Project> {
@@ -89,7 +115,7 @@ export function changeSystemPolicy(
     const after = { ...before, ...change };
     const text = describeChange(before, after);
     if (text === "") return ok(null);
-    putSetting(transaction, `policy-${name}`, after);
+    policies[name].put(transaction, null, after);
     const event = { resource: "system-policy", operation: "update", project: null } as const;
     const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
     outbox.add({ type: "managed", ...event, name: `${name}: ${text}` });
