@@ -6,18 +6,16 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { SignJWT } from "jose";
 import type { ProjectName } from "../core/project-name.ts";
 import { parseScopes } from "../core/scope.ts";
+import { originalTokenKey } from "../features/keys/rings.store.ts";
 import { setMemberRole } from "../features/members/members.store.ts";
-import { findSetting } from "../meta/settings.ts";
-import type { Auth, Identity, Need } from "./auth.ts";
-import { actorOf, createAuth } from "./auth.ts";
+import { type Auth, actorOf, createAuth, type Identity, type Need } from "./auth.ts";
 import { createRechecks, recheckMsDefault } from "./external/external-rechecks.ts";
 import { passwordChecksOfClientMax } from "./passwords/check-queue.ts";
 import { refusedGuessesMax, refusedWindowMs } from "./passwords/familiar-clients.ts";
 import { accountGuessesFree, clientGuessesMax, guessRefillMs } from "./passwords/login-throttle.ts";
 import { createPasswordLogin } from "./passwords/password-login.ts";
 import { createPasswords } from "./passwords/passwords.ts";
-import type { AuthWorld } from "./testing/auth-world.ts";
-import { adminPassword, basic, withAuth } from "./testing/auth-world.ts";
+import { type AuthWorld, adminPassword, basic, withAuth } from "./testing/auth-world.ts";
 import { createTokens } from "./tokens/tokens.ts";
 import { revalidateMs } from "./verification/credential-cache.ts";
 import { createVerification } from "./verification/verification.ts";
@@ -197,7 +195,7 @@ test("a forged, altered or expired token is refused", () =>
       assert.equal(await verdict(auth, `Bearer ${forged}`, what), invalid);
     }
     const snapshot = await store.snapshot();
-    const key = await findSetting<{ kid: string; privateKey: object }>(snapshot, "token-key");
+    const key = await originalTokenKey.get(snapshot, null);
     snapshot.release();
     const signed = (audience: string, issuer: string) =>
       new SignJWT({ access: claims.access, basis: claims.basis })

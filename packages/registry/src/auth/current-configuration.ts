@@ -1,10 +1,11 @@
 // Caches the registry's configuration for a short time, because most requests need it. Concurrent
 // requests share one read of the store; a failed read is not cached.
 
-import type { Env } from "@sampan/env";
+import { type Env, errorCode } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { Configuration } from "../features/configuration/configuration.core.ts";
 import { readFullConfiguration } from "../features/configuration/configuration.store.ts";
+import { strictConfiguration } from "../features/configuration/tables.store.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { revalidateMs } from "./verification/credential-cache.ts";
 
@@ -15,6 +16,9 @@ export interface CurrentConfiguration {
   revalidate(): void;
 }
 
+const damagedText =
+  "the runtime settings are damaged, so the registry is read-only and private; run: sampan store check";
+
 export function createCurrentConfiguration(
   env: Env,
   { store }: { readonly store: Store },
@@ -23,10 +27,16 @@ export function createCurrentConfiguration(
   let reading: Promise<Configuration> | null = null;
   let changes = 0;
 
+  function failClosed(error: unknown): Configuration {
+    if (errorCode(error) !== "corrupt") throw error;
+    if (known?.value !== strictConfiguration) env.log.error(damagedText);
+    return strictConfiguration;
+  }
+
   async function read(): Promise<Configuration> {
     const asOf = changes;
     const untilMs = env.clock.monotonic() + revalidateMs;
-    const value = await withSnapshot(store, (snapshot) => readFullConfiguration(snapshot));
+    const value = await withSnapshot(store, readFullConfiguration).catch(failClosed);
     if (asOf === changes) known = { value, untilMs };
     return value;
   }

@@ -1,21 +1,22 @@
 // Prepares the store at startup: the first start creates the administrator, and a later start migrates
 // the records of an older release. Also resets a lost password.
 
-import type { Env, Result } from "@sampan/env";
-import { assert, err, ok } from "@sampan/env";
+import { assert, type Env, err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { salvageUser } from "../features/damaged-records/accounts.store.ts";
+import { repairRecord } from "../features/damaged-records/records.store.ts";
 import { migrateOverrides } from "../features/routing/migration.store.ts";
 import { removeFactor } from "../features/second-factor/second-factor.store.ts";
-import type { FormatFailure } from "../features/system/installation.store.ts";
-import { install, isInstalled } from "../features/system/installation.store.ts";
-import type { UpgradeOptions } from "../features/system/upgrade.store.ts";
-import { pendingMigration, upgrade } from "../features/system/upgrade.store.ts";
+import { type FormatFailure, install, isInstalled } from "../features/system/installation.store.ts";
+import {
+  pendingMigration,
+  type UpgradeOptions,
+  upgrade,
+} from "../features/system/upgrade.store.ts";
 import { saveTrashSettings, type TrashSettings } from "../features/trash/period/period.store.ts";
 import { setPasswordHash } from "../features/users/password.store.ts";
+import { userRecords } from "../features/users/tables.store.ts";
 import { findUser } from "../features/users/users.store.ts";
-import type { CommitFailure } from "../meta/outcome.ts";
-import { runTransaction } from "../meta/outcome.ts";
+import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
 import { isUnreadable } from "../meta/record-bytes.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { createPasswords, generatePassword, passwordWeakness } from "./passwords/passwords.ts";
@@ -126,7 +127,7 @@ export async function resetPassword(
   const user = await read().catch(async (error: unknown) => {
     if (!isUnreadable(error)) throw error;
     await runTransaction(store, async (transaction) =>
-      ok(await salvageUser({ transaction, ...by }, what.user)),
+      ok(await repairRecord({ transaction, ...by }, userRecords.key(what.user))),
     );
     return read();
   });

@@ -4,15 +4,14 @@
 // read neither.
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import type { Env, Result } from "@sampan/env";
-import { err, ok, trustedTime } from "@sampan/env";
+import { type Env, err, ok, type Result, trustedTime } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import {
   createSession,
   deleteSession,
-  findSession,
   isIdle,
   type Session,
+  sessionRecords,
   useSession,
 } from "../features/logins/sessions.store.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
@@ -124,7 +123,7 @@ async function readSession(
   nowMs: number,
 ): Promise<{ readonly session: Session; readonly identity: Identity } | null> {
   return withSnapshot(store, async (snapshot) => {
-    const session = await findSession(snapshot, name);
+    const session = await sessionRecords.get(snapshot, name);
     if (session === null) return null;
     const { userId, stamp, factorId } = session;
     const identity = await identityOn(

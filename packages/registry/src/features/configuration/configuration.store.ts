@@ -1,16 +1,13 @@
-// The runtime settings, in three records. They hold only the items that were changed, so that the
-// others follow the program's defaults.
+// Reads and changes the runtime settings.
 
 import { isDeepStrictEqual } from "node:util";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { parseEventTypes } from "../../events/audit-terms.ts";
-import { exclusionItems, putExclusions } from "../../events/exclusions.ts";
+import { auditExclusions, exclusionItems } from "../../events/exclusions.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
-import { findSetting, putSetting } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { switchForwarding } from "../audit/forwarding.store.ts";
 import { claimItems } from "../oidc/claims.core.ts";
@@ -26,20 +23,19 @@ import {
   newRestriction,
   type SentTexts,
 } from "./configuration.core.ts";
-import { type SecretName, secretNames, secretUrlItems } from "./login-items.core.ts";
-
-const configurationSetting = "configuration";
-/** A separate record, so that a `Configuration` never contains a secret. */
-const secretsSetting = "configuration-secrets";
-/** Separate records, because earlier releases fail on an item that they do not know. */
-const textsSetting = "configuration-texts";
-const addedSetting = "configuration-added";
-/** Its unknown items are ignored, so later releases can add theirs here. */
-const extraSetting = "configuration-extra";
+import { secretNames, secretUrlItems } from "./login-items.core.ts";
+import {
+  addedItems,
+  baseItems,
+  extraItems,
+  type SealedSecrets,
+  sealedSecrets,
+  sentTexts,
+} from "./tables.store.ts";
 
 /** Reads a single key. */
 export async function readConfiguration(reader: Reader): Promise<BaseConfiguration> {
-  const changed = await findSetting<Partial<Configuration>>(reader, configurationSetting);
+  const changed = await baseItems.get(reader, null);
   return changed === null ? defaultConfiguration : { ...defaultConfiguration, ...changed };
 }
 
@@ -47,8 +43,8 @@ export async function readConfiguration(reader: Reader): Promise<BaseConfigurati
 export async function readFullConfiguration(reader: Reader): Promise<Configuration> {
   const [base, added, extra] = await Promise.all([
     readConfiguration(reader),
-    findSetting<Partial<Configuration>>(reader, addedSetting),
-    findSetting<Partial<Configuration>>(reader, extraSetting),
+    addedItems.get(reader, null),
+    extraItems.get(reader, null),
   ]);
   const known = Object.entries(extra ?? {}).filter(([name]) => name in configurationItems);
   return { ...defaultConfiguration, ...base, ...added, ...Object.fromEntries(known) };
@@ -59,7 +55,7 @@ export async function readExtraItem<Name extends keyof Configuration>(
   reader: Reader,
   name: Name,
 ): Promise<Configuration[Name]> {
-  const extra = await findSetting<Partial<Configuration>>(reader, extraSetting);
+  const extra = await extraItems.get(reader, null);
   const configuration: Configuration = { ...defaultConfiguration, ...extra };
   return configuration[name];
 }
@@ -71,15 +67,15 @@ export async function allowsAnonymous(reader: Reader): Promise<boolean> {
 
 /** Always writes the first record, so that concurrent changes conflict. */
 async function putItems(transaction: Transaction, change: Partial<Configuration>): Promise<void> {
-  for (const setting of [configurationSetting, addedSetting, extraSetting]) {
+  for (const setting of [baseItems, addedItems, extraItems]) {
     const items = Object.entries(change).filter(([name]) => {
       const item = configurationItems[name as keyof Configuration];
-      if ("isExtra" in item) return setting === extraSetting;
-      return setting === ("isAdded" in item ? addedSetting : configurationSetting);
+      if ("isExtra" in item) return setting === extraItems;
+      return setting === ("isAdded" in item ? addedItems : baseItems);
     });
-    if (items.length === 0 && setting !== configurationSetting) continue;
-    const saved = await findSetting<Partial<Configuration>>(transaction, setting);
-    putSetting(transaction, setting, { ...saved, ...Object.fromEntries(items) });
+    if (items.length === 0 && setting !== baseItems) continue;
+    const saved = await setting.get(transaction, null);
+    setting.put(transaction, null, { ...saved, ...Object.fromEntries(items) });
   }
 }
 
@@ -88,7 +84,7 @@ export async function readSentTexts(
   reader: Reader,
   configuration: BaseConfiguration,
 ): Promise<SentTexts> {
-  const texts = Object.entries((await findSetting<SentTexts>(reader, textsSetting)) ?? {});
+  const texts = Object.entries((await sentTexts.get(reader, null)) ?? {});
   return Object.fromEntries(
     texts.filter(([name, text]) => text.trim() === configuration[name as keyof BaseConfiguration]),
   );
@@ -114,13 +110,10 @@ export async function isReadOnly(store: Store): Promise<boolean> {
   return (await withSnapshot(store, readConfiguration)).read_only;
 }
 
-/** Each secret is encrypted and bound to `url` (configuration-secrets.ts). */
-export type SealedSecrets = Partial<
-  Record<SecretName, { readonly url: string; readonly sealed: string }>
->;
+export type { SealedSecrets };
 
 export async function readSealedSecrets(reader: Reader): Promise<SealedSecrets> {
-  return (await findSetting<SealedSecrets>(reader, secretsSetting)) ?? {};
+  return (await sealedSecrets.get(reader, null)) ?? {};
 }
 
 export interface InvalidChange {
@@ -162,18 +155,18 @@ export function changeConfiguration(
     const stored = await readSealedSecrets(transaction);
     const kept = secretsFor(after, { ...stored, ...secrets });
     if (!kept.ok) return kept;
-    if (!isDeepStrictEqual(kept.value, stored)) putSetting(transaction, secretsSetting, kept.value);
+    if (!isDeepStrictEqual(kept.value, stored)) sealedSecrets.put(transaction, null, kept.value);
     await putItems(transaction, change);
     if (newRestriction(before, after) !== null) await excludeOlderReleases(transaction);
     const newTexts = Object.entries(texts).filter(([name]) => names.includes(name));
     if (newTexts.length > 0)
-      putSetting(transaction, textsSetting, { ...textsBefore, ...Object.fromEntries(newTexts) });
+      sentTexts.put(transaction, null, { ...textsBefore, ...Object.fromEntries(newTexts) });
     if (names.includes("host_aliases")) requireDeclaredHosts(transaction);
     if (names.includes("audit_log_forward_endpoint")) {
       await switchForwarding(transaction, after.audit_log_forward_endpoint);
     }
     if (exclusionItems.some((item) => names.includes(item))) {
-      putExclusions(transaction, {
+      auditExclusions.put(transaction, null, {
         disabledTypes: [...parseEventTypes(after.disabled_audit_log_event_types)],
         isForwardOnly: after.skip_audit_log_database,
         sinceMs: nowMs,

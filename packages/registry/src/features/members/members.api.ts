@@ -21,7 +21,7 @@ import {
   memberSchema,
   roleRequestSchema,
 } from "../../schema/index.ts";
-import { findGroupsById } from "../groups/group-records.store.ts";
+import { findGroupsById, groupRecords } from "../groups/group-records.store.ts";
 import { resolveGroup } from "../groups/group-request.api.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { type CustomRole, findCustomRole, listCustomRoles } from "../roles/role-records.store.ts";
@@ -161,10 +161,12 @@ async function namedMembers(reader: Reader, project: Project): Promise<ApiMember
   const byGroup = new Map(
     (await listGroupMembers(reader, project.name)).map((member) => [member.groupId, member]),
   );
-  const groups = (await findGroupsById(reader, [...byGroup.keys()])).flatMap(({ id, name, dn }) => {
-    const member = byGroup.get(id);
-    return member === undefined ? [] : apiMember(project, { ...member, name, dn }, custom);
-  });
+  const groups = (await findGroupsById(reader, [...byGroup.keys()], groupRecords.readable)).flatMap(
+    ({ id, name, dn }) => {
+      const member = byGroup.get(id);
+      return member === undefined ? [] : apiMember(project, { ...member, name, dn }, custom);
+    },
+  );
   return [...users, ...groups].sort((a, b) =>
     a.entity_name === b.entity_name ? a.id - b.id : a.entity_name < b.entity_name ? -1 : 1,
   );

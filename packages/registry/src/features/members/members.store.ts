@@ -1,50 +1,37 @@
 // Project members and their roles. A member is identified by its user id, so a renamed user retains
 // its roles and a new user with an old name has none.
 //
-// A member is a user or a group. Each membership has two records, one under the project and one under
-// the member. Adding a member locks both, so it conflicts with the deletion of either. The functions
-// here return the roles that were assigned; roles.store.ts combines a user's own with its groups'.
+// A member is a user or a group. Adding one locks it and the project, so it conflicts with the deletion
+// of either. The functions here return the roles that were assigned; roles.store.ts combines a user's
+// own with its groups'.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
-import type { Entry, Key, Reader, Store, Transaction } from "@sampan/kv/txn";
+import { err, ok, type Result } from "@sampan/env";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { idOfRole, type MemberRole, memberRoleOf } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import { keyAfter, readKey } from "../../meta/keys.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson, readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, lastNumber } from "../../meta/settings.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { reservedNameOf } from "../groups/group.core.ts";
-import { groupKey } from "../groups/group-keys.store.ts";
-import { findGroupById } from "../groups/group-records.store.ts";
+import { findGroupById, groupRecords } from "../groups/group-records.store.ts";
 import {
   findReservedId,
   idSequences,
   type NewObject,
   reservedIdMax,
 } from "../imported-ids/ids.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
-import { findCustomRole, findRoleName, roleKey } from "../roles/role-records.store.ts";
-import { userIdKey, userKey } from "../users/user-keys.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
+import { findCustomRole, findRoleName, roleRecords } from "../roles/role-records.store.ts";
+import { userIds, userRecords } from "../users/tables.store.ts";
 import { findUserById } from "../users/users.store.ts";
 import {
-  allMembersRange,
-  groupMembershipKeys,
-  groupProjectsRange,
-  memberKey,
-  memberProjectKey,
-  memberProjectsRange,
-  membersOfKindRange,
-  membersRange,
-} from "./member-keys.store.ts";
-
-const memberVersion = 1;
-/** A release without limits must refuse a limited member's record, or it would give the whole project. */
-const limitedVersion = 2;
+  type MemberRecord,
+  type MembershipId,
+  memberProjects,
+  memberRecords,
+  membershipKeys,
+} from "./tables.store.ts";
 
 /**
  * Per project, because deleting it removes all its members in one transaction, at two keys each.
@@ -66,22 +53,11 @@ export interface Member extends Assignment {
   readonly updatedMs: number;
 }
 
-interface MemberRecord {
-  readonly role: number;
-  readonly repositories?: readonly string[];
-  readonly memberId?: number;
-  readonly createdMs: number;
-  readonly updatedMs: number;
-}
-
-function decodeMember(userId: number, bytes: Uint8Array): Member {
-  const record = decodeJson<MemberRecord>(bytes, limitedVersion);
+function memberIn(userId: number, record: MemberRecord): Member {
   return { ...record, userId, role: memberRoleOf(record.role) };
 }
 
-/** Decodes either record of a membership. */
-export function decodeAssignment(bytes: Uint8Array): Assignment {
-  const { role, repositories, memberId } = decodeJson<MemberRecord>(bytes, limitedVersion);
+export function assignmentIn({ role, repositories, memberId }: MemberRecord): Assignment {
   return {
     role: memberRoleOf(role),
     ...(repositories && { repositories }),
@@ -94,25 +70,15 @@ export async function findMember(
   project: ProjectName,
   userId: number,
 ): Promise<Member | null> {
-  if (!isSequenceNumber(userId)) return null;
-  const value = await reader.get(memberKey(project, userId));
-  return value === null ? null : decodeMember(userId, value);
-}
-
-/** Reads the user's or group's ID from the key of a member. */
-export function idIn(key: Key): number {
-  const segments = readKey(key);
-  segments.text();
-  segments.u8();
-  return segments.u32();
+  const record = await readMembership(reader, { project, userId });
+  return record && memberIn(userId, record);
 }
 
 /** Returns the members that are users, ordered by id. Both lists omit unreadable records. */
 export async function listMembers(reader: Reader, project: ProjectName): Promise<Member[]> {
-  const entries = await reader.scan(membersOfKindRange(project, "user"), { limit: membersMax });
-  return entries.flatMap(
-    ({ key, value }) => readable(value, (bytes) => decodeMember(idIn(key), bytes)) ?? [],
-  );
+  const range = memberRecords.range({ project, kind: "user" });
+  const rows = await memberRecords.readable.scan(reader, range, { limit: membersMax });
+  return rows.map(({ id, value }) => memberIn(id.id, value));
 }
 
 export interface GroupMember extends Assignment {
@@ -124,11 +90,9 @@ export async function listGroupMembers(
   reader: Reader,
   project: ProjectName,
 ): Promise<GroupMember[]> {
-  const entries = await reader.scan(membersOfKindRange(project, "group"), { limit: membersMax });
-  return entries.flatMap(({ key, value }) => {
-    const assignment = readable(value, decodeAssignment);
-    return assignment === null ? [] : { groupId: idIn(key), ...assignment };
-  });
+  const range = memberRecords.range({ project, kind: "group" });
+  const rows = await memberRecords.readable.scan(reader, range, { limit: membersMax });
+  return rows.map(({ id, value }) => ({ groupId: id.id, ...assignmentIn(value) }));
 }
 
 export interface Membership extends Assignment {
@@ -146,19 +110,14 @@ export async function listMemberships(
   userId: number,
   limit = membershipsMax,
 ): Promise<Membership[]> {
-  const entries: Entry[] = [];
+  const found: Membership[] = [];
+  const range = memberProjects.range({ kind: "user", id: userId });
   const options = { limit: Math.min(limit, membershipsMax) };
-  for await (const page of scanPages(oneSnapshot(reader), memberProjectsRange(userId), options)) {
-    entries.push(...page);
-    if (entries.length >= limit) break;
+  for await (const page of memberProjects.pages(oneSnapshot(reader), range, options)) {
+    found.push(...page.map(({ id, value }) => ({ project: id.project, ...assignmentIn(value) })));
+    if (found.length >= limit) break;
   }
-  return entries.slice(0, limit).map(({ key, value }) => {
-    const segments = readKey(key);
-    segments.u8();
-    segments.u32();
-    const project = segments.text() as ProjectName;
-    return { project, ...decodeAssignment(value) };
-  });
+  return found.slice(0, limit);
 }
 
 /** The most memberships that are listed for all groups of one user. */
@@ -176,24 +135,22 @@ export async function listGroupMemberships(
 ): Promise<(Membership & GroupMember)[]> {
   const wanted = new Set(groupIds);
   const ids = [...wanted].sort((a, b) => a - b);
-  const lastId = ids.at(-1) ?? 0;
+  const rangeOf = (id: number, after?: MembershipId) =>
+    memberProjects.range({ kind: "group", id }, after);
   const found: (Membership & GroupMember)[] = [];
-  let range = ids[0] === undefined ? null : groupProjectsRange(ids[0], lastId);
-  while (range !== null && found.length < limit) {
-    const entries = await reader.scan(range, { limit: groupPageSize });
-    let groupId = 0;
-    for (const { key, value } of entries) {
-      const segments = readKey(key);
-      segments.u8();
-      groupId = segments.u32();
-      if (!wanted.has(groupId)) continue;
-      found.push({ groupId, project: segments.text() as ProjectName, ...decodeAssignment(value) });
+  if (ids[0] === undefined) return found;
+  const { end } = rangeOf(ids.at(-1) ?? 0);
+  for (let { start } = rangeOf(ids[0]); found.length < limit; ) {
+    // The records of other groups are not decoded, because they may be damaged.
+    const entries = await reader.scan({ start, end }, { limit: groupPageSize });
+    const rows = entries.map(({ key, value }) => ({ ...memberProjects.idOf(key), value }));
+    for (const { id: groupId, project, value } of rows.filter(({ id }) => wanted.has(id))) {
+      found.push({ groupId, project, ...assignmentIn(memberProjects.decode(value)) });
     }
-    const last = entries[groupPageSize - 1];
-    const nextId = ids.find((id) => id >= groupId);
-    if (last === undefined || nextId === undefined) break;
-    range = groupProjectsRange(nextId, lastId);
-    if (nextId === groupId) range = { ...range, start: keyAfter(last.key) };
+    const last = rows[groupPageSize - 1];
+    const nextId = last && ids.find((id) => id >= last.id);
+    if (nextId === undefined) break;
+    start = rangeOf(nextId, nextId === last?.id ? last : undefined).start;
   }
   return found.slice(0, limit);
 }
@@ -205,12 +162,11 @@ export async function findProjectsWithRole(
   limit: number,
 ): Promise<string[]> {
   const projects = new Set<string>();
-  for await (const page of scanPages(oneSnapshot(reader), allMembersRange(), {
+  const pages = memberRecords.readable.pages(oneSnapshot(reader), memberRecords.range(), {
     limit: membersMax,
-  })) {
-    for (const { key, value } of page) {
-      if (readable(value, decodeAssignment)?.role === role) projects.add(readKey(key).text());
-    }
+  });
+  for await (const page of pages) {
+    for (const { id, value } of page) if (value.role === idOfRole(role)) projects.add(id.project);
     if (projects.size >= limit) break;
   }
   return [...projects].slice(0, limit);
@@ -243,12 +199,13 @@ export type MemberFailure =
 /** Checks the member's current assignment inside the transaction. Returns a refusal, or null. */
 type Guard<Refusal> = (reader: Reader, current: Assignment) => Promise<Refusal | null>;
 
-const roleKeys = ({ role }: Assignment) => (typeof role === "number" ? [roleKey(role)] : []);
+const roleKeys = ({ role }: Assignment) =>
+  typeof role === "number" ? [roleRecords.key(role)] : [];
 
 /** Returns false if the role does not exist. The lock conflicts with its deletion. */
 async function lockRole(transaction: Transaction, { role }: Assignment): Promise<boolean> {
   if (typeof role === "string") return true;
-  await transaction.lock([roleKey(role)]);
+  await transaction.lock([roleRecords.key(role)]);
   return (await findCustomRole(transaction, role)) !== null;
 }
 
@@ -260,12 +217,10 @@ export function putMember(transaction: Transaction, what: Change, createdMs: num
     createdMs,
     updatedMs,
     ...(memberId && { memberId }),
+    ...(repositories.length > 0 && { repositories }),
   };
-  const value =
-    repositories.length === 0
-      ? encodeJson(memberVersion, record)
-      : encodeJson(limitedVersion, { ...record, repositories });
-  for (const key of keysOf(what)) transaction.put(key, value);
+  for (const each of [memberRecords, memberProjects])
+    each.put(transaction, membershipOf(what), record);
 }
 
 export function addMember(
@@ -274,21 +229,21 @@ export function addMember(
 ): Promise<Result<null, MemberFailure | CommitFailure>> {
   return runTransaction<null, MemberFailure>(store, async (transaction, attempt) => {
     if (attempt.isRetry)
-      await transaction.lock([projectKey(what.project), ...roleKeys(what)], { hot: true });
+      await transaction.lock([projectRecords.key(what.project), ...roleKeys(what)], { hot: true });
     if (!(await lockRole(transaction, what))) return err({ code: "role-unknown" });
     const entity = await findEntity(transaction, what);
     if (entity === null) return err({ code: "userId" in what ? "user-unknown" : "group-unknown" });
-    const keys = [projectKey(what.project), keysOf(what)[0]];
+    const keys = [projectRecords.key(what.project), memberRecords.key(membershipOf(what))];
     const [project = null, member = null] = await transaction.getMany(keys);
     if (project === null) return err({ code: "project-unknown" });
     if (member !== null && attempt.mayBeDone) return ok(null);
     if (member !== null) return err({ code: "member-exists" });
-    const others = await transaction.scan(membersRange(what.project), {
+    const others = await transaction.scan(memberRecords.range({ project: what.project }), {
       limit: membersMax,
       keysOnly: true,
     });
     if (others.length === membersMax) return err({ code: "members-too-many" });
-    await transaction.lock([projectKey(what.project), ...entity.keys]);
+    await transaction.lock([projectRecords.key(what.project), ...entity.keys]);
     const name = "userId" in what ? entity.name : `group:${reservedNameOf(entity)}`;
     const memberId = what.memberId ?? (await newMemberId(transaction, { ...what, name }));
     putMember(transaction, { ...what, memberId }, what.nowMs);
@@ -305,20 +260,17 @@ export function setMemberRole<Refusal = never>(
 ): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
   return runTransaction<null, MemberFailure | Refusal>(store, async (transaction, attempt) => {
     if (attempt.isRetry)
-      await transaction.lock([keysOf(what)[0], ...roleKeys(what)], { hot: true });
-    const value = await readMembership(transaction, what);
-    if (value === null) return err({ code: "member-unknown" });
-    const {
-      role,
-      repositories: before = [],
-      createdMs,
-      memberId,
-    } = decodeJson<MemberRecord>(value, limitedVersion);
+      await transaction.lock([memberRecords.key(membershipOf(what)), ...roleKeys(what)], {
+        hot: true,
+      });
+    const record = await readMembership(transaction, what);
+    if (record === null) return err({ code: "member-unknown" });
+    const { role, repositories: before = [], createdMs, memberId } = record;
     const { repositories = before } = what;
     const isSame = role === idOfRole(what.role) && repositories.join(" ") === before.join(" ");
     // The first attempt may have taken the caller's own permission away.
     if (isSame && attempt.mayBeDone) return ok(null);
-    const refusal = await guard?.(transaction, decodeAssignment(value));
+    const refusal = await guard?.(transaction, assignmentIn(record));
     if (refusal) return err(refusal);
     if (isSame) return ok(null);
     if (!(await lockRole(transaction, what))) return err({ code: "role-unknown" });
@@ -334,11 +286,11 @@ export function removeMember<Refusal = never>(
   guard?: Guard<Refusal>,
 ): Promise<Result<null, MemberFailure | CommitFailure | Refusal>> {
   return runTransaction<null, MemberFailure | Refusal>(store, async (transaction, attempt) => {
-    const value = await readMembership(transaction, what);
-    if (value === null) return attempt.mayBeDone ? ok(null) : err({ code: "member-unknown" });
-    const refusal = await guard?.(transaction, decodeAssignment(value));
+    const record = await readMembership(transaction, what);
+    if (record === null) return attempt.mayBeDone ? ok(null) : err({ code: "member-unknown" });
+    const refusal = await guard?.(transaction, assignmentIn(record));
     if (refusal) return err(refusal);
-    for (const key of keysOf(what)) transaction.delete(key);
+    for (const key of membershipKeys(membershipOf(what))) transaction.delete(key);
     await addEvent(transaction, what, "delete");
     return ok(null);
   });
@@ -357,13 +309,13 @@ export async function findNamedMember(
   reader: Reader,
   what: InProject,
 ): Promise<NamedMember | null> {
-  const value = await readMembership(reader, what);
-  const entity = value && (await findEntity(reader, what));
-  return value && entity && { name: entity.name, dn: entity.dn, ...decodeAssignment(value) };
+  const record = await readMembership(reader, what);
+  const entity = record && (await findEntity(reader, what));
+  return record && entity && { name: entity.name, dn: entity.dn, ...assignmentIn(record) };
 }
 
-async function readMembership(reader: Reader, what: InProject): Promise<Uint8Array | null> {
-  return isSequenceNumber(idOf(what)) ? reader.get(keysOf(what)[0]) : null;
+async function readMembership(reader: Reader, what: InProject): Promise<MemberRecord | null> {
+  return isSequenceNumber(idOf(what)) ? memberRecords.get(reader, membershipOf(what)) : null;
 }
 
 /** Returns the name of the user or group, and the keys that its deletion writes. */
@@ -373,10 +325,12 @@ async function findEntity(
 ): Promise<{ readonly name: string; readonly dn: string; readonly keys: readonly Key[] } | null> {
   if ("userId" in what) {
     const user = await findUserById(reader, what.userId);
-    return user && { name: user.name, dn: "", keys: [userIdKey(user.id), userKey(user.name)] };
+    return (
+      user && { name: user.name, dn: "", keys: [userIds.key(user.id), userRecords.key(user.name)] }
+    );
   }
   const group = await findGroupById(reader, what.groupId);
-  return group && { name: group.name, dn: group.dn, keys: [groupKey(group.id)] };
+  return group && { name: group.name, dn: group.dn, keys: [groupRecords.key(group.id)] };
 }
 
 /** Added to a group's id to form its member id. It is above every user id, and leaves room in 31 bits. */
@@ -420,15 +374,8 @@ export function idOf(member: MemberRef): number {
   return "userId" in member ? member.userId : member.groupId;
 }
 
-export function keysOf(what: InProject): readonly [Key, Key] {
-  return "userId" in what
-    ? membershipKeys(what.project, what.userId)
-    : groupMembershipKeys(what.project, what.groupId);
-}
-
-/** Returns the keys of both records of a user's membership. */
-export function membershipKeys(project: ProjectName, userId: number): readonly [Key, Key] {
-  return [memberKey(project, userId), memberProjectKey(userId, project)];
+function membershipOf(what: InProject): MembershipId {
+  return { project: what.project, kind: "userId" in what ? "user" : "group", id: idOf(what) };
 }
 
 /** Removes all users and groups from a project that is being deleted. */
@@ -436,12 +383,9 @@ export async function removeProjectMembers(
   transaction: Transaction,
   project: ProjectName,
 ): Promise<void> {
-  for (const kind of ["user", "group"] as const) {
-    const keysOfMember = kind === "user" ? membershipKeys : groupMembershipKeys;
-    const range = membersOfKindRange(project, kind);
-    for (const row of await transaction.scan(range, { limit: membersMax, keysOnly: true })) {
-      for (const key of keysOfMember(project, idIn(row.key))) transaction.delete(key);
-    }
+  const range = memberRecords.range({ project });
+  for (const id of await memberRecords.scanIds(transaction, range, { limit: 2 * membersMax })) {
+    for (const key of membershipKeys(id)) transaction.delete(key);
   }
 }
 

@@ -5,21 +5,22 @@ import type { Reader } from "@sampan/kv/txn";
 import type { ProjectPermission } from "../../core/permission.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type MemberRole, permissionsOfRole, type RoleGrant } from "../../core/rbac.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { findCustomRole } from "../roles/role-records.store.ts";
-import { userKey } from "../users/user-keys.store.ts";
-import { decodeUser, type User } from "../users/users.store.ts";
-import { groupMembershipKeys, memberKey } from "./member-keys.store.ts";
+import { userRecords } from "../users/tables.store.ts";
+import type { User } from "../users/users.store.ts";
 import {
   type Assignment,
-  decodeAssignment,
+  assignmentIn,
   listGroupMemberships,
   listMemberships,
   type Membership,
 } from "./members.store.ts";
+import { memberRecords } from "./tables.store.ts";
 
 type UserRef = Pick<User, "id" | "name">;
 
-/** Returns the permissions of a role. An unknown role has none. */
+/** Returns the permissions of a role. An unknown role has none, and a damaged one throws. */
 export async function findPermissions(
   reader: Reader,
   role: MemberRole,
@@ -28,7 +29,7 @@ export async function findPermissions(
   return new Set((await findCustomRole(reader, role))?.permissions);
 }
 
-/** Adds the permissions to each assignment, reading each role once. */
+/** Adds the permissions to each assignment, reading each role once. A damaged role grants nothing. */
 export async function withPermissions<Assigned extends Assignment>(
   reader: Reader,
   assignments: readonly Assigned[],
@@ -37,7 +38,9 @@ export async function withPermissions<Assigned extends Assignment>(
   const grants = [];
   for (const assignment of assignments) {
     const permissions =
-      known.get(assignment.role) ?? (await findPermissions(reader, assignment.role));
+      known.get(assignment.role) ??
+      (await findPermissions(reader, assignment.role).catch(ignoreUnreadable)) ??
+      new Set();
     known.set(assignment.role, permissions);
     grants.push({ ...assignment, permissions });
   }
@@ -51,12 +54,17 @@ export async function findGrants(
   project: ProjectName,
 ): Promise<RoleGrant[]> {
   const [own = null, record = null] = await reader.getMany([
-    memberKey(project, user.id),
-    userKey(user.name),
+    memberRecords.key({ project, kind: "user", id: user.id }),
+    userRecords.key(user.name),
   ]);
-  const keys = groupIdsIn(record, user).map((id) => groupMembershipKeys(project, id)[0]);
+  const keys = groupIdsIn(record, user).map((id) =>
+    memberRecords.key({ project, kind: "group", id }),
+  );
   const values = keys.length === 0 ? [own] : [own, ...(await reader.getMany(keys))];
-  return withPermissions(reader, values.filter((value) => value !== null).map(decodeAssignment));
+  return withPermissions(
+    reader,
+    values.flatMap((value) => (value === null ? [] : assignmentIn(memberRecords.decode(value)))),
+  );
 }
 
 /** Returns the user's roles in the projects, which must be fewer than `readKeysMax`. */
@@ -65,11 +73,11 @@ export async function findRoles(
   user: UserRef,
   projects: readonly ProjectName[],
 ): Promise<Membership[]> {
-  const keys = projects.map((project) => memberKey(project, user.id));
-  const [record = null, ...values] = await reader.getMany([userKey(user.name), ...keys]);
+  const keys = projects.map((project) => memberRecords.key({ project, kind: "user", id: user.id }));
+  const [record = null, ...values] = await reader.getMany([userRecords.key(user.name), ...keys]);
   const own = projects.flatMap((project, index) => {
     const value = values[index] ?? null;
-    return value === null ? [] : { project, ...decodeAssignment(value) };
+    return value === null ? [] : { project, ...assignmentIn(memberRecords.decode(value)) };
   });
   const asked = new Set(projects);
   const ofGroups = await listGroupMemberships(reader, groupIdsIn(record, user));
@@ -86,12 +94,12 @@ export async function listRoles(
   limit?: number,
 ): Promise<Membership[]> {
   const own = await listMemberships(reader, user.id, limit);
-  const groupIds = groupIdsIn(await reader.get(userKey(user.name)), user);
+  const groupIds = groupIdsIn(await reader.get(userRecords.key(user.name)), user);
   return [...own, ...(await listGroupMemberships(reader, groupIds, limit))];
 }
 
 /** The record under the user's name may belong to a new user with the same name. */
 function groupIdsIn(record: Uint8Array | null, { id }: UserRef): readonly number[] {
-  const user = record && decodeUser(record);
+  const user = record && userRecords.decode(record);
   return user?.id === id ? (user.groupIds ?? []) : [];
 }

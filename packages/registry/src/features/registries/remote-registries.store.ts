@@ -1,23 +1,16 @@
 // Stores remote registries (Harbor's replication endpoints) with their URLs and credentials.
 // Replication policies and proxy cache projects reference them by ID.
 
-import type { Result } from "@sampan/env";
-import { err, ok } from "@sampan/env";
+import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
-import type { CommitFailure } from "../../meta/outcome.ts";
-import { runTransaction } from "../../meta/outcome.ts";
-import { decodeJson, encodeJson } from "../../meta/record-bytes.ts";
+import { text, u32 } from "../../meta/key-formats.ts";
+import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
+import { json, type Repair, type Table, table } from "../../meta/table.ts";
+import { findRow } from "../../meta/table-scans.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import type { RegistryType } from "./registry-type.core.ts";
-import {
-  remoteRegistriesRange,
-  remoteRegistryKey,
-  remoteRegistryNameKey,
-} from "./remote-registry-keys.store.ts";
-
-const recordVersion = 1;
 
 export interface RemoteRegistryFields {
   readonly name: string;
@@ -52,21 +45,62 @@ export interface RemoteRegistry extends RemoteRegistryFields {
   readonly changeTs: string;
 }
 
+export const remoteRegistries: Table<number, RemoteRegistry> = table({
+  prefix: "SX\x01",
+  key: u32,
+  value: json<RemoteRegistry>(),
+  name: "the registry endpoint",
+  repair: repairRegistry,
+});
+
+/** Projects and policies keep the endpoint. It gets no requests, because its login cannot be decrypted. */
+async function repairRegistry({ transaction, nowMs }: Repair, id: number): Promise<RemoteRegistry> {
+  const row = await findRow(transaction, remoteRegistryNames, ({ value }) => value.id === id);
+  const registry: RemoteRegistry = {
+    id,
+    name: row?.id ?? `damaged-${id}`,
+    description: "",
+    type: "docker-registry",
+    url: "https://damaged-record.invalid",
+    insecure: false,
+    caCertificate: "",
+    login: { user: "", secret: "" },
+    isHealthy: false,
+    createdMs: nowMs,
+    updatedMs: nowMs,
+    changeTs: String(transaction.startTs),
+  };
+  putName(transaction, registry);
+  return registry;
+}
+
+export const remoteRegistryNames = table({
+  prefix: "SX\x02",
+  key: text,
+  value: json<{ readonly id: number }>(),
+  name: "the ID of the registry endpoint",
+  async repair({ transaction }, name) {
+    const row = await findRow(transaction, remoteRegistries, ({ value }) => value.name === name);
+    return row && { id: row.id };
+  },
+});
+
 export async function findRemoteRegistry(
   reader: Reader,
   id: number,
 ): Promise<RemoteRegistry | null> {
-  const value = isSequenceNumber(id) ? await reader.get(remoteRegistryKey(id)) : null;
-  return value === null ? null : decodeJson<RemoteRegistry>(value, recordVersion);
+  return isSequenceNumber(id) ? remoteRegistries.get(reader, id) : null;
 }
 
 /** Further registries are neither listed nor health-checked. */
 const listedMax = 10_000;
 
-/** Lists the registries in the order of their IDs. */
+/** Lists the readable registries in the order of their IDs. */
 export async function listRemoteRegistries(reader: Reader): Promise<RemoteRegistry[]> {
-  const entries = await reader.scan(remoteRegistriesRange(), { limit: listedMax });
-  return entries.map(({ value }) => decodeJson<RemoteRegistry>(value, recordVersion));
+  const rows = await remoteRegistries.readable.scan(reader, remoteRegistries.range(), {
+    limit: listedMax,
+  });
+  return rows.map(({ value }) => value);
 }
 
 interface By {
@@ -98,7 +132,7 @@ export async function holdRemoteRegistry(
   id: number,
 ): Promise<RemoteRegistry | null> {
   const found = await findRemoteRegistry(transaction, id);
-  if (found !== null) putRegistry(transaction, found);
+  if (found !== null) remoteRegistries.put(transaction, found.id, found);
   return found;
 }
 
@@ -126,7 +160,7 @@ export function createRemoteRegistry(
         updatedMs: nowMs,
         changeTs: String(transaction.startTs),
       };
-      putRegistry(transaction, registry);
+      remoteRegistries.put(transaction, registry.id, registry);
       putName(transaction, registry);
       addEvent(transaction, registry, { operation: "create", actor, nowMs });
       return ok(registry);
@@ -135,18 +169,12 @@ export function createRemoteRegistry(
 }
 
 async function findByName(reader: Reader, name: string): Promise<RemoteRegistry | null> {
-  const value = await reader.get(remoteRegistryNameKey(name));
-  if (value === null) return null;
-  const { id } = decodeJson<{ readonly id: number }>(value, recordVersion);
-  return findRemoteRegistry(reader, id);
-}
-
-function putRegistry(transaction: Transaction, registry: RemoteRegistry): void {
-  transaction.put(remoteRegistryKey(registry.id), encodeJson(recordVersion, registry));
+  const row = await remoteRegistryNames.get(reader, name);
+  return row && findRemoteRegistry(reader, row.id);
 }
 
 function putName(transaction: Transaction, { id, name }: RemoteRegistry): void {
-  transaction.put(remoteRegistryNameKey(name), encodeJson(recordVersion, { id }));
+  remoteRegistryNames.put(transaction, name, { id });
 }
 
 /** Fails if the record has changed since `before`, from which the new fields were derived. */
@@ -165,10 +193,10 @@ export function changeRemoteRegistry(
     if (changed.name !== found.name) {
       const taken = await findByName(transaction, changed.name);
       if (taken !== null) return err({ code: "registry-exists" });
-      transaction.delete(remoteRegistryNameKey(found.name));
+      remoteRegistryNames.delete(transaction, found.name);
       putName(transaction, changed);
     }
-    putRegistry(transaction, changed);
+    remoteRegistries.put(transaction, changed.id, changed);
     addEvent(transaction, changed, { operation: "update", actor, nowMs });
     return ok(null);
   });
@@ -186,8 +214,8 @@ export function deleteRemoteRegistry(
       const user = await use(transaction, id);
       if (user !== null) return err({ code: "registry-in-use", user });
     }
-    transaction.delete(remoteRegistryKey(id));
-    transaction.delete(remoteRegistryNameKey(found.name));
+    remoteRegistries.delete(transaction, id);
+    remoteRegistryNames.delete(transaction, found.name);
     addEvent(transaction, found, { operation: "delete", actor, nowMs });
     return ok(null);
   });
@@ -202,7 +230,7 @@ export function noteRemoteHealth(
   return runTransaction<null, never>(store, async (transaction) => {
     const found = await findRemoteRegistry(transaction, registry.id);
     if (found !== null && found.changeTs === registry.changeTs && found.isHealthy !== isHealthy) {
-      putRegistry(transaction, { ...found, isHealthy });
+      remoteRegistries.put(transaction, found.id, { ...found, isHealthy });
     }
     return ok(null);
   });

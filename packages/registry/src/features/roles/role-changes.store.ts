@@ -4,18 +4,15 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
-import { settingKey } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { encodeJson } from "../../meta/record-bytes.ts";
-import { nextNumber } from "../../meta/settings.ts";
+import { lastNumbers, nextNumber } from "../../meta/settings.ts";
 import { customRolesMax } from "../../schema/role.ts";
 import { findProjectsWithRole } from "../members/members.store.ts";
 import {
   type CustomRole,
   findCustomRole,
   listCustomRoles,
-  roleKey,
-  roleVersion,
+  roleRecords,
 } from "./role-records.store.ts";
 
 const sequence = "role-id";
@@ -43,7 +40,7 @@ export function createRole(
   by: By,
 ): Promise<Result<CustomRole, RoleFailure>> {
   return runTransaction<CustomRole, RoleFailure>(store, async (transaction, attempt) => {
-    await transaction.lock([settingKey(sequence)], { hot: true });
+    await transaction.lock([lastNumbers.key(sequence)], { hot: true });
     const roles = await listCustomRoles(transaction);
     const named = roles.find(({ name }) => name === fields.name);
     if (named && attempt.mayBeDone && hasFields(named, fields)) return ok(named);
@@ -62,7 +59,7 @@ export function updateRole(
   by: By,
 ): Promise<Result<CustomRole, RoleFailure>> {
   return runTransaction<CustomRole, RoleFailure>(store, async (transaction) => {
-    await transaction.lock([settingKey(sequence)], { hot: true });
+    await transaction.lock([lastNumbers.key(sequence)], { hot: true });
     const roles = await listCustomRoles(transaction);
     const before = roles.find((each) => each.id === id);
     if (before === undefined) return err({ code: "role-unknown" });
@@ -104,8 +101,8 @@ function write(
   role: CustomRole,
   { before, ...by }: By & { readonly before?: CustomRole },
 ): void {
-  if (operation === "delete") transaction.delete(roleKey(role.id));
-  else transaction.put(roleKey(role.id), encodeJson(roleVersion, role));
+  if (operation === "delete") roleRecords.delete(transaction, role.id);
+  else roleRecords.put(transaction, role.id, role);
   const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
   const details = operation === "delete" ? "" : differenceOf(before, role);
   outbox.add({

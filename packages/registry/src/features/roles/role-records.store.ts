@@ -1,14 +1,12 @@
-// Reads the records of custom roles. Their keys have one kind:
-//
-//   1 ‖ id:u32   the role
+// The records of custom roles. role-changes.store.ts writes them.
 
-import type { Key, Reader } from "@sampan/kv/txn";
+import type { Reader } from "@sampan/kv/txn";
 import type { ProjectPermission } from "../../core/permission.ts";
 import type { MemberRole } from "../../core/rbac.ts";
-import { u32Segment } from "../../meta/key-segments.ts";
-import { bytes, featurePrefix, under } from "../../meta/keys.ts";
-import { decodeJson } from "../../meta/record-bytes.ts";
+import { u32 } from "../../meta/key-formats.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
+import { json, table } from "../../meta/table.ts";
 import { customRolesMax } from "../../schema/role.ts";
 
 export interface CustomRole {
@@ -18,26 +16,28 @@ export interface CustomRole {
   readonly permissions: readonly ProjectPermission[];
 }
 
-export const roleVersion = 1;
-const prefix = featurePrefix("roles", 1);
-
-export const roleKey = (id: number): Key => bytes(prefix + u32Segment(id));
+export const roleRecords = table({
+  prefix: ["roles", 1],
+  key: u32,
+  value: json<CustomRole>(),
+  name: "the role",
+  // Members keep the role, so an administrator can give it its permissions again.
+  repair: (_, id): CustomRole => ({ id, name: `damaged-${id}`, description: "", permissions: [] }),
+});
 
 export async function findCustomRole(reader: Reader, id: number): Promise<CustomRole | null> {
-  const value = isSequenceNumber(id) ? await reader.get(roleKey(id)) : null;
-  return value && decodeJson<CustomRole>(value, roleVersion);
+  return isSequenceNumber(id) ? roleRecords.get(reader, id) : null;
 }
 
-/** Ordered by name. */
+/** Returns the readable roles, ordered by name. */
 export async function listCustomRoles(reader: Reader): Promise<CustomRole[]> {
-  const entries = await reader.scan(under(prefix), { limit: customRolesMax });
-  return entries
-    .map(({ value }) => decodeJson<CustomRole>(value, roleVersion))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  // A damaged role does not count towards the limit, so there may be more.
+  const options = { limit: 2 * customRolesMax };
+  const rows = await roleRecords.readable.scan(reader, roleRecords.range(), options);
+  return rows.map(({ value }) => value).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 export async function findRoleName(reader: Reader, role: MemberRole): Promise<string> {
-  return typeof role === "string"
-    ? role
-    : ((await findCustomRole(reader, role))?.name ?? String(role));
+  if (typeof role === "string") return role;
+  return (await findCustomRole(reader, role).catch(ignoreUnreadable))?.name ?? String(role);
 }
