@@ -125,7 +125,6 @@ class LoopRun implements LoopState {
   async #round(): Promise<number> {
     const { clock } = this.#env;
     this.roundMs = clock.monotonic();
-    this.#hasFailed = false;
     let next: Next;
     try {
       next = await runRound(this.#env, this.#loop, this.#signal, this.#fail);
@@ -143,6 +142,8 @@ class LoopRun implements LoopState {
       this.failing = null;
       this.error = null;
     }
+    // A task that fails between two rounds counts for the second.
+    this.#hasFailed = false;
     return next.waitMs ?? this.spec.everyMs;
   }
 
@@ -172,8 +173,9 @@ class LoopRun implements LoopState {
   /** An error without a code is a bug, so it is logged with its stack. */
   #log(message: string, error: unknown, fields: Parameters<Fail>[1] = {}): void {
     const { log } = this.#env;
-    if (this.spec.isQuiet === true) log.debug(message, { ...fields, error: errorMessage(error) });
-    else if (errorCode(error) === null) log.error(message, { ...fields, error });
+    if (errorCode(error) === null) log.error(message, { ...fields, error });
+    else if (this.spec.isQuiet === true)
+      log.debug(message, { ...fields, error: errorMessage(error) });
     else log.warn(message, { ...fields, error: errorMessage(error) });
   }
 }

@@ -69,5 +69,8 @@ export function loop(spec: LoopSpec): Loop {
   return { spec, alarm, wake: alarm.ring };
 }
 
+/** For a loop whose round does all the work that is waiting, however much that is. */
+export const longRounds = { roundMsMax: 24 * 3_600_000 };
+
 /** The timing of a loop that deletes leftovers. It leaves the start of the process alone. */
 export const dailySweep = { delayMs: 10 * 60_000, everyMs: 24 * 3_600_000 };

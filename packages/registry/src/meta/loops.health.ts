@@ -30,7 +30,7 @@ export function createLoopChecks(
   async function run(check: CheckInfo): Promise<Problem[]> {
     const problems = [...runner.running]
       .filter(({ spec }) => (spec.finding ?? loopFailing) === check)
-      .flatMap((state) => problemOf(clock, state) ?? []);
+      .flatMap((state) => problemOf(clock, state, outageMs) ?? []);
     if (problems.length === 0) return [];
     // An outage of the store fails every loop. It fails this check too, which another one explains.
     await withSnapshot(store, readEpoch).catch((error: unknown) => {
@@ -47,12 +47,15 @@ export function createLoopChecks(
   }));
 }
 
-function problemOf(clock: Clock, state: LoopState): Problem | null {
+function problemOf(clock: Clock, state: LoopState, outageMs: number): Problem | null {
   const { spec, failing, roundMs, succeededMs, error } = state;
   const nowMs = clock.monotonic();
   const usualMs = spec.finding === undefined ? Math.max(roundMsMin, 10 * spec.everyMs) : stuckMs;
   const isHung = roundMs !== null && nowMs - roundMs >= (spec.roundMsMax ?? usualMs);
-  const isFailing = failing !== null && failing.lastMs - failing.firstMs >= stuckMs;
+  // A long round has got past the cause, and a slow loop may not have retried since an outage.
+  const isCurrent =
+    (roundMs === null || nowMs - roundMs < stuckMs) && (failing?.lastMs ?? 0) > outageMs + stuckMs;
+  const isFailing = isCurrent && failing !== null && failing.lastMs - failing.firstMs >= stuckMs;
   if (!isHung && !isFailing) return null;
   const sinceMs = Math.round(clock.now() - nowMs + (failing?.firstMs ?? roundMs ?? nowMs));
   if (spec.finding !== undefined) return { ...spec.finding.problem, sinceMs };

@@ -3,7 +3,7 @@
 import { type Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
-import { type Fail, type Loop, loop } from "../../meta/loop.ts";
+import { type Fail, type Loop, longRounds, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { listProjectDeletions } from "./project-deletions.store.ts";
 import { finishProjectDeletion } from "./project-removal.store.ts";
@@ -32,5 +32,5 @@ export function createProjectDeletionLoop(env: Env, store: Store): Loop {
     );
   }
 
-  return loop({ name: "project deletion", everyMs: pollMs, run });
+  return loop({ name: "project deletion", everyMs: pollMs, ...longRounds, run });
 }

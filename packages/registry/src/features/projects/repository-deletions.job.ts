@@ -10,7 +10,7 @@ import {
   listDeletions,
   type RepositoryDeletion,
 } from "../../content/repositories/repository-removal.ts";
-import { type Fail, type Loop, loop } from "../../meta/loop.ts";
+import { type Fail, type Loop, longRounds, loop } from "../../meta/loop.ts";
 import { type CommitFailure } from "../../meta/outcome.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { condemnRepository, type RepositoryDeletionFailure } from "./repository-deletion.store.ts";
@@ -73,5 +73,5 @@ export function createDeletionLoop(env: Env, store: Store): Loop {
     }
   }
 
-  return loop({ name: "repository deletion", everyMs: pollMs, run });
+  return loop({ name: "repository deletion", everyMs: pollMs, ...longRounds, run });
 }

@@ -8,7 +8,7 @@ import { type Env, errorCode, errorMessage, IoError, ok } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { ScanError } from "@sampan/scanner/model";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
-import { type Loop, loop } from "../../../meta/loop.ts";
+import { type Loop, longRounds, loop } from "../../../meta/loop.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { snapshotPerRead, withSnapshot } from "../../../meta/snapshot.ts";
 import type { Row } from "../../../meta/table.ts";
@@ -45,6 +45,7 @@ export function createRematchLoop(deps: RematchDeps): Loop {
   return loop({
     name: "update of scan summaries",
     everyMs: pollMs,
+    ...longRounds,
     run: async (signal) => void (await rematch(deps, signal)),
   });
 }
