@@ -170,7 +170,7 @@ export interface RequestLine {
 /** Thrown for a parameter that would make the request address something else. */
 export class InvalidNameError extends Error {}
 
-const outsideBase = /^\/(?:c|service)\//;
+const outsideBase = /^\/(?:api|c|service)\//;
 
 /**
  * Fills in the parameters, and appends the query's fields that are neither undefined nor null. `RequestOf`
