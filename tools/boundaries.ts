@@ -149,6 +149,7 @@ export const areas: readonly Area[] = [
       "packages/oci",
       "packages/env",
       "packages/registry/src/schema",
+      "packages/registry/src/public/api.ts",
       "packages/registry/src/public/checks.ts",
     ],
     why: "it uses only the public API, of Sampan or of Harbor",
@@ -393,7 +394,11 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/portal",
-    values: ["packages/registry/src/schema", "packages/registry/src/core/doublestar.ts"],
+    values: [
+      "packages/registry/src/schema",
+      "packages/registry/src/public/api.ts",
+      "packages/registry/src/core/doublestar.ts",
+    ],
     why: "the portal uses only the public API",
   },
   {
@@ -421,6 +426,7 @@ export const areas: readonly Area[] = [
       "packages/env",
       "packages/oci/src/remote",
       "packages/registry/src/schema",
+      "packages/registry/src/public/api.ts",
       "packages/server",
     ],
     why: "admin commands use the shared HTTP client",
@@ -456,7 +462,13 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/cli/src/state",
-    values: ["packages/cli", "packages/env", "packages/oci/src/remote", "packages/state"],
+    values: [
+      "packages/cli",
+      "packages/env",
+      "packages/oci/src/remote",
+      "packages/registry/src/schema",
+      "packages/state",
+    ],
     why: "export, apply and import call the registries over HTTP",
   },
   {

@@ -56,5 +56,5 @@ test("a repaired location still has an owner, so the sweep leaves its bytes", ()
     value(await commitBlob(store, upload));
     await damageAndRepair(store, locationOwners.key(upload.location), nowMs);
     const [owner] = await read((reader) => findLocations(reader, [upload.location]));
-    assert.equal(owner?.type, "upload");
+    assert.equal(owner?.type, "blob");
   }));

@@ -7,6 +7,7 @@ import * as files from "./table-files.ts";
 
 export type AnyTable = Table<unknown, unknown>;
 
+// A table's functions take its own IDs and values, which `idOf` and `decode` supply.
 const isTable = (value: unknown): value is AnyTable =>
   typeof value === "object" && value !== null && "spec" in value && "idOf" in value;
 
@@ -18,7 +19,10 @@ export const tables: readonly AnyTable[] = Object.values<object>(files)
 /** Returns undefined for a key of a newer release. */
 export function tableOf(key: Uint8Array): AnyTable | undefined {
   const text = Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
-  return tables.find(({ prefix }) => text.startsWith(prefix));
+  return tables.find(
+    ({ prefix, spec: { part } }) =>
+      text.startsWith(prefix) && (part === undefined || key[prefix.length + 4] === part),
+  );
 }
 
 function cleanupsOf<Name extends keyof Owners>(name: Name): Cleanup<Owners[Name]>[] {

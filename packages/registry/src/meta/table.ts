@@ -51,6 +51,8 @@ export type Cleanup<Owner> = (transaction: Transaction, owner: Owner) => Promise
 export interface TableSpec<Id, Value> {
   /** `S` and a letter, or for every newer table a feature and a number that it has not used yet. */
   readonly prefix: `S${string}` | readonly [FeatureName, number];
+  /** For tables that share a prefix: the byte that follows the four-byte ID in their keys. */
+  readonly part?: number;
   readonly key: KeyFormat<Id>;
   readonly value: ValueFormat<Value>;
   /**
@@ -71,7 +73,7 @@ export interface TableSpec<Id, Value> {
   readonly repair:
     | "delete"
     | "custom"
-    | ((repair: Repair, id: Id) => Promise<Value | null> | Value | null)
+    | ((repair: Repair, id: Id) => Promise<NoInfer<Value> | null> | NoInfer<Value> | null)
     | { readonly advice: string };
   /** Deletes the records of an owner. "manifest" deletes the one whose ID is the manifest. */
   readonly deletedWith?: "manifest" | { readonly [Name in keyof Owners]?: Cleanup<Owners[Name]> };

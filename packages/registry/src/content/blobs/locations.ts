@@ -26,7 +26,8 @@ export const locationOwners = table({
   value: { encode: encodeLocation, decode: decodeLocation },
   name: "the owner of the data at",
   // Any owner keeps the sweep away from the bytes, and the real one removes this record when it goes.
-  repair: (): LocationOwner => ({ type: "upload", id: "unknown" }),
+  // It must not be an upload, because backups leave those out.
+  repair: (): LocationOwner => ({ type: "blob", digest: `sha256:${"0".repeat(64)}` as Digest }),
 });
 
 function encodeLocation(owner: LocationOwner): Uint8Array {

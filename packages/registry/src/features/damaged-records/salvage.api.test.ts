@@ -5,18 +5,18 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { immutableTagsKey } from "../immutability/immutable-keys.store.ts";
-import { membershipKeys } from "../members/members.store.ts";
-import { policyKey as preheatKey } from "../preheat/records.store.ts";
-import { projectKey } from "../projects/project-keys.store.ts";
-import { findProject } from "../projects/projects.store.ts";
-import { quotaKey } from "../quotas/quota-keys.store.ts";
-import { policyKey as replicationKey } from "../replication/keys.store.ts";
-import { policyKey as retentionKey } from "../retention/records.store.ts";
-import { robotKey } from "../robots/robot-keys.store.ts";
+import { immutableRules } from "../immutability/immutable-tags.store.ts";
+import { membershipKeys } from "../members/tables.store.ts";
+import { preheatPolicies } from "../preheat/records.store.ts";
+import { projectIds, projectRecords } from "../projects/tables.store.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
+import { replicationPolicies } from "../replication/policies/policies.store.ts";
+import { retentionPolicies } from "../retention/records.store.ts";
+import { robotRecords } from "../robots/tables.store.ts";
+import { roleRecords } from "../roles/role-records.store.ts";
 import { findUnreadable } from "../storage/unreadable-records.store.ts";
-import { userKey } from "../users/user-keys.store.ts";
-import { policyKey as webhookKey } from "../webhooks/keys.store.ts";
+import { userRecords } from "../users/tables.store.ts";
+import { webhookPolicies } from "../webhooks/policies.store.ts";
 
 const library = "library" as ProjectName;
 const password = "Passw0rd-of-zoe";
@@ -36,23 +36,23 @@ async function listDamage({ store }: Api) {
   return (await withSnapshot(store, (reader) => findUnreadable(reader, null, 1_000))).found;
 }
 
-/** Returns the path in the remedy of the store check. */
-async function damage(api: Api, ...keys: readonly Key[]): Promise<string> {
+async function damage(api: Api, ...keys: readonly Key[]): Promise<void> {
   await api.store.transact(async (transaction) => {
     for (const key of keys) transaction.put(key, Buffer.from("\x07?"));
   });
-  return (await listDamage(api))[0]?.detail.split("/api/v2.0/")[1] ?? "";
+  assert.equal((await listDamage(api)).length, keys.length);
 }
 
 check("only an administrator rewrites a damaged project, which is then closed", async (api) => {
   await create(api, "users", zoe);
-  const path = await damage(api, projectKey(library));
+  const path = "projects/library";
+  await damage(api, projectRecords.key(library));
   for (const authorization of [null, basic("zoe", password)]) {
     await api.call(`PUT /api/v2.0/${path}`, { authorization, body: {} });
     assert.equal((await listDamage(api)).length, 1);
   }
   await send(api, "PUT", path, { metadata: { prevent_vul: "false" } });
-  const project = await withSnapshot(api.store, (reader) => findProject(reader, library));
+  const project = await withSnapshot(api.store, (reader) => projectRecords.get(reader, library));
   assert.deepEqual(
     [
       project?.id,
@@ -62,11 +62,21 @@ check("only an administrator rewrites a damaged project, which is then closed", 
     ],
     [1, false, "false", "true"],
   );
-  await send(api, "DELETE", await damage(api, projectKey(library)));
+  await damage(api, projectRecords.key(library));
+  await send(api, "DELETE", path);
+});
+
+check("a project keeps its name if the record of its ID is damaged too", async (api) => {
+  await damage(api, projectRecords.key(library), projectIds.key(1));
+  await send(api, "PUT", "projects/library", {});
+  const body = { project_name: library };
+  assert.equal((await api.call("POST /api/v2.0/projects", { body })).status, 409);
 });
 
 check("the record of a newer release is not replaced", async (api) => {
-  await api.store.transact(async (at) => at.put(projectKey(library), Buffer.from('{"v":99}')));
+  await api.store.transact(async (at) =>
+    at.put(projectRecords.key(library), Buffer.from('{"v":99}')),
+  );
   assert.ok((await api.call("PUT /api/v2.0/projects/library", { body: {} })).status >= 500);
 });
 
@@ -76,23 +86,29 @@ check("a rewritten user needs a new password, and a deleted one frees its addres
   const logIn = async () =>
     (await api.call("GET /api/v2.0/users/current", { authorization: basic("zoe", password) }))
       .status;
-  const path = await damage(api, userKey("zoe"));
+  const path = `users/${id}`;
+  await damage(api, userRecords.key("zoe"));
   await send(api, "GET", "users");
   await send(api, "PUT", `${path}/disabled`, { disabled: false });
   assert.equal(await logIn(), 401);
   await api.pass(60_000);
-  await damage(api, userKey("zoe"));
+  await damage(api, userRecords.key("zoe"));
   await send(api, "PUT", `${path}/password`, { new_password: password });
   await send(api, "PUT", `${path}/disabled`, { disabled: false });
   assert.equal(await logIn(), 200);
-  await damage(api, userKey("zoe"), ...membershipKeys(library, id));
+  await damage(
+    api,
+    userRecords.key("zoe"),
+    ...membershipKeys({ project: library, kind: "user", id }),
+  );
   await send(api, "DELETE", path);
   await create(api, "users", zoe);
   assert.deepEqual(await listDamage(api), []);
 });
 
 check("a damaged quota can be set", async (api) => {
-  await send(api, "PUT", await damage(api, quotaKey(library)), { hard: { storage: 5_000 } });
+  await damage(api, quotaRecords.key(library));
+  await send(api, "PUT", "quotas/1", { hard: { storage: 5_000 } });
   assert.equal((await send(api, "GET", "quotas/1")).json.hard.storage, 5_000);
 });
 
@@ -105,11 +121,13 @@ const selectors = {
 
 check("deleting one of the damaged immutability rules leaves all tags immutable", async (api) => {
   const id = await create(api, "projects/library/immutabletagrules", selectors);
-  const path = await damage(api, immutableTagsKey(library));
+  const path = "projects/library/immutabletagrules";
+  await damage(api, immutableRules.key(library));
   await send(api, "DELETE", `${path}/${id}`);
   const rules = (await send(api, "GET", path)).json;
   assert.deepEqual([rules.length, rules[0].tag_selectors[0].pattern], [1, "**"]);
-  await create(api, await damage(api, immutableTagsKey(library)), selectors);
+  await damage(api, immutableRules.key(library));
+  await create(api, path, selectors);
 });
 
 const access = [{ resource: "repository", action: "pull" }];
@@ -124,14 +142,25 @@ const objects: readonly [string, string, object, (id: number) => readonly Key[]]
       duration: -1,
       permissions: [{ kind: "project", namespace: library, access }],
     },
-    (id) => [robotKey(id)],
+    (id) => [robotRecords.key(id)],
   ],
-  ["member", "projects/library/members", member, (id) => membershipKeys(library, id)],
+  [
+    "role",
+    "roles",
+    { name: "auditor", permissions: ["repository:pull"] },
+    (id) => [roleRecords.key(id)],
+  ],
+  [
+    "member",
+    "projects/library/members",
+    member,
+    (id) => membershipKeys({ project: library, kind: "user", id }),
+  ],
   [
     "copy of a member",
     "projects/library/members",
     member,
-    (id) => [membershipKeys(library, id)[0]],
+    (id) => [membershipKeys({ project: library, kind: "user", id })[0]],
   ],
   [
     "webhook",
@@ -142,7 +171,7 @@ const objects: readonly [string, string, object, (id: number) => readonly Key[]]
       event_types: ["PUSH_ARTIFACT"],
       targets: [{ type: "http", address: "http://127.0.0.1:9/" }],
     },
-    (id) => [webhookKey({ projectId: 1, id })],
+    (id) => [webhookPolicies.key({ projectId: 1, id })],
   ],
   [
     "retention policy",
@@ -153,7 +182,7 @@ const objects: readonly [string, string, object, (id: number) => readonly Key[]]
       trigger: { kind: "Schedule", settings: { cron: "" } },
       rules: [{ action: "retain", template: "always", ...selectors }],
     },
-    (id) => [retentionKey(id)],
+    (id) => [retentionPolicies.key(id)],
   ],
 ];
 for (const [name, all, body, keysOf] of objects) {
@@ -161,22 +190,28 @@ for (const [name, all, body, keysOf] of objects) {
     await create(api, "users", zoe);
     const id = await create(api, all, body);
     const before = (await send(api, "GET", `${all}/${id}`)).json;
-    await send(api, "PUT", await damage(api, ...keysOf(id)), before);
+    await damage(api, ...keysOf(id));
+    await send(api, "PUT", `${all}/${id}`, before);
     assert.deepEqual(await listDamage(api), []);
-    await send(api, "DELETE", await damage(api, ...keysOf(id)));
+    await damage(api, ...keysOf(id));
+    await send(api, "DELETE", `${all}/${id}`);
     await create(api, all, body);
   });
 }
 
 check("damaged replication and preheat policies can be deleted", async (api) => {
-  for (const key of [replicationKey(7), preheatKey({ projectId: 1, id: 7 })]) {
-    await send(api, "DELETE", await damage(api, key));
+  for (const [path, key] of [
+    ["replication/policies/7", replicationPolicies.key(7)],
+    ["projects/library/preheat/policies/damaged-7", preheatPolicies.key({ projectId: 1, id: 7 })],
+  ] as const) {
+    await damage(api, key);
+    await send(api, "DELETE", path);
     assert.equal(await withSnapshot(api.store, (reader) => reader.get(key)), null);
   }
 });
 
 check("resetting the password on the host rewrites the first administrator", async (api) => {
-  await damage(api, userKey("admin"));
+  await damage(api, userRecords.key("admin"));
   assert.ok((await resetPassword(api.env, api.store, { user: "admin", password })).ok);
   const authorization = basic("admin", password);
   assert.equal((await api.call("GET /api/v2.0/users", { authorization })).status, 200);

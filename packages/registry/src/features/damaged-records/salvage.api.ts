@@ -1,130 +1,169 @@
-// Lets a system administrator change or delete an object whose record is damaged. Before the request is
-// handled, the record is replaced with a readable one that allows nothing. Handlers therefore need no
-// special case, and a request that then fails has opened no access.
+// Lets a system administrator change or delete an object whose record is damaged, as with Harbor's clients.
+// The record is repaired before the request is handled. Handlers therefore need no special case, and a
+// request that then fails has opened no access.
+//
+// A new kind of record needs no row here, because `sampan store repair-record` repairs every kind.
 
 import { ok } from "@sampan/env";
-import type { Reader } from "@sampan/kv/txn";
+import type { Key, Reader, Transaction } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/identity.ts";
-import { createPasswords } from "../../auth/passwords/passwords.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import type { Context } from "../../management/route.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
-import { findProject, findProjectNames } from "../projects/projects.store.ts";
+import { listIds } from "../../meta/table-scans.ts";
+import { immutableRules } from "../immutability/immutable-tags.store.ts";
+import {
+  type MembershipId,
+  memberProjects,
+  memberRecords,
+  membershipKeys,
+} from "../members/tables.store.ts";
+import { preheatPolicies } from "../preheat/records.store.ts";
+import { findProjectNames } from "../projects/projects.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
+import { remoteRegistries } from "../registries/remote-registries.store.ts";
+import { replicationPolicies } from "../replication/policies/policies.store.ts";
+import { retentionPolicies } from "../retention/records.store.ts";
+import { robotRecords } from "../robots/tables.store.ts";
+import { roleRecords } from "../roles/role-records.store.ts";
+import { userRecords } from "../users/tables.store.ts";
 import { findUserNames } from "../users/users.store.ts";
-import {
-  salvageMembers,
-  salvageMemberships,
-  salvageRobot,
-  salvageUser,
-  salvageWorkloadRules,
-} from "./accounts.store.ts";
-import {
-  salvagePreheat,
-  salvageReplication,
-  salvageRetention,
-  salvageWebhook,
-} from "./policies.ts";
-import { salvageImmutableRules, salvageProject, salvageQuota } from "./projects.store.ts";
-import type { Salvage } from "./salvage.store.ts";
+import { webhookPolicies } from "../webhooks/policies.store.ts";
+import { systemScope } from "../webhooks/policy.core.ts";
+import { workloadRules } from "../workload-identity/tables.store.ts";
+import { repairAll } from "./records.store.ts";
+import { repairerOf } from "./repair.api.ts";
 
 interface Kind {
   readonly resource: Extract<EventBody, { type: "managed" }>["resource"];
   readonly operations: readonly string[];
   /** The path parameter that has the object's ID. */
   readonly param?: string;
-  /** Returns true if it replaced a record. `id` is 0 if the path has no valid one. */
-  replace(salvage: Salvage, id: number, project: ProjectName | null): Promise<boolean>;
+  /** Returns the object's records. `id` is 0 if the path has no valid one. */
+  keys(id: number, project: ProjectName | null, reader: Reader): Key[] | Promise<Key[]>;
+  /** Runs after a repair. */
+  finish?(transaction: Transaction, id: number, project: ProjectName | null): Promise<void>;
 }
+
+const inProject =
+  (keyOf: (ref: { projectId: number; id: number }) => Key): Kind["keys"] =>
+  async (id, name, reader) => {
+    const project = name && (await projectRecords.get(reader, name));
+    return project ? [keyOf({ projectId: project.id, id })] : [];
+  };
+
+const keysOfMembers = (members: readonly MembershipId[]) => members.flatMap(membershipKeys);
 
 const kinds: readonly Kind[] = [
   {
     resource: "project",
     operations: ["updateProject", "deleteProject"],
-    replace: async (salvage, _, project) => project !== null && salvageProject(salvage, project),
+    keys: (_, project) => (project === null ? [] : [projectRecords.key(project)]),
   },
   {
     resource: "quota",
     operations: ["updateQuota", "updateProject"],
     param: "id",
-    async replace(salvage, id, inPath) {
-      const project = inPath ?? (await findProjectNames(salvage.transaction, [id])).get(id);
-      return project !== undefined && salvageQuota(salvage, project);
+    async keys(id, inPath, reader) {
+      const project = inPath ?? (await findProjectNames(reader, [id])).get(id);
+      return project === undefined ? [] : [quotaRecords.key(project)];
     },
   },
   {
     resource: "user",
     operations: ["updateUserProfile", "updateUserPassword", "sampanSetUserDisabled", "deleteUser"],
     param: "user",
-    async replace(salvage, id) {
-      const name = (await findUserNames(salvage.transaction, [id])).get(id);
-      return name !== undefined && salvageUser(salvage, name);
-    },
+    keys: async (id, _, reader) =>
+      [...(await findUserNames(reader, [id])).values()].map(userRecords.key),
   },
-  { resource: "member", operations: ["deleteUser"], param: "user", replace: salvageMemberships },
   {
-    resource: "robot",
-    operations: ["UpdateRobot", "DeleteRobot"],
-    param: "robot",
-    replace: salvageRobot,
+    resource: "member",
+    operations: ["deleteUser"],
+    param: "user",
+    keys: async (id, _, reader) =>
+      keysOfMembers(
+        await listIds(reader, memberProjects, memberProjects.range({ kind: "user", id })),
+      ),
   },
   {
     resource: "member",
     operations: ["updateProjectMember", "deleteProjectMember"],
     param: "member",
-    replace: async (salvage, id, project) =>
-      project !== null && salvageMembers(salvage, project, id),
+    keys: async (_, project, reader) =>
+      project === null
+        ? []
+        : keysOfMembers(await listIds(reader, memberRecords, memberRecords.range({ project }))),
+  },
+  {
+    resource: "robot",
+    operations: ["UpdateRobot", "DeleteRobot"],
+    param: "robot",
+    keys: (id) => [robotRecords.key(id)],
+  },
+  {
+    resource: "role",
+    operations: ["sampanUpdateRole", "sampanDeleteRole"],
+    param: "role",
+    keys: (id) => [roleRecords.key(id)],
+  },
+  {
+    resource: "registry",
+    operations: ["updateRegistry", "deleteRegistry"],
+    param: "registry",
+    keys: (id) => [remoteRegistries.key(id)],
   },
   {
     resource: "webhook-policy",
     operations: ["UpdateWebhookPolicyOfProject", "DeleteWebhookPolicyOfProject"],
     param: "policy",
-    async replace(salvage, id, name) {
-      const project = name && (await findProject(salvage.transaction, name));
-      return project !== null && salvageWebhook(salvage, project, id);
-    },
+    keys: inProject(webhookPolicies.key),
   },
   {
     resource: "webhook-policy",
     operations: ["sampanUpdateSystemWebhook", "sampanDeleteSystemWebhook"],
     param: "policy",
-    replace: (salvage, id) => salvageWebhook(salvage, null, id),
+    keys: (id) => [webhookPolicies.key({ projectId: systemScope, id })],
   },
   {
     resource: "immutable-tag",
     operations: ["CreateImmuRule", "UpdateImmuRule", "DeleteImmuRule"],
     param: "rule",
-    replace: async (salvage, id, project) =>
-      project !== null && salvageImmutableRules(salvage, project, id),
+    keys: (_, project) => (project === null ? [] : [immutableRules.key(project)]),
+    // All rules share one record. The request gets a copy of the rule that replaces them, so that
+    // deleting one does not drop the protection of the others.
+    async finish(transaction, id, project) {
+      const [rule] = (project && (await immutableRules.get(transaction, project)))?.rules ?? [];
+      if (project === null || rule === undefined || id === 0 || id >= rule.id) return;
+      immutableRules.put(transaction, project, { rules: [{ ...rule, id }, rule] });
+    },
   },
   {
     resource: "retention-policy",
     operations: ["updateRetention", "deleteRetention"],
     param: "policy",
-    replace: salvageRetention,
+    keys: (id) => [retentionPolicies.key(id)],
   },
   {
     resource: "replication-policy",
     operations: ["updateReplicationPolicy", "deleteReplicationPolicy"],
     param: "policy",
-    replace: salvageReplication,
+    keys: (id) => [replicationPolicies.key(id)],
   },
   {
     resource: "preheat-policy",
     operations: ["UpdatePolicy", "DeletePolicy"],
     param: "policy",
-    async replace(salvage, id, name) {
-      const project = name && (await findProject(salvage.transaction, name));
-      return project !== null && salvagePreheat(salvage, project, id);
-    },
+    keys: inProject(preheatPolicies.key),
   },
   {
     resource: "workload-identity",
     operations: ["sampanSaveWorkloadRule", "sampanDeleteWorkloadRule"],
     param: "robot",
-    replace: salvageWorkloadRules,
+    keys: (id) => [workloadRules.key(id)],
   },
 ];
 
@@ -137,20 +176,21 @@ interface Asked {
 }
 
 /** If a commit fails, the record stays damaged and the handler reports that. */
-export async function salvageRecords({ env, store, auth }: Context, asked: Asked): Promise<void> {
+export async function salvageRecords(context: Context, asked: Asked): Promise<void> {
   const { identity, operation, params } = asked;
-  if (identity.type !== "user" || !identity.admin || identity.limit !== undefined) return;
-  const unusableHash = () => createPasswords(env).unusable();
-  for (const { resource, operations, param = "", replace } of kinds) {
-    if (!operations.includes(operation) || (await auth.configuration()).read_only) continue;
+  const repairIn = repairerOf(context, identity);
+  if (repairIn === null) return;
+  for (const { resource, operations, param = "", keys, finish } of kinds) {
+    if (!operations.includes(operation) || (await context.auth.configuration()).read_only) continue;
     // The path of a preheat policy has its name, which is then that of the replacement.
     const id = idOf(String(params[param]).replace(/^damaged-/, ""));
-    await runTransaction<null, never>(store, async (transaction) => {
-      const by = { actor: identity.name, nowMs: env.clock.now() };
+    await runTransaction<null, never>(context.store, async (transaction) => {
+      const repair = repairIn(transaction);
       const project = await projectOf(transaction, asked);
-      if (!(await replace({ transaction, unusableHash, ...by }, id, project))) return ok(null);
+      if (!(await repairAll(repair, await keys(id, project, transaction)))) return ok(null);
+      await finish?.(transaction, id, project);
       const name = `${id || project}: replaced a damaged record`;
-      const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
+      const outbox = createOutbox(transaction, { actor: repair.actor, occurredMs: repair.nowMs });
       outbox.add({ type: "managed", resource, operation: "update", name, project });
       return ok(null);
     });

@@ -4,19 +4,17 @@ import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import test from "node:test";
 import type { Key, Range, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
-import type { ProjectName } from "../../core/project-name.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
 import {
-  blobKey,
-  blobLinkKey,
-  contentKey,
-  keyAfter,
-  manifestKey,
-  manifestTagKey,
-  outlineKey,
-  referrerKey,
-  repositoryKey,
-  tagKey,
-} from "../../meta/keys.ts";
+  manifestLinks,
+  referrerRecords,
+  tagRecords,
+} from "../../content/manifests/manifest-records.ts";
+import { blobLinks } from "../../content/references.ts";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
+import { manifestTags } from "../../content/tags/tag-times.ts";
+import type { ProjectName } from "../../core/project-name.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { collect } from "../../meta/testing/deletion-world.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
@@ -31,10 +29,10 @@ import {
 import type { ApiStoreCheck } from "../../schema/index.ts";
 import { openSession } from "../backup/source.ts";
 import { deleteUntagged } from "../gc/untagged.ts";
-import { labelNamesRange } from "../labels/label-keys.store.ts";
-import { membersOfKindRange } from "../members/member-keys.store.ts";
-import { manifestPullKey } from "../pulls/pull-keys.store.ts";
-import { quotaKey } from "../quotas/quota-keys.store.ts";
+import { labelNames } from "../labels/tables.store.ts";
+import { memberRecords } from "../members/tables.store.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
+import { quotaRecords } from "../quotas/tables.store.ts";
 import { countUsage } from "../quotas/usage-count.store.ts";
 import {
   exists,
@@ -43,10 +41,10 @@ import {
   runPolicy,
   setPolicy,
 } from "../retention/testing/retention-world.ts";
-import { scanKey } from "../scanning/records/scan-keys.store.ts";
-import { entryKey, membersRange } from "../trash/entries/keys.store.ts";
+import { scanRecords } from "../scanning/records/scan-records.store.ts";
+import { entryMembers, listedEntries } from "../trash/entries/records.store.ts";
 import { checkApi, digestAt, entriesIn, pushSigned } from "../trash/testing/restore-world.ts";
-import { policiesRange } from "../webhooks/keys.store.ts";
+import { webhookPolicies } from "../webhooks/policies.store.ts";
 
 type Signed = Awaited<ReturnType<typeof pushSigned>>;
 
@@ -55,20 +53,22 @@ const config = (image: Signed) => child(image).blobs[0] ?? digestOf("none");
 
 /** The records of the index `bad`, of its first platform and of its signature. */
 const records: Readonly<Record<string, (to: RepositoryName, image: Signed) => Key>> = {
-  link: (to, { index }) => manifestKey(to, index.digest),
-  outline: (_, { index }) => outlineKey(index.digest),
-  content: (_, { index }) => contentKey(index.digest),
-  tag: (to) => tagKey(to, tag("bad")),
-  "tag-times": (to, { index }) => manifestTagKey(to, index.digest, tag("bad")),
-  pull: (to, { index }) => manifestPullKey(to, index.digest),
-  scan: (to, { index }) => scanKey("record", { repository: to, digest: index.digest }),
-  "child-link": (to, image) => manifestKey(to, child(image).digest),
-  "child-outline": (_, image) => outlineKey(child(image).digest),
-  "signature-outline": (_, { signature }) => outlineKey(signature.digest),
-  referrer: (to, { index, signature }) => referrerKey(to, index.digest, signature.digest),
-  blob: (_, image) => blobKey(config(image)),
-  "blob-link": (to, image) => blobLinkKey(to, config(image)),
-  repository: (to) => repositoryKey(to),
+  link: (to, { index }) => manifestLinks.key({ repository: to, digest: index.digest }),
+  outline: (_, { index }) => manifestOutlines.key(index.digest),
+  content: (_, { index }) => manifestContents.key(index.digest),
+  tag: (to) => tagRecords.key({ repository: to, tag: tag("bad") }),
+  "tag-times": (to, { index }) =>
+    manifestTags.key({ repository: to, digest: index.digest, tag: tag("bad") }),
+  pull: (to, { index }) => pullTimes.key({ repository: to, digest: index.digest }),
+  scan: (to, { index }) => scanRecords.key({ repository: to, digest: index.digest }),
+  "child-link": (to, image) => manifestLinks.key({ repository: to, digest: child(image).digest }),
+  "child-outline": (_, image) => manifestOutlines.key(child(image).digest),
+  "signature-outline": (_, { signature }) => manifestOutlines.key(signature.digest),
+  referrer: (to, { index, signature }) =>
+    referrerRecords.key({ repository: to, subject: index.digest, digest: signature.digest }),
+  blob: (_, image) => blobRecords.key(config(image)),
+  "blob-link": (to, image) => blobLinks.key({ repository: to, digest: config(image) }),
+  repository: (to) => repositoryRecords.key(to),
 };
 
 /** Returns a function that undoes the damage, if it is still there. */
@@ -197,7 +197,7 @@ test("a push replaces a damaged tag, outline, content or blob record", async () 
 
 checkApi("an image is deleted completely without its outline and its content", async (api) => {
   const { index } = await pushSigned(api.store, "bad");
-  const keys = [outlineKey(index.digest), contentKey(index.digest)];
+  const keys = [manifestOutlines.key(index.digest), manifestContents.key(index.digest)];
   const undo = await Promise.all(keys.map((key) => damage(api.store, key)));
   await api.must("DELETE /projects/library/repositories/app/artifacts/bad");
   deepEqual(await api.must("GET /projects/library/repositories/app/artifacts"), []);
@@ -210,7 +210,7 @@ checkApi("a damaged entry of the recycle bin is reported, listed and purged", as
   await must("DELETE /projects/library/repositories/app/artifacts/bad");
   const [entry] = await entriesIn(store);
   ok(entry);
-  await damage(store, entryKey(entry));
+  await damage(store, listedEntries.key(entry));
   match(JSON.stringify(await must("POST /system/store/check")), new RegExp(entry.id));
   deepEqual((await must("GET /projects/library/trash"))[0].tags, ["bad"]);
   equal((await must("DELETE /projects/library/trash?all=true")).entries, 1);
@@ -218,10 +218,10 @@ checkApi("a damaged entry of the recycle bin is reported, listed and purged", as
 
 checkApi("a damaged setting does not stop the deletion of its project", async ({ store, must }) => {
   const settings: Record<string, (name: ProjectName, id: number) => Range> = {
-    member: (name) => membersOfKindRange(name, "user"),
-    label: (_, id) => labelNamesRange(id),
-    webhook: (_, id) => policiesRange(id),
-    quota: (name) => ({ start: quotaKey(name), end: keyAfter(quotaKey(name)) }),
+    member: (name) => memberRecords.range({ project: name }),
+    label: (_, id) => labelNames.range({ projectId: id }),
+    webhook: (_, id) => webhookPolicies.range({ projectId: id }),
+    quota: (name) => quotaRecords.range(name),
   };
   for (const [name, rangeOf] of Object.entries(settings)) {
     await must("POST /projects", { project_name: name, storage_limit: 1e9 });
@@ -253,9 +253,10 @@ checkApi("a restore job goes on after a damaged record", async (api) => {
     await must(`DELETE /projects/library/repositories/app/artifacts/${name}`);
   await push("newer");
   const entry = (await entriesIn(store)).find(({ digest }) => digest === testImage("bad").digest);
-  const range = membersRange(entry ?? fail());
+  const { projectId, id } = entry ?? fail();
+  const range = entryMembers.range({ projectId, id });
   const [member] = await withSnapshot(store, (reader) => reader.scan(range, { limit: 1 }));
-  const keys = [member?.key ?? fail(), tagKey(app, tag("stays"))];
+  const keys = [member?.key ?? fail(), tagRecords.key({ repository: app, tag: tag("stays") })];
   const repairs = await Promise.all(keys.map((key) => damage(store, key)));
   const { counts } = await ended(await must("POST /restores", { project: "library", at }));
   deepEqual([counts.artifacts, counts.failed], [1, 3]);

@@ -1,0 +1,57 @@
+// The repairs that cannot be declared in their table, because they read tables which import that one.
+
+import type { AnyTable } from "../../content/tables.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { nextNumber } from "../../meta/settings.ts";
+import type { Repair } from "../../meta/table.ts";
+import { findRow } from "../../meta/table-scans.ts";
+import { emptyAllowlist } from "../projects/allowlist.core.ts";
+import { changedMetadata, putIsPublic } from "../projects/projects.store.ts";
+import {
+  type ProjectRecord,
+  projectIds,
+  projectRecords,
+  strictestPolicy,
+} from "../projects/tables.store.ts";
+import { upstreamLinks } from "../proxy-cache/upstream-links.store.ts";
+import { retentionPolicies } from "../retention/records.store.ts";
+import { mirrors } from "../routing/names.store.ts";
+
+/** Returns undefined if the table has none. */
+export function customRepairOf(table: AnyTable) {
+  if (table !== projectRecords) return undefined;
+  return (repair: Repair, id: unknown) => closedProject(repair, id as ProjectName);
+}
+
+/** The project becomes private, with the strictest policies. */
+async function closedProject(
+  { transaction, actor, nowMs }: Repair,
+  name: ProjectName,
+): Promise<ProjectRecord> {
+  const known = await findRow(transaction, projectIds, ({ value }) => value.name === name);
+  // The project must stay even without its ID, or any user could take its name and its images.
+  const id = known?.id ?? (await nextNumber(transaction, "project-id"));
+  projectIds.put(transaction, id, { name });
+  const [retention, link, mirror] = await Promise.all([
+    findRow(transaction, retentionPolicies, ({ value }) => value.projectId === id),
+    findRow(transaction, upstreamLinks, (row) => row.id.project === name),
+    findRow(transaction, mirrors, ({ value }) => value === name),
+  ]);
+  const settings = { trash_retention: "365d", retention_id: retention && String(retention.id) };
+  const project: ProjectRecord = {
+    id,
+    name,
+    public: false,
+    owner: actor,
+    ownerId: 0,
+    metadata: changedMetadata({}, { ...strictestPolicy, ...settings }),
+    cveAllowlist: emptyAllowlist,
+    ...(link && { registryId: link.id.registryId }),
+    ...(mirror && { mirrorHost: mirror.id }),
+    createdMs: nowMs,
+    updatedMs: nowMs,
+    birthTs: String(transaction.startTs),
+  };
+  putIsPublic(transaction, project);
+  return project;
+}

@@ -1,0 +1,26 @@
+// Compares the records that each release has written with today's tables.
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { openEmbeddedStore } from "@sampan/kv/embedded";
+import { openRocksEngine } from "@sampan/kv/engine/rocksdb";
+import { entriesOf, findUndeclared } from "@sampan/registry/meta/invariants";
+import { openFixture } from "./fixture.ts";
+import { registryReleases } from "./registry-releases.ts";
+
+for (const { version } of registryReleases) {
+  test(`every record of release ${version} has a table that reads it`, async (context) => {
+    const { path, createEnv } = await openFixture(context, `registry-${version}`);
+    const env = createEnv();
+    const engine = await openRocksEngine(env, { directory: join(path, "data", "kv") });
+    const store = await openEmbeddedStore(env, { engine }, {});
+    const snapshot = await store.snapshot();
+    const entries = await entriesOf(snapshot, "S");
+    snapshot.release();
+    await store.close();
+    await engine.close();
+    assert.ok(entries.length > 100);
+    assert.deepEqual(findUndeclared(entries, { decodes: true }), []);
+  });
+}
