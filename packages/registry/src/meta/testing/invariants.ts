@@ -57,6 +57,9 @@ import { listedEntries, unlistedEntries } from "../../features/trash/entries/rec
 import { under } from "../keys.ts";
 import { scanPages } from "../scan-pages.ts";
 import { oneSnapshot } from "../snapshot.ts";
+import { findUndeclared } from "./undeclared.ts";
+
+export { findUndeclared };
 
 /** Returns a sentence for each broken invariant. */
 export async function brokenInvariants(reader: Reader): Promise<string[]> {
@@ -75,6 +78,8 @@ export async function brokenInvariants(reader: Reader): Promise<string[]> {
   await checkQuotas(context);
   await checkLabels(context);
   await checkScans(context);
+  for (const key of findUndeclared(await entriesOf(reader, "S")))
+    broken.push(`no table has the key ${key}`);
   return broken;
 }
 

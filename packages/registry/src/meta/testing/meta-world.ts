@@ -7,6 +7,7 @@ import { createSimulatedWorld, type SimulatedWorld } from "@sampan/env/simulated
 import { openTestStore } from "@sampan/kv/client/testing";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Snapshot, Store } from "@sampan/kv/txn";
+import { StoreError } from "@sampan/kv/txn";
 import { createStrictStore, type StrictRates, strictCalm } from "@sampan/kv/txn/strict";
 import type { Annotations, Digest, Manifest, RepositoryName, Tag } from "@sampan/oci/model";
 import { computeDigest, mediaTypes, parseManifest } from "@sampan/oci/model";
@@ -16,6 +17,7 @@ import { putManifest } from "../../content/manifests/manifest-push.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { listDueCounts, storeCount } from "../../features/quotas/usage-count.store.ts";
 import { install } from "../../features/system/installation.store.ts";
+import { entriesOf, findUndeclared } from "./invariants.ts";
 
 export interface MetaWorld {
   readonly world: SimulatedWorld;
@@ -48,6 +50,12 @@ export async function withMeta(
       }
     };
     await body({ world, env, store, calm, read });
+    const entries = await read((reader) => entriesOf(reader, "S")).catch((error: unknown) => {
+      // A test may close the store itself.
+      if (error instanceof StoreError && error.code === "closed") return [];
+      throw error;
+    });
+    assert.deepEqual(findUndeclared(entries), [], "every key has a table");
     await store.close();
     await engine.close();
   };
