@@ -11,7 +11,7 @@ const isCode = (file: string) => file.endsWith(".ts") && !file.endsWith(".test.t
 
 /** The registry's records and transactions. */
 const registryStorage =
-  /^packages\/registry\/src\/(?:(?:meta|content|events|public)\/|jobs\/job-keys\.ts$|.*\.store\.ts$)/;
+  /^packages\/registry\/src\/(?:(?:meta|content|events|public)\/|.*\.store\.ts$)/;
 
 /** Code that also runs in the simulator, and so must get time and randomness from its Env. */
 export function runsSimulated(file: string): boolean {

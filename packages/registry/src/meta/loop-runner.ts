@@ -58,6 +58,16 @@ export function runLoops(env: Env, loops: readonly Loop[], signal: AbortSignal):
   return new LoopRunner(env).run(loops, signal);
 }
 
+export interface Runnable {
+  /** Runs until the signal is aborted. */
+  run(signal: AbortSignal): Promise<void>;
+}
+
+/** Gives a loop the form in which the package exports its background work. */
+export function runnable(env: Env, loop: Loop): Runnable {
+  return { run: (signal) => runLoops(env, [loop], signal) };
+}
+
 /** Runs one round, under the loop's lease if it has one. By default every failure is thrown. */
 export async function runRound(
   env: Env,

@@ -8,7 +8,6 @@ import type { HttpClient } from "@sampan/oci/remote";
 import { createRegistry, type Registry } from "@sampan/registry";
 import { createMemoryBlobs, type MemoryBlobs } from "@sampan/registry/blobs/memory";
 import { createSequencer } from "@sampan/registry/events";
-import { runLoops } from "@sampan/registry/jobs";
 import {
   type Connect,
   listQueuedChanges,
@@ -203,11 +202,7 @@ export class Site {
     this.#isPurgeDue = false;
     const stalled = new AbortController();
     env.clock.timer(stallMs, () => stalled.abort());
-    await runLoops(
-      env,
-      [createSequencer(env, { store }, { owner: registryOptions.instance })],
-      stalled.signal,
-    );
+    await createSequencer(env, { store }, { owner: registryOptions.instance }).run(stalled.signal);
     const everything = { beforeMs: Number.POSITIVE_INFINITY, isMeant: () => true, dryRun: false };
     try {
       await purgeEventsBefore(env, store, everything, new AbortController().signal);

@@ -5,7 +5,7 @@ import { errorMessage } from "@sampan/env";
 import type { SimulatedProcess, SimulatedWorld } from "@sampan/env/simulated";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
-import { createJobWorker, runLoops } from "@sampan/registry/jobs";
+import { createJobWorker } from "@sampan/registry/jobs";
 import { calmStore, drawStoreSettings, openSimulatedStore } from "../embedded-store.ts";
 import type { Faults } from "../faults/faults.ts";
 import { drawLives, type LivesParts, runLives } from "../lives.ts";
@@ -108,11 +108,9 @@ class Workers {
     const stopping = new AbortController();
     const kind = workload.kind(process.name, () => worker.isDead);
     const jobWorker = createJobWorker(process.env, { store, kinds: [kind] }, { owner });
-    const running = runLoops(process.env, [jobWorker.loop], stopping.signal).catch(
-      (error: unknown) => {
-        if (!worker.isDead) this.#parts.problem(`a worker failed: ${errorMessage(error)}`);
-      },
-    );
+    const running = jobWorker.run(stopping.signal).catch((error: unknown) => {
+      if (!worker.isDead) this.#parts.problem(`a worker failed: ${errorMessage(error)}`);
+    });
     const worker: Worker = { owner, process, stopping, running, isDead: false };
     this.#workers.set(owner, worker);
   }
