@@ -49,6 +49,7 @@ function hashSources() {
   const files = [
     ...["index.html", "build.mjs", "../../package-lock.json"].map((name) => join(root, name)),
     join(root, "../registry/src/public/api.ts"),
+    join(root, "../registry/src/core/doublestar.ts"),
     ...filesBelow(join(root, "src")),
     ...filesBelow(join(root, "../registry/src/schema")),
   ];
