@@ -20,5 +20,15 @@ export const policyCopies = table({
   value: json<StoredCopy>(),
   name: "the replicated copy in",
   // The record may have said that the copy is foreign or spared, so without one it could be deleted.
-  repair: (_, { repository: source, reference }) => ({ source, reference, isSpared: true }),
+  repair: (_, { repository: source, reference }) => ({
+    source,
+    reference,
+    isSpared: true,
+    isForeign: true,
+  }),
 });
+
+/** The owner of such a copy is unknown, and its `source` may be the name at the destination. */
+export function isRepaired(record: StoredCopy | null): boolean {
+  return record?.isForeign === true && record.digest === undefined;
+}

@@ -19,7 +19,7 @@ import type { Policy } from "../policies/policy.core.ts";
 import { isDigest, referenceOf } from "../transfer/item.core.ts";
 import type { Answer } from "../transfer/lookups.ts";
 import type { PolicyLease } from "../workers/lease.ts";
-import { policyCopies, type StoredCopy } from "./copies.store.ts";
+import { isRepaired, policyCopies, type StoredCopy } from "./copies.store.ts";
 import { type CopyRecord, type Found, isOwnCopy, recordOfPresent } from "./ownership.core.ts";
 
 interface Deps {
@@ -57,18 +57,22 @@ export class CopyRecords {
     return { policy: this.#deps.policy.id, repository: this.#route.destination, reference };
   }
 
+  #read(reference: string): Promise<StoredCopy | null> {
+    return withSnapshot(this.#deps.store, (at) => policyCopies.get(at, this.#idOf(reference)));
+  }
+
   async find(reference: string): Promise<CopyRecord | null> {
-    const id = this.#idOf(reference);
-    const record = await withSnapshot(this.#deps.store, (at) => policyCopies.get(at, id));
+    return this.#atHost(await this.#read(reference));
+  }
+
+  #atHost(record: StoredCopy | null): CopyRecord | null {
     if (record?.host !== this.#route.host || record.digest === undefined) return null;
     return { ...record, digest: record.digest };
   }
 
   /** Returns true if `spareCopies` has marked the reference. The mark counts at any host. */
   async isSpared(reference: string): Promise<boolean> {
-    const id = this.#idOf(reference);
-    const record = await withSnapshot(this.#deps.store, (at) => policyCopies.get(at, id));
-    return record?.isSpared === true;
+    return (await this.#read(reference))?.isSpared === true;
   }
 
   /** Removes the mark if the source has the reference again. */
@@ -76,7 +80,7 @@ export class CopyRecords {
     const id = this.#idOf(reference);
     await this.#deps.lease.write(async (transaction) => {
       const record = await policyCopies.get(transaction, id);
-      if (record?.isSpared && (await isAtSource(transaction, record)))
+      if (record?.isSpared && !isRepaired(record) && (await isAtSource(transaction, record)))
         policyCopies.put(transaction, id, { ...record, isSpared: false });
     });
   }
@@ -173,14 +177,18 @@ export class CopyRecords {
     reference: string,
     sides: { readonly source: Found; readonly found: Found },
   ): Promise<void> {
-    const before = await this.find(reference);
+    const stored = await this.#read(reference);
+    if (isRepaired(stored)) return;
+    const before = this.#atHost(stored);
     if (before?.isSpared)
       for (const each of new Set([reference, before.digest])) await this.#unspare(each);
     const record = recordOfPresent(this.#deps.policy, before, sides);
     if (record === null) return;
     // The manifest of a tag belongs to the same site as the tag, unless it has a record of its own.
     const { digest } = record;
-    const isNewManifest = reference !== digest && (await this.find(digest)) === null;
+    const manifest = reference === digest ? null : await this.#read(digest);
+    const isNewManifest =
+      reference !== digest && !isRepaired(manifest) && this.#atHost(manifest) === null;
     const references = isNewManifest ? [reference, digest] : [reference];
     await Promise.all(references.map((each) => this.save(each, record)));
   }
@@ -265,7 +273,7 @@ export async function sweepCopies(
       const sweep = async ({ key }: Entry) => {
         const id = policyCopies.idOf(key);
         const record = await policyCopies.get(transaction, id);
-        if (record !== null && !(await isAtSource(transaction, record)))
+        if (record !== null && !isRepaired(record) && !(await isAtSource(transaction, record)))
           policyCopies.delete(transaction, id);
       };
       await Promise.all(page.map(sweep));

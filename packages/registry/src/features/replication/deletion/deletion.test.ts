@@ -234,6 +234,21 @@ test("a copy whose record was repaired is not deleted", async (t) => {
   assert.deepEqual([await b.digestOf(app, "v1"), await b.digestOf(app, "v2")], [digest, null]);
 });
 
+test("a later run does not claim a copy whose record was repaired", async (t) => {
+  const [a, b] = await Promise.all([openSite(t), openPeer(t)]);
+  const { digest } = await a.push(`${app}:v1`, "one");
+  const { id } = await a.link(b);
+  await caughtUp(a, id);
+  for (const reference of ["v1", digest]) {
+    const key = policyCopies.key({ policy: id, repository: app as RepositoryName, reference });
+    await damageAndRepair(a.store, key, 0);
+  }
+  await runPolicy(a, id);
+  await a.remove(app, digest);
+  await caughtUp(a, id);
+  assert.equal(await b.digestOf(app, "v1"), digest);
+});
+
 async function recorded({ store }: Site, policyId: number): Promise<string[]> {
   const records = await withSnapshot(store, (at) =>
     listValues(at, policyCopies, policyCopies.range({ policy: policyId })),
