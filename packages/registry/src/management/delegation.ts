@@ -15,6 +15,7 @@ import { findProjects } from "../features/projects/projects.store.ts";
 import { expiryOf, type Robot } from "../features/robots/robots.store.ts";
 import { findRoleName } from "../features/roles/role-records.store.ts";
 import type { User } from "../features/users/users.store.ts";
+import { ignoreUnreadable } from "../meta/record-bytes.ts";
 import { failed } from "./failure.ts";
 import type { ApiReply } from "./route.ts";
 import { isoTime } from "./time.ts";
@@ -113,7 +114,9 @@ export async function denyTakeover(
   const subject = await subjectIn(reader, identity, null);
   const memberships = await listRoles(reader, user);
   if (memberships.length > membershipsCheckedMax) return denied;
-  const grants = await withPermissions(reader, memberships);
+  const grants = await withPermissions(reader, memberships).catch(ignoreUnreadable);
+  // A damaged role may have any permission.
+  if (grants === null) return denied;
   const names = new Set(grants.map(({ project }) => project));
   const projects = await findProjects(reader, [...names]);
   // The list omits a project whose record is unreadable.

@@ -16,7 +16,7 @@ import {
 } from "../../core/rbac.ts";
 import type { RepositoryFilter } from "../../core/repository-limit.ts";
 import type { Scope } from "../../core/scope.ts";
-import { findGrants, listRoles, withPermissions } from "../../features/members/roles.store.ts";
+import { findGrants, listRoles, withOwnPermissions } from "../../features/members/roles.store.ts";
 import { findProject } from "../../features/projects/projects.store.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Identity, TokenAccess } from "../identity.ts";
@@ -99,7 +99,7 @@ export async function subjectsIn(
 ): Promise<(project: ProjectName) => Subject> {
   const subject = await subjectIn(reader, identity, null);
   if (subject.type !== "user" || subject.admin || identity.type !== "user") return () => subject;
-  const memberships = await withPermissions(reader, await listRoles(reader, identity));
+  const memberships = await withOwnPermissions(reader, await listRoles(reader, identity));
   const byProject = new Map<ProjectName, RoleGrant[]>();
   for (const each of memberships)
     byProject.set(each.project, [...(byProject.get(each.project) ?? []), each]);

@@ -10,6 +10,8 @@ const strictBase = {
   read_only: true,
   project_creation_restriction: "adminonly",
   trash_retention: "365d",
+  session_timeout: 5,
+  token_expiration: 5,
 };
 const strictAdded = { ldap_start_tls: true };
 /** second-factor/requirement.store.ts says why `second_factor_required` may be lost. */

@@ -11,7 +11,7 @@ import {
   type ProjectRecord,
   projectIds,
   projectRecords,
-  strictestPolicy,
+  strictestSettings,
 } from "../projects/tables.store.ts";
 import { upstreamLinks } from "../proxy-cache/upstream-links.store.ts";
 import { retentionPolicies } from "../retention/records.store.ts";
@@ -37,14 +37,14 @@ async function closedProject(
     findRow(transaction, upstreamLinks, (row) => row.id.project === name),
     findRow(transaction, mirrors, ({ value }) => value === name),
   ]);
-  const settings = { trash_retention: "365d", retention_id: retention && String(retention.id) };
+  const settings = { ...strictestSettings, retention_id: retention && String(retention.id) };
   const project: ProjectRecord = {
     id,
     name,
     public: false,
     owner: actor,
     ownerId: 0,
-    metadata: changedMetadata({}, { ...strictestPolicy, ...settings }),
+    metadata: changedMetadata({}, settings),
     cveAllowlist: emptyAllowlist,
     ...(link && { registryId: link.id.registryId }),
     ...(mirror && { mirrorHost: mirror.id }),

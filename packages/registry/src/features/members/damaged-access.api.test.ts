@@ -4,6 +4,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import type { AddressInfo } from "node:net";
 import { trustedTime } from "@sampan/env";
 import type { Key } from "@sampan/kv/txn";
+import { basic } from "../../auth/testing/auth-world.ts";
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type Api, admin, check } from "../../management/testing/api-world.ts";
@@ -16,10 +17,15 @@ import { groupRecords } from "../groups/group-records.store.ts";
 import { ensureGroups } from "../groups/groups.store.ts";
 import { accessTokens } from "../logins/access-tokens.store.ts";
 import { createSession, sessionRecords } from "../logins/sessions.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { remoteRegistries, remoteRegistryNames } from "../registries/remote-registries.store.ts";
 import { targetOf } from "../registries/target.ts";
 import { roleRecords } from "../roles/role-records.store.ts";
-import { findEffectiveProject, policyMinimums } from "../system-policy/policy.store.ts";
+import {
+  findEffectiveProject,
+  policyDefaults,
+  policyMinimums,
+} from "../system-policy/policy.store.ts";
 import { membershipKeys } from "./tables.store.ts";
 
 const team = "team" as ProjectName;
@@ -73,6 +79,22 @@ check(
     await ask(200, `DELETE roles/${id}`);
   },
 );
+
+check("a robot cannot set the password of a user with a damaged role", async (api) => {
+  const ask = clientOf(api);
+  const ann = await api.addUser("ann");
+  const { id } = await ask(201, "POST roles", { name: "lister", permissions: ["repository:list"] });
+  await ask(201, `POST ${members}`, { role_id: id, member_user: { username: "ann" } });
+  const access = [{ resource: "user", action: "update" }];
+  const permissions = [{ kind: "system", namespace: "/", access }];
+  const robot = await ask(201, "POST robots", { name: "accounts", level: "system", permissions });
+  await damage(api, roleRecords.key(id));
+  const asRobot = clientOf(api, basic(robot.name, robot.secret));
+  const refusal = await asRobot(403, `PUT users/${ann.id}/password`, {
+    new_password: "Another-123",
+  });
+  ok(refusal.errors[0].message.includes("this user has permissions"));
+});
 
 check(
   "a damaged endpoint is left out, and can be edited and deleted after its repair",
@@ -153,6 +175,40 @@ check("repaired settings and minimums are strict", async (api) => {
   deepEqual([minimums.immutable_rules.length, minimums.retention_rules.length], [1, 1]);
   await ask(200, "PUT system/policies/minimums", minimums);
 });
+
+check(
+  "repaired pull policies are strict about kernel headers, coverage and allowlists",
+  async (api) => {
+    for (const key of [
+      projectRecords.key(team),
+      policyDefaults.key(null),
+      policyMinimums.key(null),
+    ]) {
+      await damage(api, key);
+      await repair(api, key);
+    }
+    const records = await withSnapshot(api.store, (at) =>
+      Promise.all([
+        projectRecords.get(at, team),
+        policyDefaults.get(at, null),
+        policyMinimums.get(at, null),
+      ]),
+    );
+    const keys = [
+      "prevent_vul_kernel_headers",
+      "prevent_vul_strict_coverage",
+      "reuse_sys_cve_allowlist",
+    ];
+    deepEqual(
+      records.map((record) => keys.map((key) => record?.metadata[key])),
+      [
+        ["true", "true", "false"],
+        ["true", "true", "false"],
+        ["true", "true", undefined],
+      ],
+    );
+  },
+);
 
 check("a damaged session or token does not prevent a new one", async (api) => {
   const ask = clientOf(api);

@@ -29,22 +29,33 @@ export async function findPermissions(
   return new Set((await findCustomRole(reader, role))?.permissions);
 }
 
-/** Adds the permissions to each assignment, reading each role once. A damaged role grants nothing. */
+/** Adds the permissions to each assignment, reading each role once. A damaged role throws. */
 export async function withPermissions<Assigned extends Assignment>(
   reader: Reader,
   assignments: readonly Assigned[],
+  find = findPermissions,
 ): Promise<(Assigned & RoleGrant)[]> {
   const known = new Map<MemberRole, ReadonlySet<ProjectPermission>>();
   const grants = [];
   for (const assignment of assignments) {
-    const permissions =
-      known.get(assignment.role) ??
-      (await findPermissions(reader, assignment.role).catch(ignoreUnreadable)) ??
-      new Set();
+    const permissions = known.get(assignment.role) ?? (await find(reader, assignment.role));
     known.set(assignment.role, permissions);
     grants.push({ ...assignment, permissions });
   }
   return grants;
+}
+
+/** A damaged role grants nothing here, which is safe only for the requester's own rights. */
+export function withOwnPermissions<Assigned extends Assignment>(
+  reader: Reader,
+  assignments: readonly Assigned[],
+): Promise<(Assigned & RoleGrant)[]> {
+  return withPermissions(
+    reader,
+    assignments,
+    async (at, role) =>
+      (await findPermissions(at, role).catch(ignoreUnreadable)) ?? new Set<ProjectPermission>(),
+  );
 }
 
 /** Costs one read for a user without groups, two otherwise, and one for each custom role. Hot path. */
@@ -61,7 +72,7 @@ export async function findGrants(
     memberRecords.key({ project, kind: "group", id }),
   );
   const values = keys.length === 0 ? [own] : [own, ...(await reader.getMany(keys))];
-  return withPermissions(
+  return withOwnPermissions(
     reader,
     values.flatMap((value) => (value === null ? [] : assignmentIn(memberRecords.decode(value)))),
   );

@@ -10,7 +10,7 @@ import type { RepositoryFilter } from "../../core/repository-limit.ts";
 import { isoTime } from "../../management/time.ts";
 import type { ApiProject } from "../../schema/index.ts";
 import type { Assignment } from "../members/members.store.ts";
-import { findRoles, withPermissions } from "../members/roles.store.ts";
+import { findRoles, withOwnPermissions } from "../members/roles.store.ts";
 import { apiRouting } from "../routing/settings.api.ts";
 import { apiAllowlist } from "./allowlist.api.ts";
 import type { Project } from "./projects.store.ts";
@@ -24,7 +24,7 @@ export async function apiProjects(
   const names = projects.map(({ name }) => name);
   const isUser = identity.type === "user";
   const roles = isUser
-    ? await withPermissions(reader, await findRoles(reader, identity, names))
+    ? await withOwnPermissions(reader, await findRoles(reader, identity, names))
     : [];
   const caller = await subjectIn(reader, identity, null);
   const shown = projects.map(async (project): Promise<ApiProject> => {

@@ -68,11 +68,22 @@ export const projectRecords = table<ProjectName, ProjectRecord>({
 /** The settings that replace a lost pull policy, which may have had any of them. */
 export const strictestPolicy: ProjectMetadata = {
   prevent_vul: "true",
+  prevent_vul_kernel_headers: "true",
+  prevent_vul_strict_coverage: "true",
   enable_content_trust: "true",
   enable_content_trust_cosign: "true",
 };
 
-export const strictestSettings: ProjectMetadata = { ...strictestPolicy, trash_retention: "365d" };
+/** Not for the minimums, where the added key would allow a project's own allowlist. */
+export const strictestProjectPolicy: ProjectMetadata = {
+  ...strictestPolicy,
+  reuse_sys_cve_allowlist: "false",
+};
+
+export const strictestSettings: ProjectMetadata = {
+  ...strictestProjectPolicy,
+  trash_retention: "365d",
+};
 
 export const projectIds = table({
   prefix: "Sp",

@@ -6,7 +6,7 @@ import { projectCatalogue, systemCatalogue } from "../../core/robot-permissions.
 import { failed } from "../../management/failure.ts";
 import { type Context, read, reply, route } from "../../management/route.ts";
 import { type ApiPermissions, permissionsSchema } from "../../schema/index.ts";
-import { listRoles, withPermissions } from "../members/roles.store.ts";
+import { listRoles, withOwnPermissions } from "../members/roles.store.ts";
 
 export const permissionRoutes = [
   route({
@@ -32,7 +32,7 @@ export const permissionRoutes = [
 async function managesRobots(context: Context, identity: Identity): Promise<boolean> {
   if (identity.type !== "user") return false;
   const grants = await read(context, async (reader) =>
-    withPermissions(reader, await listRoles(reader, identity)),
+    withOwnPermissions(reader, await listRoles(reader, identity)),
   );
   return grants.some(
     ({ permissions }) => permissions.has("robot:create") || permissions.has("robot:update"),

@@ -14,7 +14,7 @@ import {
 import { isEnforced, type SystemPolicyName } from "../../schema/system-policy.ts";
 import { allTagsRule, type ImmutableRule } from "../immutability/immutability.core.ts";
 import { findProject, type Project, type ProjectMetadata } from "../projects/projects.store.ts";
-import { strictestPolicy } from "../projects/tables.store.ts";
+import { strictestPolicy, strictestProjectPolicy } from "../projects/tables.store.ts";
 import type { Rule } from "../retention/policy.core.ts";
 
 export interface SystemPolicy {
@@ -51,7 +51,7 @@ export const policyMinimums = setting<SystemPolicy>("policy-minimums", {
 
 export const policyDefaults = setting<SystemPolicy>("policy-defaults", {
   name: "the default policies of new projects",
-  repair: () => strictest,
+  repair: () => ({ ...strictest, metadata: strictestProjectPolicy }),
 });
 
 const policies = { minimums: policyMinimums, defaults: policyDefaults };
