@@ -12,7 +12,9 @@ import { directoryPassword, useMemoryProvider } from "../../auth/testing/memory-
 import { revalidateMs } from "../../auth/verification/credential-cache.ts";
 import { type Api, check, type Given } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { damageAndRepair } from "../../meta/testing/repair.ts";
 import { saveRecheck } from "./external-users.store.ts";
+import { userRecords } from "./tables.store.ts";
 import { findLogin } from "./users.store.ts";
 
 const users = "/api/v2.0/users";
@@ -81,6 +83,22 @@ check("an outside identity never gets a local account's name or address", async 
   match(await refusal("Ann", { subject: "another person" }), /another account has this name/);
   equal((await api.call(`DELETE ${users}/${id}`)).status, 200);
   notEqual((await api.call(current, as("Ann"))).json.user_id ?? id, id);
+});
+
+check("the subject of a repaired account gets no other until that is deleted", async (api) => {
+  const provider = await useMemoryProvider(api, "oidc");
+  const session = await signIn(api, "oidc", provider.put("ann"));
+  const { user_id: id } = (await api.call(current, session)).json;
+  await damageAndRepair(api.store, userRecords.key("ann"), api.env.clock.now());
+  const renamed = provider.put("zoe", { subject: "id-ann" });
+  const signInAgain = () =>
+    api.auth.external.signInExternal({ provider: "oidc", issuer: "first" }, renamed);
+  match(JSON.stringify(await signInAgain()), /user-disabled/);
+  equal((await api.call(`DELETE ${users}/${id}`)).status, 200);
+  // A row that was left behind would lead the subject to the next user with this name.
+  await signIn(api, "oidc", provider.put("ann", { subject: "another person" }));
+  const again = await signInAgain();
+  equal(again.ok && again.value.user.name, "zoe");
 });
 
 check("directory users with similar names or one mailbox each get an account", async (api) => {

@@ -62,6 +62,8 @@ export interface ExternalId {
   readonly subject: string;
   /** For a directory's user, everything that identifies the entry. The subject is only a part of it. */
   readonly entry?: EntryIdentity;
+  /** For a repaired account, whose other fields here are placeholders: its ID in `externalUsers`. */
+  readonly lostDigest?: Digest;
 }
 
 export interface External extends ExternalId {
@@ -125,7 +127,10 @@ export const userRecords: Table<string, UserRecord> = table({
   repair: repairUser,
 });
 
-/** The account becomes local, disabled and without a password. */
+/**
+ * The account becomes disabled and has no password. An external one keeps its subject, so that the
+ * person cannot get a new account until an administrator deletes this one.
+ */
 async function repairUser(
   { transaction, nowMs, unusableHash }: Repair,
   name: string,
@@ -136,16 +141,26 @@ async function repairUser(
     findRow(transaction, userEmails, isOwn),
     findRow(transaction, externalUsers, isOwn),
   ]);
-  // The subject would otherwise log in as the next external user with this name.
-  if (bySubject) externalUsers.delete(transaction, bySubject.id);
   if (!byId) {
+    // The subject would otherwise log in as the next external user with this name.
+    if (bySubject) externalUsers.delete(transaction, bySubject.id);
     if (byEmail) userEmails.delete(transaction, byEmail.id);
     return null;
   }
   const profile = { id: byId.id, name, email: byEmail?.id ?? "", realName: "", comment: "" };
   const access = { admin: byId.id === firstAdminId, disabled: true, passwordHash: unusableHash() };
-  return { ...profile, ...access, createdMs: nowMs, updatedMs: nowMs };
+  const login = bySubject && { external: { ...lostLogin, lostDigest: bySubject.id } };
+  return { ...profile, ...access, ...login, createdMs: nowMs, updatedMs: nowMs };
 }
+
+/** No directory has this issuer, so no credential of the account works, even if it is enabled. */
+const lostLogin: External = {
+  provider: "ldap",
+  issuer: "damaged",
+  subject: "",
+  admin: false,
+  confirmedMs: 0,
+};
 
 interface Named {
   readonly name: string;
@@ -203,8 +218,8 @@ export const externalUsers = table({
     findName(repair, ({ external }) => external !== undefined && externalDigestOf(external) === id),
 });
 
-export function externalDigestOf({ provider, issuer, subject }: ExternalId): Digest {
-  return digestOfText(JSON.stringify([provider, issuer, subject]));
+export function externalDigestOf({ provider, issuer, subject, lostDigest }: ExternalId): Digest {
+  return lostDigest ?? digestOfText(JSON.stringify([provider, issuer, subject]));
 }
 
 /**
