@@ -1,5 +1,6 @@
 // The queue of each target: adding deliveries, and reading them and the queue's state.
 
+import { errorCode } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { stuckMs } from "../../meta/health.ts";
 import { fields, rising, u32 } from "../../meta/key-formats.ts";
@@ -44,7 +45,9 @@ export const queueTails = table({
   name: "the end of the queue of webhook target",
   async repair({ transaction }, targetId): Promise<Tail> {
     const last = await endPosition(transaction, targetId, { reverse: true });
-    return { last: last ?? 0, dropped: 0, triggeredMs: {} };
+    // The sender may have passed positions that were lost.
+    const progress = await queueProgress.readable.get(transaction, targetId);
+    return { last: Math.max(last ?? 0, progress?.done ?? 0), dropped: 0, triggeredMs: {} };
   },
 });
 
@@ -54,12 +57,14 @@ export const queueProgress = table({
   key: u32,
   value: json<Progress>(),
   name: "the progress in the queue of webhook target",
-  // The sender passes over the finished deliveries without sending them again.
-  async repair({ transaction }, targetId): Promise<Progress> {
-    const first = await endPosition(transaction, targetId, { reverse: false });
-    return { ...noProgress, done: (first ?? 1) - 1 };
-  },
+  repair: ({ transaction }, targetId) => restartedProgress(transaction, targetId),
 });
+
+/** The sender passes over the finished deliveries without sending them again. */
+async function restartedProgress(reader: Reader, targetId: number): Promise<Progress> {
+  const first = await endPosition(reader, targetId, { reverse: false });
+  return { ...noProgress, done: (first ?? 1) - 1 };
+}
 
 /** The queues that may need a sender, by target. */
 export const activeQueues = table({
@@ -71,7 +76,7 @@ export const activeQueues = table({
   repair: "delete",
 });
 
-/** The ID of each waiting or finished delivery. The sender cannot pass a position that has none. */
+/** The ID of each waiting or finished delivery. */
 export const queuePositions = table({
   prefix: ["webhooks", 5],
   key: fields({ targetId: u32, position: rising }),
@@ -172,9 +177,12 @@ function activate(transaction: Transaction, { policy, targetId }: QueueRef): voi
   activeQueues.put(transaction, targetId, { policy: { id, projectId }, targetId });
 }
 
-/** Ends the queue's backoff. */
+/** Ends the queue's backoff. It replaces a damaged progress, which would stop the sender. */
 export async function retryNow(transaction: Transaction, queue: QueueRef): Promise<void> {
-  const progress = await readProgress(transaction, queue.targetId);
+  const progress = await readProgress(transaction, queue.targetId).catch((error: unknown) => {
+    if (errorCode(error) !== "corrupt") throw error;
+    return restartedProgress(transaction, queue.targetId);
+  });
   const fresh = { ...progress, dueMs: 0, failures: 0, isRejecting: false };
   queueProgress.put(transaction, queue.targetId, fresh);
   activate(transaction, queue);

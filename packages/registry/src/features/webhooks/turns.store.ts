@@ -75,6 +75,15 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
     await recordResponse(transaction, made, { nowMs, retryMs: progress.dueMs });
     first = await findAt(transaction, request, progress.done + 1);
   }
+  if (first === null) {
+    // Repairs delete a delivery and its position if both were damaged.
+    const tail = await queueTails.readable.get(transaction, targetId);
+    if (progress.done < (tail?.last ?? 0)) {
+      progress = { ...progress, done: progress.done + 1 };
+      await displaceOldest(transaction, request, progress.done);
+      return end({ type: "again" });
+    }
+  }
   // An update of the policy activates the queue again.
   if (first === null || !policy.enabled) {
     activeQueues.delete(transaction, targetId);
@@ -99,11 +108,19 @@ export async function takeTurn(transaction: Transaction, request: TurnRequest): 
   return end({ type: "send", target, message });
 }
 
-/** A finished delivery displaces the oldest one of the history. */
 async function save(transaction: Transaction, queue: QueueRef, delivery: Delivery): Promise<void> {
   putDelivery(transaction, queue.policy, delivery);
-  const position = delivery.position - historyMax;
-  if (delivery.status === "Pending" || position < 1) return;
+  if (delivery.status !== "Pending") await displaceOldest(transaction, queue, delivery.position);
+}
+
+/** A finished delivery displaces the oldest one of the history. */
+async function displaceOldest(
+  transaction: Transaction,
+  queue: QueueRef,
+  finished: number,
+): Promise<void> {
+  const position = finished - historyMax;
+  if (position < 1) return;
   const oldest = await findAt(transaction, queue, position);
   if (oldest !== null) deleteDelivery(transaction, queue, oldest.id);
   queuePositions.delete(transaction, { targetId: queue.targetId, position });
