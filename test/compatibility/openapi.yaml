@@ -482,6 +482,8 @@ paths:
                   properties:
                     editable:
                       type: boolean
+                    type:
+                      type: string
                     value:
                       type:
                         - string
@@ -505,6 +507,7 @@ paths:
         content:
           application/json:
             schema:
+              additionalProperties: true
               maxProperties: 200
               type: object
         required: true
@@ -1062,6 +1065,8 @@ paths:
                   properties:
                     editable:
                       type: boolean
+                    type:
+                      type: string
                     value:
                       type:
                         - string
@@ -9299,18 +9304,18 @@ paths:
                         - string
                         - "null"
                     cause:
-                      properties:
-                        execution_id:
-                          type: integer
-                        remote:
-                          type: boolean
-                        type:
-                          type: string
-                      required:
-                        - type
-                      type:
-                        - object
-                        - "null"
+                      anyOf:
+                        - properties:
+                            execution_id:
+                              type: integer
+                            remote:
+                              type: boolean
+                            type:
+                              type: string
+                          required:
+                            - type
+                          type: object
+                        - type: "null"
                     digest:
                       type:
                         - string
@@ -15208,6 +15213,20 @@ paths:
         required: true
       responses:
         2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  emptied_repositories:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - emptied_repositories
+                  - complete
+                type: object
           description: Success.
         default:
           content:
@@ -15657,6 +15676,20 @@ paths:
         required: true
       responses:
         2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  complete:
+                    type: boolean
+                  emptied_repositories:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - emptied_repositories
+                  - complete
+                type: object
           description: Success.
         default:
           content:
@@ -16501,18 +16534,18 @@ paths:
                       maxLength: 512
                       type: string
                     jwks:
-                      properties:
-                        keys:
-                          items:
-                            type: object
-                          maxItems: 16
-                          minItems: 1
-                          type: array
-                      required:
-                        - keys
-                      type:
-                        - object
-                        - "null"
+                      anyOf:
+                        - properties:
+                            keys:
+                              items:
+                                type: object
+                              maxItems: 16
+                              minItems: 1
+                              type: array
+                          required:
+                            - keys
+                          type: object
+                        - type: "null"
                     name:
                       type: string
                     private_addresses:
@@ -16648,18 +16681,18 @@ paths:
                     maxLength: 512
                     type: string
                   jwks:
-                    properties:
-                      keys:
-                        items:
-                          type: object
-                        maxItems: 16
-                        minItems: 1
-                        type: array
-                    required:
-                      - keys
-                    type:
-                      - object
-                      - "null"
+                    anyOf:
+                      - properties:
+                          keys:
+                            items:
+                              type: object
+                            maxItems: 16
+                            minItems: 1
+                            type: array
+                        required:
+                          - keys
+                        type: object
+                      - type: "null"
                   name:
                     type: string
                   private_addresses:
@@ -19936,6 +19969,10 @@ paths:
                       - warning
                       - error
                     type: string
+                  titles:
+                    additionalProperties:
+                      type: string
+                    type: object
                 required:
                   - status
                   - findings
@@ -22930,6 +22967,49 @@ paths:
                   - bytes
                   - findings
                   - next
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/store/repair-record:
+    post:
+      description: Requires a login.
+      operationId: sampanRepairRecord
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                key:
+                  maxLength: 4096
+                  pattern: ^[\w-]+$
+                  type: string
+              required:
+                - key
+              type: object
+        required: true
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  name:
+                    type: string
+                  outcome:
+                    enum:
+                      - deleted
+                      - replaced
+                    type: string
+                required:
+                  - name
+                  - outcome
                 type: object
           description: Success.
         default:
