@@ -80,7 +80,7 @@ export * as trashProjects from "../features/trash/projects/tables.store.ts";
 export * as trashRestoreRestored from "../features/trash/restore/restored.store.ts";
 export * as trashSpaceEviction from "../features/trash/space/eviction.store.ts";
 export * as users from "../features/users/tables.store.ts";
-export * as vulnerabilityPolicySystemAllowlist from "../features/vulnerability-policy/system-allowlist.store.ts";
+export * as systemAllowlist from "../features/vulnerability-policy/system-allowlist.store.ts";
 export * as vulnerabilityPolicyVex from "../features/vulnerability-policy/vex.store.ts";
 export * as webhooksPace from "../features/webhooks/pace.store.ts";
 export * as webhooksPolicies from "../features/webhooks/policies.store.ts";

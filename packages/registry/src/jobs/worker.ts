@@ -2,12 +2,12 @@
 // process is gone. Any number of processes may run one. An idle worker reads one empty range and
 // writes nothing.
 
-import { type Counter, type Env, type Result } from "@sampan/env";
+import type { Counter, Env, Result } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { LeaseWatch } from "../meta/leases.ts";
 import { type Fail, type Loop, loop, type Next } from "../meta/loop.ts";
-import { type CommitFailure } from "../meta/outcome.ts";
+import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Actor } from "./actor.ts";
 import { sweepExecutions } from "./executions.ts";

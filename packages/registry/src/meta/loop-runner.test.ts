@@ -216,6 +216,6 @@ check("an outage of the store is not blamed on the loops", async (scene) => {
   await assert.rejects(scene.findings(), outage);
   scene.state.isDown = false;
   assert.equal(await scene.findings(), "");
-  await scene.pass(301);
+  await scene.pass(361);
   assert.match(await scene.findings(), /^loop-failing work/);
 });

@@ -1,6 +1,6 @@
 // A table declares one kind of record: its keys, its encoding, what it is deleted with and how a
-// damaged one is repaired. content/table-files.ts lists the files that declare tables. Cleanup, `sampan store check` and
-// `sampan store repair-record` are derived from the tables.
+// damaged one is repaired. content/table-files.ts lists the files that declare tables. Cleanup,
+// `sampan store check` and `sampan store repair-record` are derived from the tables.
 
 import type { Key, Range, Reader, ScanOptions, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";

@@ -21,23 +21,23 @@ export const roundsToLevel = 30;
 /** These may grow in a shorter run, up to this many records under this workload. */
 const historyLimits: Limits = [
   // 1,000 deliveries for each webhook
-  [/^SV webhooks [567]$/, 1_100],
+  [/^(queuePositions|webhookDeliveries|webhookMessages)$/, 1_100],
   // 50 executions for each policy, and their tasks
-  [/^SV replication (3 6|4)$/, 70],
-  [/^SV replication 5$/, 250],
+  [/^(policyExecutions|replicationExecutions)$/, 70],
+  [/^(replicationTasks|replicationLogs)$/, 125],
   // 10 to 50 executions for each job
-  [/^Sj job [1-4]$/, 120],
-  [/^SV retention [23]$/, 60],
-  [/^SV pulls 1$/, 9],
+  [/^(jobExecutions|vendorExecutions|jobTasks|jobLogs)$/, 120],
+  [/^(retentionTasks|retentionLogs)$/, 60],
+  [/^pullCounters$/, 9],
 ];
 
 /** These start at their limits, so even a short run exceeds them unless records are deleted. */
 const reachedLimits: Limits = [
   // One bucket of tombstones
-  [/^SV tagVersions 1$/, 64],
-  [/^SV epoch 2$/, 64],
+  [/^tombstones$/, 64],
+  [/^storedMarks$/, 64],
   [/^files epochs$/, 18],
-  [/^SS session$/, 1],
+  [/^sessionRecords$/, 1],
 ];
 
 function kindsIn(years: Years): string[] {

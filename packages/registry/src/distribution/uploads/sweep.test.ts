@@ -145,7 +145,7 @@ check("it runs until it is told to stop, and a failure does not end it", async (
   const stop = new AbortController();
   const { list } = scene.blobs;
   scene.blobs.list = async () => {
-    throw new TypeError("the disk is away");
+    throw Object.assign(new Error("the disk is away"), { code: "EIO" });
   };
   const running = runLoops(scene.world.env, [scene.sweep.loop], stop.signal);
   await scene.world.env.clock.sleep(hourMs);

@@ -2,7 +2,7 @@
 // references (left by a crash between two steps). It works page by page without locks. Deleting
 // twice is harmless, so any number of processes may sweep. No pass starts in read-only mode.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { findLocations } from "../../content/blobs/locations.ts";

@@ -1,6 +1,6 @@
 // Loads an ecosystem when a scan first needs it, and keeps those that were needed up to date.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { Mutex } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { FeedProgress } from "@sampan/scanner/feed";

@@ -1,6 +1,6 @@
 // Runs the comparisons of clocks, and holds back the work that depends on them.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { SingleFlight } from "@sampan/env/async";
 import { bindChecks, type HealthCheck } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";

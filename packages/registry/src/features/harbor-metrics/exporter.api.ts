@@ -1,7 +1,7 @@
 // Computes the gauges of Harbor's exporter in the background, so that a scrape never waits for the
 // store. Each page has its own snapshot.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Snapshot, Store } from "@sampan/kv/txn";
 import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
 import {

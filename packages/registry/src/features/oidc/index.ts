@@ -1,6 +1,6 @@
 // Sign-in through an OpenID Connect provider. Its libraries load on first use.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import type { Feature } from "../../management/feature.ts";

@@ -1,6 +1,6 @@
 // Finishes the deletions of projects whose request has failed, or whose registry has stopped.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type Fail, type Loop, longRounds, loop } from "../../meta/loop.ts";

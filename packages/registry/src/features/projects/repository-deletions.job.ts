@@ -11,7 +11,7 @@ import {
   type RepositoryDeletion,
 } from "../../content/repositories/repository-removal.ts";
 import { type Fail, type Loop, longRounds, loop } from "../../meta/loop.ts";
-import { type CommitFailure } from "../../meta/outcome.ts";
+import type { CommitFailure } from "../../meta/outcome.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { condemnRepository, type RepositoryDeletionFailure } from "./repository-deletion.store.ts";
 

@@ -5,7 +5,7 @@
 // Every registry process runs this loop. They choose the same artifacts in the same order, and each
 // deletion checks again in its transaction, so they need no lease.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Store } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";

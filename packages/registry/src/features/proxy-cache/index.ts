@@ -1,6 +1,6 @@
 // Proxy cache projects, which fetch what they lack from an upstream registry.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { projectOf } from "../../core/project-name.ts";
 import type { FindMissHandler } from "../../distribution/context.ts";
 import { refuseChanges } from "../../distribution/miss-handler.ts";

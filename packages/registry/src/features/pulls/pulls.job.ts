@@ -173,23 +173,6 @@ export function createPullCounter(
     return opening;
   }
 
-  async function waitForOthers(): Promise<void> {
-    const others = async () =>
-      (await withSnapshot(store, listCounters)).filter((each) => each.instance !== instance);
-    let late = await others();
-    if (late.length === 0) return;
-    const request = committed(await requestFlush(store));
-    const deadlineMs = env.clock.monotonic() + answerMs;
-    while (late.length > 0 && env.clock.monotonic() < deadlineMs) {
-      await env.clock.sleep(answerPollMs);
-      if (isStopped) throw new IoError("closed", "the registry is stopping");
-      late = (await others()).filter((each) => each.request < request);
-    }
-    for (const each of late) {
-      committed(await giveUpOn(store, each.instance, { request, nowMs: env.clock.now() }));
-    }
-  }
-
   let writtenMs = 0;
   async function poll(): Promise<Next> {
     const startMs = env.clock.monotonic();
@@ -229,7 +212,7 @@ export function createPullCounter(
     async flushAll(sinceMs) {
       if (flushedAllMs < sinceMs) {
         const startMs = env.clock.monotonic();
-        await waitForOthers();
+        await waitForOthers(env, store, instance, () => isStopped);
         flushedAllMs = startMs;
         // Writing the record shows whether the store has lost earlier writes.
         await writes.run(async () => {
@@ -304,4 +287,27 @@ function committed<Value>(result: Result<Value, CommitFailure>): Value {
 async function withMasterKeys(store: Store, record: CounterRecord): Promise<CounterRecord> {
   const masterKeys = (await masterKeysOf(store).list()).map(({ id }) => id);
   return masterKeys.length === 0 ? record : { ...record, masterKeys };
+}
+
+/** Asks the other processes to write their pulls, and gives up on those that do not answer. */
+async function waitForOthers(
+  env: Env,
+  store: Store,
+  instance: string,
+  isStopped: () => boolean,
+): Promise<void> {
+  const others = async () =>
+    (await withSnapshot(store, listCounters)).filter((each) => each.instance !== instance);
+  let late = await others();
+  if (late.length === 0) return;
+  const request = committed(await requestFlush(store));
+  const deadlineMs = env.clock.monotonic() + answerMs;
+  while (late.length > 0 && env.clock.monotonic() < deadlineMs) {
+    await env.clock.sleep(answerPollMs);
+    if (isStopped()) throw new IoError("closed", "the registry is stopping");
+    late = (await others()).filter((each) => each.request < request);
+  }
+  for (const each of late) {
+    committed(await giveUpOn(store, each.instance, { request, nowMs: env.clock.now() }));
+  }
 }

@@ -2,7 +2,7 @@
 // makes the usage exact after a first limit was set (usage-count.store.ts), and releases the reservations
 // of blobs that were garbage collected (quota-reservations.store.ts). Any number of processes may run it.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { transactionGoneMs } from "@sampan/kv/txn";

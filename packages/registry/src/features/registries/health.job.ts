@@ -1,7 +1,7 @@
 // Pings all remote registries periodically, so that lists show their health. Every process runs the
 // checks, and writes a result only if it has changed.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import { type Loop, loop } from "../../meta/loop.ts";

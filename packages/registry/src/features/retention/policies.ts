@@ -15,7 +15,7 @@ import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
 import { findProjectById, type Project, putProjectMetadata } from "../projects/projects.store.ts";
-import { type Policy, type PolicyFields } from "./policy.core.ts";
+import type { Policy, PolicyFields } from "./policy.core.ts";
 import {
   findPolicy,
   type RunParameters,

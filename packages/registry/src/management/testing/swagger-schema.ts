@@ -32,7 +32,14 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
     "oidc_groups_max_age",
   ],
   Project: ["minimums", "mirror", "mirror_host", "shared_name", "virtual_members"],
-  ProjectMetadata: ["trash_retention", "lazy_pull", "internal"],
+  ProjectMetadata: [
+    "trash_retention",
+    "lazy_pull",
+    "internal",
+    "prevent_vul_kernel_headers",
+    "prevent_vul_strict_coverage",
+    "prevent_vul_unrated",
+  ],
   SearchRepository: ["project_internal"],
   CVEAllowlist: ["expiring_items", "reasons"],
   GeneralInfo: [

@@ -1,6 +1,6 @@
 // How far a policy is behind, for the API and the metrics.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { findCursor, readLag } from "../../../events/cursors.ts";
 import { readEvents } from "../../../events/log.ts";

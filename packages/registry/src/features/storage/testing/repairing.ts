@@ -4,7 +4,11 @@ import assert from "node:assert/strict";
 import type { Key, Store } from "@sampan/kv/txn";
 import { repairRecord } from "../../damaged-records/records.store.ts";
 
-export async function damageAndRepair(store: Store, key: Key, nowMs = Date.now()): Promise<void> {
+export async function damageAndRepair(
+  store: Store,
+  key: Key,
+  nowMs = Date.UTC(2027, 0),
+): Promise<void> {
   await store.transact(async (transaction) => transaction.put(key, Buffer.from("damaged")));
   await store.transact(async (transaction) => {
     const repair = { transaction, actor: "admin", nowMs, unusableHash: () => "" };

@@ -10,7 +10,7 @@ import {
 import { single } from "../../../meta/key-formats.ts";
 import { table } from "../../../meta/table.ts";
 import { plainText } from "../../../meta/value-formats.ts";
-import { type EntryOf } from "../entries/keys.store.ts";
+import type { EntryOf } from "../entries/keys.store.ts";
 import { entriesByAge } from "../entries/records.store.ts";
 
 const rowsPage = 64;

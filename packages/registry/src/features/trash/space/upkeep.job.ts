@@ -1,6 +1,6 @@
 // The background loops that bound the recycle bin in time and in space, and report its size.
 
-import { type Env } from "@sampan/env";
+import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import { loop } from "../../../meta/loop.ts";
 import type { DiskGuard } from "./disk-guard.ts";
