@@ -58,7 +58,7 @@ test("the filter model selects every format, and image selects what it always di
       // Release 0.3.0 applies the stored filters, and does not know `model`.
       const stored = await withSnapshot(a.store, (at) => at.get(replicationPolicies.key(id)));
       const isSelected = compileFilters(
-        decodeJson<Policy>(stored ?? assert.fail(), 1).filters,
+        decodeJson<Policy>(stored ?? assert.fail(), 2).filters,
       ).repository(`library/${direction}`);
       assert.equal(isSelected, value === "image");
     }
