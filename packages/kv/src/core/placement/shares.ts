@@ -21,6 +21,11 @@ const emptyKibibytesMax = 32;
 export const shareTolerance = 0.05;
 /** A store with this many peers loses every comparison. */
 export const crowded = Number.MAX_SAFE_INTEGER;
+/**
+ * What one peer counts in a tie. With a power of two, the sums are exact. A rounding error would make
+ * one of two equal stores look better, and regions would move between them without end.
+ */
+const tieWeight = 2 ** -26;
 
 /** Returns a region's size for balancing: 0 if it is nearly empty, and null if it is unknown. */
 export function balancedSize({ kibibytes, mebibytes }: RegionStats): number | null {
@@ -34,8 +39,6 @@ export interface Weighing {
   readonly region: Region;
   /** The result of `balancedSize`. */
   readonly size: number;
-  /** The number of regions in the cluster. */
-  readonly regionCount: number;
   /** The stores without a peer of the region count as fuller by this share. */
   readonly tolerance: number;
 }
@@ -46,13 +49,13 @@ export interface Weighing {
  */
 export function peersLike(
   store: StorePlacement & StoreShare,
-  { region, regionCount, size, tolerance }: Weighing,
+  { region, size, tolerance }: Weighing,
 ): number {
   const hasPeer = isOnStore(region, store.id);
   const margin = hasPeer ? 0 : tolerance;
   if (size > 0) return ((1 + margin) * store.kibibytes) / size;
   // The number of all peers breaks ties, so that a small cluster uses every store.
-  const tie = (store.peers - Number(hasPeer)) / (2 * regionCount);
+  const tie = (store.peers - Number(hasPeer)) * tieWeight;
   return Math.floor((1 + margin) * store.empties) + tie;
 }
 
