@@ -262,9 +262,11 @@ export class Scheduler {
     const move = steps.moveOf(region.id);
     // The stores' sizes do not decide whether a step is needed, so they are weighed only if one is.
     let plan = move === undefined ? this.#planner.repair(one, steps.stores) : null;
+    // A transfer may prepare the leader's removal, so it must be weighed as that removal will be.
+    const isEviction = plan?.type === "hand-over" && steps.store(one.leader)?.isEvicted === true;
     if (
       move !== undefined ||
-      (plan !== null && plan.type !== "hand-over" && this.#copyLimit(one, plan) === null)
+      (plan !== null && !isEviction && this.#copyLimit(one, plan) === null)
     ) {
       plan = this.#planner.repair(one, this.#balancer.storesFor(region, "repair"));
     }

@@ -15,10 +15,12 @@ const region = {
 
 /** Returns whether an empty region moves from the first store to the second. */
 function moves(...counts: readonly { empties: number; peers: number }[]): boolean {
+  const regionCount = Math.max(...counts.map(({ peers }) => peers));
+  const weighing = { region, regionCount, size: 0, tolerance: shareTolerance };
   const stores = counts.map((count, at) => {
     const load = { kibibytes: 0, leaderWork: 0, writeWork: 0, leaders: 0 };
     const store = { id: at + 1, isUp: true, isLeaving: false, place: [], ...load, ...count };
-    return { ...store, peers: peersLike(store, { region, size: 0, tolerance: shareTolerance }) };
+    return { ...store, peers: peersLike(store, weighing) };
   });
   return balancingMove(region, stores) !== null;
 }

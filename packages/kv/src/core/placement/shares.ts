@@ -21,11 +21,6 @@ const emptyKibibytesMax = 32;
 export const shareTolerance = 0.05;
 /** A store with this many peers loses every comparison. */
 export const crowded = Number.MAX_SAFE_INTEGER;
-/**
- * What one peer counts in a tie. With a power of two, the sums are exact. A rounding error would make
- * one of two equal stores look better, and regions would move between them without end.
- */
-const tieWeight = 2 ** -26;
 
 /** Returns a region's size for balancing: 0 if it is nearly empty, and null if it is unknown. */
 export function balancedSize({ kibibytes, mebibytes }: RegionStats): number | null {
@@ -39,6 +34,8 @@ export interface Weighing {
   readonly region: Region;
   /** The result of `balancedSize`. */
   readonly size: number;
+  /** The number of regions in the cluster. */
+  readonly regionCount: number;
   /** The stores without a peer of the region count as fuller by this share. */
   readonly tolerance: number;
 }
@@ -49,13 +46,14 @@ export interface Weighing {
  */
 export function peersLike(
   store: StorePlacement & StoreShare,
-  { region, size, tolerance }: Weighing,
+  { region, regionCount, size, tolerance }: Weighing,
 ): number {
   const hasPeer = isOnStore(region, store.id);
   const margin = hasPeer ? 0 : tolerance;
   if (size > 0) return ((1 + margin) * store.kibibytes) / size;
-  // The number of all peers breaks ties, so that a small cluster uses every store.
-  const tie = (store.peers - Number(hasPeer)) * tieWeight;
+  // The number of all peers breaks ties, so that a small cluster uses every store. The divisor is a power
+  // of two, because a rounding error would make each of two equal stores look better than the other.
+  const tie = (store.peers - Number(hasPeer)) / 2 ** (33 - Math.clz32(regionCount));
   return Math.floor((1 + margin) * store.empties) + tie;
 }
 

@@ -158,13 +158,13 @@ export class Balancer {
 
   /** Returns the stores as the planner must compare them for the region's next step. */
   storesFor(region: Region, purpose: "balance" | "repair"): readonly LabeledStore[] {
-    const { limits, settings, shares, steps } = this.#deps;
+    const { limits, regions, settings, shares, steps } = this.#deps;
     const tolerance = purpose === "balance" ? shareTolerance : 0;
     const copiesMax = purpose === "repair" ? settings.get("max-snapshot-count") : Infinity;
     const mayReceive = (id: StoreId) =>
       steps.copying.countOn(id) < copiesMax && limits.allows(id, "add-peer");
     const move = steps.moveOf(region.id);
-    const weighing = { region, size: shares.sizeOf(region), tolerance };
+    const weighing = { region, size: shares.sizeOf(region), regionCount: regions.count, tolerance };
     return steps.stores.map((store) => {
       // A move that has begun is finished, however the sizes have changed since.
       if (store.id === move?.to) return { ...store, peers: 0 };

@@ -227,6 +227,28 @@ for (const rules of ["the default rule", "a custom rule"]) {
       },
     ));
 
+  test(`under ${rules}, a surplus voter leaves, although one store has most peers and another most bytes`, () => {
+    const homes = [
+      [1, 2, 3, 4],
+      ...[3, 3, 4, 4].map((leader) => [leader, 5, 6]),
+      ...Array.from({ length: 10 }, () => [5, 6, 1]),
+      [5, 6, 2],
+    ];
+    const layout = {
+      stores: 6,
+      regions: homes.length,
+      homes: (at: number) => homes[at] ?? [],
+      stats: (at: number) => sized(at === homes.length - 1 ? 65_536 : 1_024),
+    };
+    return withCluster(layout, async ({ all, ask, run, seen }) => {
+      await ask("POST config", { "region-schedule-limit": 0, "leader-schedule-limit": 0 });
+      if (rules === "a custom rule") await ask("POST config/rule", customRule);
+      await run(10);
+      const stores = all[0]?.region.peers.map(({ storeId }) => storeId);
+      assert.deepEqual([stores, seen.transfers], [[1, 3, 4], 0]);
+    });
+  });
+
   for (const [mixture, sizeAt] of Object.entries(mixtures)) {
     const layout = {
       stores: 4,
