@@ -21,10 +21,10 @@ import {
 } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
+import { parseJson } from "./http/route-table.ts";
 import type { Ids } from "./ids.ts";
 import { corrupt, factsKey } from "./records.ts";
 import type { Regions } from "./regions.ts";
-import { parseJson } from "./route-table.ts";
 import type { Stores } from "./stores.ts";
 
 interface FactsDeps {

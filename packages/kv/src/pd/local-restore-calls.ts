@@ -4,8 +4,8 @@ import { IoError } from "@sampan/env";
 import { restoreMarksOf } from "../core/index.ts";
 import { holdRenewalMs, type RestoreCalls } from "../timestamps/restore-calls.ts";
 import type { TimestampOracle } from "../timestamps/timestamp-oracle.ts";
-import type { GcApiDeps } from "./gc-api.ts";
-import { timestampAfter } from "./reset-timestamp.ts";
+import type { GcApiDeps } from "./http/gc-api.ts";
+import { timestampAfter } from "./http/reset-timestamp.ts";
 import type { Stores } from "./stores.ts";
 
 export function localRestoreCalls(

@@ -28,42 +28,42 @@ import type { Handlers } from "../rpc/handlers.ts";
 import type { RestoreCalls } from "../timestamps/restore-calls.ts";
 import { openClocks } from "./clocks.ts";
 import { openClusterFacts } from "./cluster-facts.ts";
-import { clusterHandlers } from "./cluster-handlers.ts";
 import { openClusterId } from "./cluster-id.ts";
 import { type Etcd, openEtcd } from "./etcd/etcd.ts";
-import { externalTimestampHandlers } from "./external-timestamp.ts";
 import { Features, readEnabledFeatures } from "./features.ts";
-import { gcHandlers } from "./gc-handlers.ts";
-import { GcLimit } from "./gc-limit.ts";
-import { Headers } from "./header.ts";
+import { GcLimit } from "./gc/gc-limit.ts";
+import { MinResolvedTs, safeTsHandlers } from "./gc/min-resolved-ts.ts";
+import { openSafePoints } from "./gc/safe-points.ts";
+import { clusterHandlers } from "./grpc/cluster-handlers.ts";
+import { externalTimestampHandlers } from "./grpc/external-timestamp.ts";
+import { gcHandlers } from "./grpc/gc-handlers.ts";
+import { Headers } from "./grpc/header.ts";
+import { keyspaceHandlers } from "./grpc/keyspace-handlers.ts";
+import { regionHandlers } from "./grpc/region-handlers.ts";
+import { storeHandlers } from "./grpc/store-handlers.ts";
 import { createHealthRoutes } from "./health/health-api.ts";
-import { type HttpApiRequest, type HttpApiResponse, handleHttpApi } from "./http-api.ts";
+import { type HttpApiRequest, type HttpApiResponse, handleHttpApi } from "./http/http-api.ts";
+import { handleKeyspaceApi } from "./http/keyspace-api.ts";
+import { handleResetTimestamp } from "./http/reset-timestamp.ts";
 import { openIds } from "./ids.ts";
-import { handleKeyspaceApi } from "./keyspace-api.ts";
-import { keyspaceHandlers } from "./keyspace-handlers.ts";
 import { openKeyspaces } from "./keyspaces.ts";
 import { localRestoreCalls } from "./local-restore-calls.ts";
-import { MinResolvedTs, safeTsHandlers } from "./min-resolved-ts.ts";
 import { type PdMembers, standaloneMembers } from "./pd-members.ts";
-import { regionHandlers } from "./region-handlers.ts";
 import { type MapLoan, openRegions, type Regions } from "./regions.ts";
-import { handleResetTimestamp } from "./reset-timestamp.ts";
 import { ResourceGroups } from "./resource-groups/resource-groups.ts";
 import { resourceHandlers } from "./resource-groups/resource-handlers.ts";
-import { openSafePoints } from "./safe-points.ts";
-import type { StoreCommands as Commands } from "./scheduler.ts";
-import { openScheduling, type PlacementOptions } from "./scheduling.ts";
-import { storeHandlers } from "./store-handlers.ts";
+import type { StoreCommands as Commands } from "./schedule/scheduler.ts";
+import { openScheduling, type PlacementOptions } from "./schedule/scheduling.ts";
 import { type DiskUsage, openStores, type StoreAddress, type StoreMessage } from "./stores.ts";
 
 export type { DamagedRange, RecoveryStatus } from "../recovery/lost-stores.ts";
 export type { RecoveryPlan } from "../recovery/recovery-api.ts";
 export { readClusterId } from "./cluster-id.ts";
-export type { HttpApiRequest, HttpApiResponse } from "./http-api.ts";
-export type { MergeOptions } from "./merge-scheduler.ts";
-export { firstPart, lastPart } from "./route-table.ts";
+export type { HttpApiRequest, HttpApiResponse } from "./http/http-api.ts";
+export { firstPart, lastPart } from "./http/route-table.ts";
 export type { RuleStatus } from "./rules/rule-status.ts";
-export type { PlacementOptions } from "./scheduling.ts";
+export type { MergeOptions } from "./schedule/merge-scheduler.ts";
+export type { PlacementOptions } from "./schedule/scheduling.ts";
 export type { SiteStatus } from "./sites.ts";
 export type { StoreAddress } from "./stores.ts";
 
@@ -293,4 +293,4 @@ export type {
   HttpApiRequest as PageQuestion,
   /** @deprecated Use `HttpApiResponse`. */
   HttpApiResponse as PageAnswer,
-} from "./http-api.ts";
+} from "./http/http-api.ts";

@@ -1,11 +1,11 @@
 // Summarizes the cluster by site, which is the `zone` label of stores and PD members.
 
 import { physicalMs, type StoreId, staysVoter } from "../core/index.ts";
-import type { MinResolvedTs } from "./min-resolved-ts.ts";
+import type { MinResolvedTs } from "./gc/min-resolved-ts.ts";
+import type { RouteTable } from "./http/route-table.ts";
 import type { PdMembers } from "./pd-members.ts";
 import type { Regions } from "./regions.ts";
-import type { RouteTable } from "./route-table.ts";
-import { type Scheduler, silentMs } from "./scheduler.ts";
+import { type Scheduler, silentMs } from "./schedule/scheduler.ts";
 import type { Stores } from "./stores.ts";
 
 export interface SiteDeps {

@@ -7,7 +7,7 @@ import { BoundedCache } from "@sampan/env/cache";
 import { composeTimestamp, latest, type StoreId } from "../core/index.ts";
 import type { Engine, WriteBatch } from "../engine/engine.ts";
 import type { Etcd } from "../pd/etcd/etcd.ts";
-import type { Headers } from "../pd/header.ts";
+import type { Headers } from "../pd/grpc/header.ts";
 import { Pacer } from "../pd/pacer.ts";
 import { rebuildBatches } from "../pd/rebuild-batches.ts";
 import { memberPrefix, readNumber, rebuildsKey, regionPrefix } from "../pd/records.ts";

@@ -9,7 +9,7 @@ import type { Ids } from "../pd/ids.ts";
 import { Pacer } from "../pd/pacer.ts";
 import { toRegionMessage } from "../pd/region-message.ts";
 import type { Regions } from "../pd/regions.ts";
-import { type Scheduler, silentMs } from "../pd/scheduler.ts";
+import { type Scheduler, silentMs } from "../pd/schedule/scheduler.ts";
 import type { Stores } from "../pd/stores.ts";
 import type { Draft } from "../proto/codec.ts";
 import type { RecoveryStep, RecoverySyncResponse } from "../proto/pdpb/recovery.ts";

@@ -2,7 +2,7 @@
 // remove-failed-stores`, whose requests and responses follow PD's server/api/unsafe_operation.go.
 
 import { physicalMs, type StoreId } from "../core/index.ts";
-import type { Reply, RouteTable } from "../pd/route-table.ts";
+import type { Reply, RouteTable } from "../pd/http/route-table.ts";
 import type { RecoveryCoordinator } from "./coordinator.ts";
 import { type DamagedRange, damagedRangeOf, type RecoveryStatus } from "./lost-stores.ts";
 import type { Obstacle, Rebuild } from "./rebuild.ts";

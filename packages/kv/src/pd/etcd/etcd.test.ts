@@ -22,9 +22,9 @@ import { ErrorType, MetaStorage } from "../../proto/meta-storagepb.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import { routes } from "../../rpc/routes.ts";
 import { damage, fuzz, pick } from "../../store/testing/fuzz.ts";
+import { openSafePoints } from "../gc/safe-points.ts";
 import { standaloneMembers } from "../pd-members.ts";
 import { etcdPrefix, readRecords } from "../records.ts";
-import { openSafePoints } from "../safe-points.ts";
 import { openEtcd } from "./etcd.ts";
 import { type EtcdLimits, etcdLimitsDefault } from "./store.ts";
 

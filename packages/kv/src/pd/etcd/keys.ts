@@ -15,7 +15,7 @@ import {
 } from "../../proto/etcdserverpb.ts";
 import { CallRefused } from "../../rpc/handlers.ts";
 import type { ClusterTime } from "../../timestamps/cluster-time.ts";
-import type { SafePoints } from "../safe-points.ts";
+import type { SafePoints } from "../gc/safe-points.ts";
 import { checkRequest, leavesOf } from "./checks.ts";
 import { etcdError } from "./errors.ts";
 import { contains, nameOf, type RequestedRange, rangeOf } from "./key-range.ts";

@@ -5,8 +5,8 @@ import { Mutex } from "@sampan/env/async";
 import type { Mute } from "@sampan/env/health";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import { parseJson, type Reply, type RouteTable } from "../http/route-table.ts";
 import { mutesKey } from "../records.ts";
-import { parseJson, type Reply, type RouteTable } from "../route-table.ts";
 import { createObserver, type ObserverDeps } from "./observer.ts";
 
 const mutesMax = 200;

@@ -6,7 +6,7 @@ import { emptyLogRestoreKey } from "../../core/restore-barriers.ts";
 import type { ClusterState, LogBackupState } from "../../health/cluster-state.ts";
 import { StreamBackupError, StreamBackupTaskInfo } from "../../proto/brpb.ts";
 import type { EtcdKeys } from "../etcd/etcd.ts";
-import type { GcApiDeps } from "../gc-api.ts";
+import type { GcApiDeps } from "../http/gc-api.ts";
 
 export interface LogBackupDeps extends GcApiDeps {
   readonly etcdKeys: Pick<EtcdKeys, "get" | "list">;

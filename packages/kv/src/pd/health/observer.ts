@@ -14,10 +14,10 @@ import type {
 import { isSlowScore } from "../../multiraft/slow-score.ts";
 import type { ClockVotes } from "../clock-votes.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
-import type { GcLimit } from "../gc-limit.ts";
+import type { GcLimit } from "../gc/gc-limit.ts";
+import type { RegionsApiDeps } from "../http/regions-api.ts";
 import type { PdMembers } from "../pd-members.ts";
-import type { RegionsApiDeps } from "../regions-api.ts";
-import { silentMs } from "../scheduler.ts";
+import { silentMs } from "../schedule/scheduler.ts";
 import type { StoreMessage } from "../stores.ts";
 import { emptyLogRestore, type LogBackupDeps, logBackupStates } from "./log-backups.ts";
 import { RegionHealth } from "./region-health.ts";

@@ -1,6 +1,6 @@
 // The region label endpoints of PD's HTTP API (PD's server/api/region_label.go).
 
-import type { Reply, RouteTable } from "../route-table.ts";
+import type { Reply, RouteTable } from "../http/route-table.ts";
 import { type LabelRule, parseLabelRule } from "./label-rule.ts";
 import type { RegionLabels } from "./region-labels.ts";
 

@@ -6,8 +6,8 @@ import { Mutex } from "@sampan/env/async";
 import type { Region } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import { parseJson } from "../http/route-table.ts";
 import { corrupt, labelRulePrefix, readRecords } from "../records.ts";
-import { parseJson } from "../route-table.ts";
 import { durationMs, type LabelRule, parseLabelRule } from "./label-rule.ts";
 
 /** The limit of all rules together, as JSON. */

@@ -10,7 +10,7 @@ import {
   type HttpApiRequest,
   type HttpApiResponse,
   okResponse,
-} from "../http-api.ts";
+} from "../http/http-api.ts";
 import type { PdMember } from "./pd-member.ts";
 
 const leaderCheckMs = 250;

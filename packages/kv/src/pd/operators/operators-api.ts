@@ -2,10 +2,10 @@
 
 import type { Region, RegionId } from "../../core/index.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
-import type { MergeScheduler } from "../merge-scheduler.ts";
+import type { Reply, RouteTable } from "../http/route-table.ts";
 import type { Regions } from "../regions.ts";
-import type { Reply, RouteTable } from "../route-table.ts";
-import type { Scheduler } from "../scheduler.ts";
+import type { MergeScheduler } from "../schedule/merge-scheduler.ts";
+import type { Scheduler } from "../schedule/scheduler.ts";
 import { type EndedOperator, goalProblem, type OperatorRequest } from "./operators.ts";
 import { operatorParsers } from "./parse-operator.ts";
 

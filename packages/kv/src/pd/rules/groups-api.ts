@@ -3,7 +3,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import { parseRule, parseRuleGroup, type RuleSet, ruleToJson } from "../../core/index.ts";
-import type { Reply, RouteTable } from "../route-table.ts";
+import type { Reply, RouteTable } from "../http/route-table.ts";
 import type { RuleChange } from "./rules.ts";
 import type { RulesApiDeps } from "./rules-api.ts";
 

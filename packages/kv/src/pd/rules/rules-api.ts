@@ -3,9 +3,9 @@
 import { err, ok, type Result } from "@sampan/env";
 import { type PlacementRule, parseRule, ruleName, ruleToJson } from "../../core/index.ts";
 import type { Features } from "../features.ts";
+import type { Reply, RouteTable } from "../http/route-table.ts";
 import type { Regions } from "../regions.ts";
-import type { Reply, RouteTable } from "../route-table.ts";
-import type { Scheduler } from "../scheduler.ts";
+import type { Scheduler } from "../schedule/scheduler.ts";
 import { ruleStatus } from "./rule-status.ts";
 import type { RuleChange, Rules } from "./rules.ts";
 

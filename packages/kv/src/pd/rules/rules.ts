@@ -18,8 +18,8 @@ import {
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
+import { parseJson } from "../http/route-table.ts";
 import { corrupt, placementRulesKey, ruleGroupsKey } from "../records.ts";
-import { parseJson } from "../route-table.ts";
 
 /** TiDB's `ALTER RANGE meta` sends an unencoded start key. It is accepted, but causes no split. */
 const tidbMetaGroup = "TiDB_META";

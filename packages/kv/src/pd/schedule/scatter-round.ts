@@ -13,8 +13,8 @@ import type { StoreLimits } from "../operators/store-limits.ts";
 import type { Regions } from "../regions.ts";
 import { Planner } from "../rules/planner.ts";
 import type { Rules } from "../rules/rules.ts";
-import type { Scatter } from "../scatters.ts";
 import type { Settings } from "../settings/settings.ts";
+import type { Scatter } from "./scatters.ts";
 import type { Steps } from "./steps.ts";
 import { canCatchUp } from "./store-states.ts";
 

@@ -1,7 +1,7 @@
 // The configuration endpoints of PD's HTTP API (PD's server/api/config.go).
 
 import type { Features } from "../features.ts";
-import type { Reply, RouteRequest, RouteTable } from "../route-table.ts";
+import type { Reply, RouteRequest, RouteTable } from "../http/route-table.ts";
 import { release } from "../stores.ts";
 import type { Settings } from "./settings.ts";
 import { parseSettings, settingsToJson } from "./settings-table.ts";

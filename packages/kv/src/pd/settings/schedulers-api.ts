@@ -2,7 +2,7 @@
 // can be paused, removed and added again. The scheduler that evicts leaders has a list of stores, and
 // exists while that list is not empty.
 
-import type { Reply, RouteTable } from "../route-table.ts";
+import type { Reply, RouteTable } from "../http/route-table.ts";
 import type { Stores } from "../stores.ts";
 import { type ConfigApiDeps, delaySecondsMax, refusal } from "./config-api.ts";
 import { type Balancer, balancers, evictLeader, type SchedulerName } from "./settings.ts";

@@ -6,8 +6,8 @@ import { Mutex } from "@sampan/env/async";
 import type { StoreId } from "../../core/index.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { createWriteBatch } from "../../engine/write-batch.ts";
+import { parseJson } from "../http/route-table.ts";
 import { corrupt, settingsKey } from "../records.ts";
-import { parseJson } from "../route-table.ts";
 import { type SettingName, type SettingValues, settingNames } from "./settings-table.ts";
 
 export const evictLeader = "evict-leader-scheduler";

@@ -1,9 +1,9 @@
 // The endpoints of pd-ctl's `store label`, `store weight` and `store limit`.
 
 import { firstStoreLabel } from "../../core/index.ts";
-import type { Reply, RouteRequest, RouteTable } from "../route-table.ts";
+import type { Reply, RouteRequest, RouteTable } from "../http/route-table.ts";
+import { withStore } from "../http/stores-api.ts";
 import type { StoreMessage, Stores } from "../stores.ts";
-import { withStore } from "../stores-api.ts";
 import { badTtl, type ConfigApiDeps, isTtl, refusal } from "./config-api.ts";
 import { limitTypes, type StoreSettings } from "./settings.ts";
 

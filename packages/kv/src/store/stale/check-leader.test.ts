@@ -11,7 +11,7 @@ import {
   timestampMax,
 } from "../../core/index.ts";
 import type { SafeRangesReport } from "../../core/safe-ranges.ts";
-import { GcLimit } from "../../pd/gc-limit.ts";
+import { GcLimit } from "../../pd/gc/gc-limit.ts";
 import type { SafeTsMessage } from "../../proto/replicationpb.ts";
 import { CheckLeader } from "./check-leader.ts";
 import { RangeReports } from "./range-reports.ts";

@@ -1,4 +1,4 @@
-// Reports to PD the safe timestamps from which it computes the limit of GC (pd/gc-limit.ts). An idle
+// Reports to PD the safe timestamps from which it computes the limit of GC (pd/gc/gc-limit.ts). An idle
 // region is listed only when it becomes idle and when it ceases to be.
 
 import type { Region, RegionId, Timestamp } from "../../core/index.ts";
