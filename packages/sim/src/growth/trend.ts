@@ -11,7 +11,7 @@ const slack = { share: 0.1, records: 2 };
 const auditKinds = ["audit entries", "eventGaps", "projectStarts"];
 
 /** These gain a record with each start or crash, so only their limits are checked. */
-const processKinds = ["storedMarks", "pullCounters", "files epochs"];
+const processKinds = ["commitCounters", "pullCounters", "files epochs"];
 
 type Limits = readonly (readonly [kinds: RegExp, records: number])[];
 
@@ -35,7 +35,7 @@ const historyLimits: Limits = [
 const reachedLimits: Limits = [
   // One bucket of tombstones
   [/^tombstones$/, 64],
-  [/^storedMarks$/, 64],
+  [/^commitCounters$/, 64],
   [/^files epochs$/, 18],
   [/^sessionRecords$/, 1],
 ];

@@ -23,20 +23,20 @@ export function plant(fault: string | null, { store, blobs }: Stores): Stores {
   return { store, blobs };
 }
 
-/** The store names no server, cannot look up earlier commits, and seems to have every mark. */
+/** The store names no server, cannot look up earlier commits, and seems to have every commit counter. */
 function withoutEvidence(store: Store): Store {
   const highest = Buffer.from("999999999");
-  const withAllMarks = (reader: Reader): Pick<Reader, "getMany"> => ({
+  const withAllCounters = (reader: Reader): Pick<Reader, "getMany"> => ({
     getMany: async (keys) =>
       keys.some(isProcessMark) ? keys.map(() => highest) : reader.getMany(keys),
   });
   return overriding(store, {
     history: undefined,
-    transact: (body) => store.transact((inner) => body(overriding(inner, withAllMarks(inner)))),
+    transact: (body) => store.transact((inner) => body(overriding(inner, withAllCounters(inner)))),
     async snapshot(at, options) {
       if (at !== undefined) throw new StoreError("snapshot-too-old", "the snapshot is too old");
       const snapshot = await store.snapshot(at, options);
-      return overriding(snapshot, withAllMarks(snapshot));
+      return overriding(snapshot, withAllCounters(snapshot));
     },
   });
 }

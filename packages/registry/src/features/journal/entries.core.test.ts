@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
-import { acrossTimelines } from "./entries.core.ts";
+import { acrossBranches } from "./entries.core.ts";
 
 test("a deletion that is dated in the future hides only what the same clock has created", () => {
   const of = { type: "repository", repository: "library/app" as RepositoryName } as const;
@@ -13,6 +13,6 @@ test("a deletion that is dated in the future hides only what the same clock has 
   ] as const) {
     const earlier = { run: 1, entry: { ...of, createdMs } };
     const later = { run: 1, entry: { type: "deletion", of, deletedMs } } as const;
-    assert.equal(acrossTimelines(earlier, later, 100).entry.type, type);
+    assert.equal(acrossBranches(earlier, later, 100).entry.type, type);
   }
 });

@@ -20,7 +20,7 @@ export interface BlobEntry {
   readonly digest: Digest;
   readonly location: string;
   readonly bytes: number;
-  /** Where earlier timelines have the blob. Only the reader sets it. */
+  /** Where earlier branches have the blob. Only the reader sets it. */
   readonly otherLocations?: readonly string[];
 }
 
@@ -114,7 +114,7 @@ export function keyOf(entry: Subject | StoredEntry): string {
   }
 }
 
-/** Combines two rows of one object in one timeline. */
+/** Combines two rows of one object in one branch. */
 export function newerRow(a: Row, b: Row): Row {
   const [older, newer] = a.run <= b.run ? [a, b] : [b, a];
   const { entry } = newer.entry.type === "unreadable" ? older : newer;
@@ -139,10 +139,10 @@ function subjectOf(entry: Exclude<LiveEntry, BlobEntry>): Subject {
 }
 
 /**
- * Combines the rows of one object in two timelines. The later one counts, but it may have inherited
+ * Combines the rows of one object in two branches. The later one counts, but it may have inherited
  * an object, a deletion or a location from before the lost commits.
  */
-export function acrossTimelines(earlier: Row, later: Row, futureMs: number): Row {
+export function acrossBranches(earlier: Row, later: Row, futureMs: number): Row {
   const [was, is] = [earlier.entry, later.entry];
   if (is.type === "unreadable") return earlier;
   if (is.type === "deletion")

@@ -14,19 +14,19 @@ const filePattern = /^\d{10}-[0-9a-f]{8}-[0-9a-f]{8}\.(?:index|\d{10}-[0-9a-f]{8
 const padded = (number: number) => String(number).padStart(10, "0");
 
 export const isJournalFile = (name: string): boolean => filePattern.test(name);
-export const indexName = (timeline: string): string => `${timeline}.index.gz`;
+export const indexName = (branch: string): string => `${branch}.index.gz`;
 export const partName = (run: string, part: number): string => `${run}.${padded(part)}.gz`;
-export const timelineOf = (name: string): string => name.slice(0, name.indexOf("."));
+export const branchOf = (name: string): string => name.slice(0, name.indexOf("."));
 export const runOf = (part: string): string => part.split(".", 2).join(".");
-export const installationOf = (timeline: string): string => timeline.slice(11, 19);
+export const installationOf = (branch: string): string => branch.slice(11, 19);
 
-/** Returns the name of a timeline that sorts after `last`. */
-export function timelineName(last: string | undefined, installation: string, uuid: string): string {
+/** Returns the name of a branch that sorts after `last`. */
+export function branchName(last: string | undefined, installation: string, uuid: string): string {
   return `${padded(Number.parseInt(last ?? "0", 10) + 1)}-${installation}-${uuid.slice(0, 8)}`;
 }
 
-export function runName(timeline: string, number: number, uuid: string): string {
-  return `${timeline}.${padded(number)}-${uuid.slice(0, 8)}`;
+export function runName(branch: string, number: number, uuid: string): string {
+  return `${branch}.${padded(number)}-${uuid.slice(0, 8)}`;
 }
 
 export function runNumberOf(name: string): number {
@@ -37,8 +37,8 @@ export function partsOf({ name, parts }: Run): string[] {
   return Array.from({ length: parts }, (_, part) => partName(name, part));
 }
 
-export function partsIn(files: readonly string[], timeline: string): string[] {
-  return files.filter((name) => timelineOf(name) === timeline && name !== indexName(timeline));
+export function partsIn(files: readonly string[], branch: string): string[] {
+  return files.filter((name) => branchOf(name) === branch && name !== indexName(branch));
 }
 
 /** Each line is a JSON value. */

@@ -39,12 +39,12 @@ import {
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { changeProject } from "../projects/projects.store.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
+import { openBranch } from "./branch.ts";
 import { createJournalFeature } from "./index.ts";
 import { listJournal, openJournal } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
 import { runsMax } from "./state.core.ts";
 import { requestJournalFill } from "./state.store.ts";
-import { openTimeline } from "./timeline.ts";
 import { compact } from "./upkeep.ts";
 import { createJournalWriter } from "./writer.job.ts";
 
@@ -263,7 +263,7 @@ scenario("a tag that moves during a fill never names a manifest that is absent",
       });
     },
   });
-  await collect(compact(await openTimeline({ ...scene, store })));
+  await collect(compact(await openBranch({ ...scene, store })));
   assert.deepEqual(await scene.tags(), { latest: testImage("old").digest });
   await scene.catchUp();
   assert.deepEqual(await scene.tags(), { latest: testImage("new").digest });
@@ -402,7 +402,7 @@ scenario("a purged manifest leaves the files", async (scene) => {
 });
 
 scenario(
-  "a new timeline is set up at the start, and the first pushes share one run",
+  "a new branch is set up at the start, and the first pushes share one run",
   async (scene) => {
     const { sideFiles } = scene.blobs;
     const requests: string[] = [];

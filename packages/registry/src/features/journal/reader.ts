@@ -2,7 +2,7 @@
 
 import type { SideFiles } from "../../blobs/side-files.ts";
 import {
-  acrossTimelines,
+  acrossBranches,
   afterFill,
   type JournalEntry,
   keyOf,
@@ -10,15 +10,15 @@ import {
   type Row,
 } from "./entries.core.ts";
 import {
+  branchOf,
   decodeFile,
   indexName,
   isJournalFile,
   partsIn,
   partsOf,
   runOf,
-  timelineOf,
 } from "./format.ts";
-import type { TimelineIndex } from "./state.core.ts";
+import type { BranchIndex } from "./state.core.ts";
 
 export interface JournalFault {
   readonly file: string;
@@ -45,14 +45,14 @@ export interface Journal {
   entries(keep?: EntryFilter): AsyncGenerator<JournalEntry>;
 }
 
-/** Sees the entries of each timeline before they are combined. The oldest timeline is 0. */
-export type EntryFilter = (entry: JournalEntry, timeline: number) => boolean;
+/** Sees the entries of each branch before they are combined. The oldest branch is 0. */
+export type EntryFilter = (entry: JournalEntry, branch: number) => boolean;
 
 export async function listJournal(sideFiles: SideFiles): Promise<string[]> {
   return (await sideFiles.list("journal")).filter(isJournalFile);
 }
 
-/** Reads all timelines. A failure of the storage throws. */
+/** Reads all branches. A failure of the storage throws. */
 export async function openJournal(
   sideFiles: SideFiles,
   futureMs = Number.POSITIVE_INFINITY,
@@ -60,17 +60,17 @@ export async function openJournal(
   const files = await listJournal(sideFiles);
   const faults = new Map<string, JournalFault>();
   const source: Source = { sideFiles, onFault: (fault) => faults.set(fault.file, fault) };
-  const timelines: (TimelineIndex & { readonly parts: string[] })[] = [];
-  for (const timeline of new Set(files.map(timelineOf))) {
-    const [index] = await readFile<TimelineIndex>(source, indexName(timeline));
+  const branches: (BranchIndex & { readonly parts: string[] })[] = [];
+  for (const branch of new Set(files.map(branchOf))) {
+    const [index] = await readFile<BranchIndex>(source, indexName(branch));
     const { runs = [], fill = null } = index ?? {};
     // A part that the index lacks is just as true: its writer stopped before it wrote the index.
-    const parts = new Set([...partsIn(files, timeline), ...runs.flatMap(partsOf)]);
-    timelines.push({ runs, fill, parts: [...parts].sort() });
+    const parts = new Set([...partsIn(files, branch), ...runs.flatMap(partsOf)]);
+    branches.push({ runs, fill, parts: [...parts].sort() });
   }
 
-  async function* readTimeline(
-    { parts, fill }: (typeof timelines)[number],
+  async function* readBranch(
+    { parts, fill }: (typeof branches)[number],
     keep: (entry: JournalEntry) => boolean,
   ): AsyncGenerator<Row> {
     let isWhole = true;
@@ -88,12 +88,12 @@ export async function openJournal(
 
   return {
     isEmpty: files.length === 0,
-    isFilled: timelines.some(({ fill }) => fill !== null),
-    rows: timelines.flatMap(({ runs }) => runs).reduce((sum, { rows }) => sum + rows, 0),
+    isFilled: branches.some(({ fill }) => fill !== null),
+    rows: branches.flatMap(({ runs }) => runs).reduce((sum, { rows }) => sum + rows, 0),
     faults: () => [...faults.values()],
     async *entries(keep = () => true) {
-      const streams = timelines.map((each, at) => readTimeline(each, (entry) => keep(entry, at)));
-      for await (const { entry } of merge(streams, (a, b) => acrossTimelines(a, b, futureMs))) {
+      const streams = branches.map((each, at) => readBranch(each, (entry) => keep(entry, at)));
+      for await (const { entry } of merge(streams, (a, b) => acrossBranches(a, b, futureMs))) {
         if (entry.type !== "unreadable") yield entry;
       }
     },
@@ -108,7 +108,7 @@ export async function readFile<Line>(source: Source, file: string): Promise<Line
   return lines ?? [];
 }
 
-/** Yields the newest row of each object in some runs of one timeline. */
+/** Yields the newest row of each object in some runs of one branch. */
 export function readParts(source: Source, parts: readonly string[]): AsyncGenerator<Row> {
   async function* readRun(run: string): AsyncGenerator<Row> {
     for (const part of parts) if (part.startsWith(run)) yield* await readFile<Row>(source, part);

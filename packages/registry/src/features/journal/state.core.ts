@@ -1,22 +1,23 @@
-// Decides when a timeline is filled from the metadata store, and which of its runs are merged.
+// Decides when a branch is filled from the metadata store, and which of its runs are merged.
 
 import type { Fill } from "./entries.core.ts";
 
 /** A sequence of rows in key order, stored in parts. */
 export interface Run {
-  /** `TIMELINE.NUMBER-RANDOM` */
+  /** `BRANCH.NUMBER-RANDOM` */
   readonly name: string;
   readonly parts: number;
   readonly rows: number;
 }
 
-export interface TimelineIndex {
+export interface BranchIndex {
   readonly runs: readonly Run[];
   /** Null until the first fill has finished. */
   readonly fill: Fill | null;
 }
 
-export interface JournalState extends TimelineIndex {
+export interface JournalState extends BranchIndex {
+  /** The name of the branch. The stored property is called `timeline`. */
   readonly timeline: string;
   readonly epoch: string;
   /** The registry that writes. It only avoids double work: two writers are safe. */

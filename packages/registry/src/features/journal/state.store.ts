@@ -9,7 +9,7 @@ import { journalNotes, journalState } from "./tables.store.ts";
 
 export const journalCursor = "journal";
 
-/** Returns null unless a timeline has begun in the store's current epoch. */
+/** Returns null unless a branch has begun in the store's current epoch. */
 export async function findState(reader: Reader): Promise<JournalState | null> {
   const [state, epoch] = await Promise.all([journalState.get(reader, null), readEpoch(reader)]);
   return state?.epoch === epoch.id ? state : null;

@@ -5,7 +5,7 @@ import { json, table } from "../../meta/table.ts";
 import type { Subject } from "./entries.core.ts";
 import { type JournalState, withFillRequest } from "./state.core.ts";
 
-/** Without it, a new timeline begins. */
+/** Without it, a new branch begins. */
 export const journalState = table({
   prefix: ["journal", 1],
   key: single,

@@ -7,24 +7,24 @@ import { locationOwners } from "../../content/blobs/locations.ts";
 import { cutoffMs } from "../../meta/ages/ages.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { afterFill, type Fill, newerRow, type Row, type Subject } from "./entries.core.ts";
-import { indexName, partsIn, partsOf, runOf, timelineOf } from "./format.ts";
-import { noteForJournal } from "./notes.store.ts";
-import { type JournalFault, merge, readFile, readParts } from "./reader.ts";
-import { scanEntries } from "./records.store.ts";
-import { needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
 import {
   asRows,
+  type Branch,
   changeState,
   commit,
   readState,
   reportFault,
   startRun,
-  type Timeline,
   withRun,
   writeIndex,
   writeRun,
-} from "./timeline.ts";
+} from "./branch.ts";
+import { afterFill, type Fill, newerRow, type Row, type Subject } from "./entries.core.ts";
+import { branchOf, indexName, partsIn, partsOf, runOf } from "./format.ts";
+import { noteForJournal } from "./notes.store.ts";
+import { type JournalFault, merge, readFile, readParts } from "./reader.ts";
+import { scanEntries } from "./records.store.ts";
+import { needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
 
 export type Steps = AsyncGenerator<void, void>;
 
@@ -34,19 +34,19 @@ const deletionKeptMs = 90 * 24 * 3_600_000;
 const freeBytesMin = 4 * 1024 * 1024;
 
 /** Replaces some runs by one. A fill replaces all, and adds every record of the metadata store. */
-export async function* compact(timeline: Timeline): Steps {
-  const { env, blobs } = timeline;
+export async function* compact(branch: Branch): Steps {
+  const { env, blobs } = branch;
   const { sideFiles } = blobs;
-  const start = await startRun(timeline);
+  const start = await startRun(branch);
   const fill = needsFill(start) ? { run: start.lastRun, startedMs: env.clock.now() } : null;
   const inputs = fill === null ? runsToMerge(start.runs) : start.runs;
   const faults: JournalFault[] = [];
   const source = { sideFiles, onFault: (fault: JournalFault) => faults.push(fault) };
   const stored = readParts(source, inputs.flatMap(partsOf));
-  const rows = fill === null ? stored : filled(timeline, stored, fill);
-  const run = yield* writeRun(timeline, start.lastRun, whileSpaceLasts(timeline, rows));
-  if (fill === null && faults[0] !== undefined) return reportFault(timeline, faults[0]);
-  const { runs } = await changeState(timeline, (state) => {
+  const rows = fill === null ? stored : filled(branch, stored, fill);
+  const run = yield* writeRun(branch, start.lastRun, whileSpaceLasts(branch, rows));
+  if (fill === null && faults[0] !== undefined) return reportFault(branch, faults[0]);
+  const { runs } = await changeState(branch, (state) => {
     const names = new Set(state.runs.map(({ name }) => name));
     if (names.has(run.name)) return state;
     if (state.fill?.run !== start.fill?.run || inputs.some(({ name }) => !names.has(name))) {
@@ -55,10 +55,10 @@ export async function* compact(timeline: Timeline): Steps {
     const changed = { ...state, runs: withRun(state.runs, run, inputs) };
     return fill === null ? changed : { ...changed, fill, deletions: 0 };
   });
-  await writeIndex(timeline);
+  await writeIndex(branch);
   // This includes the parts that a crashed writer has left.
   const kept = new Set(runs.map(({ name }) => name));
-  for (const part of partsIn(timeline.files, timeline.name)) {
+  for (const part of partsIn(branch.files, branch.name)) {
     if (kept.has(runOf(part))) continue;
     await sideFiles.delete("journal", part);
     yield;
@@ -66,15 +66,15 @@ export async function* compact(timeline: Timeline): Steps {
 }
 
 async function* filled(
-  timeline: Timeline,
+  branch: Branch,
   stored: AsyncGenerator<Row>,
   fill: Fill,
 ): AsyncGenerator<Row> {
-  const entries = scanEntries(snapshotPerRead(timeline.store), fill.startedMs);
+  const entries = scanEntries(snapshotPerRead(branch.store), fill.startedMs);
   const current = asRows(entries, fill.run);
-  // A deletion also hides the object in earlier timelines.
+  // A deletion also hides the object in earlier branches.
   const expiredMs =
-    earlierFiles(timeline).length > 0 ? 0 : cutoffMs(timeline.env.clock, deletionKeptMs);
+    earlierFiles(branch).length > 0 ? 0 : cutoffMs(branch.env.clock, deletionKeptMs);
   // A tag may have moved to a manifest that the scan had already passed. It keeps its entry here, and
   // the next run writes it together with that manifest.
   const moved: Subject[] = [];
@@ -88,17 +88,14 @@ async function* filled(
   }
   for await (const newest of merge([stored, current], combine)) {
     const tag = moved.pop();
-    if (tag !== undefined) await commit(timeline.store, async (to) => noteForJournal(to, tag));
+    if (tag !== undefined) await commit(branch.store, async (to) => noteForJournal(to, tag));
     const row = afterFill(newest, fill);
     if (row === null) continue;
     if (row.entry.type !== "deletion" || row.entry.deletedMs >= expiredMs) yield row;
   }
 }
 
-async function* whileSpaceLasts(
-  { blobs }: Timeline,
-  rows: AsyncIterable<Row>,
-): AsyncGenerator<Row> {
+async function* whileSpaceLasts({ blobs }: Branch, rows: AsyncIterable<Row>): AsyncGenerator<Row> {
   let count = 0;
   for await (const row of rows) {
     const space = ++count % 1_000 === 0 ? await blobs.space() : null;
@@ -109,47 +106,47 @@ async function* whileSpaceLasts(
   }
 }
 
-/** Reads every file of the timeline. It rewrites a wrong index, and requests a fill for a lost part. */
-export async function* verify(timeline: Timeline): Steps {
-  const { sideFiles } = timeline.blobs;
-  const { runs, fill } = await readState(timeline);
-  const [index] = await readFile({ sideFiles, onFault: () => undefined }, indexName(timeline.name));
-  if (!isDeepStrictEqual(index, { runs, fill })) await writeIndex(timeline);
+/** Reads every file of the branch. It rewrites a wrong index, and requests a fill for a lost part. */
+export async function* verify(branch: Branch): Steps {
+  const { sideFiles } = branch.blobs;
+  const { runs, fill } = await readState(branch);
+  const [index] = await readFile({ sideFiles, onFault: () => undefined }, indexName(branch.name));
+  if (!isDeepStrictEqual(index, { runs, fill })) await writeIndex(branch);
   const faults: JournalFault[] = [];
   for (const part of runs.flatMap(partsOf)) {
     await readFile({ sideFiles, onFault: (fault) => faults.push(fault) }, part);
-    if (faults[0] !== undefined) return reportFault(timeline, faults[0]);
+    if (faults[0] !== undefined) return reportFault(branch, faults[0]);
     yield;
   }
 }
 
 /** Only a fill drops old deletions, and a quiet registry would take years to need one. */
-export async function expireDeletions(timeline: Timeline): Promise<void> {
-  const { fill, deletions } = await readState(timeline);
+export async function expireDeletions(branch: Branch): Promise<void> {
+  const { fill, deletions } = await readState(branch);
   if (fill === null || deletions === 0) return;
-  const isDue = trustedTime(timeline.env.clock).isDue(
+  const isDue = trustedTime(branch.env.clock).isDue(
     fill.startedMs + deletionKeptMs,
     deletionKeptMs,
   );
-  if (isDue) await changeState(timeline, withFillRequest);
+  if (isDue) await changeState(branch, withFillRequest);
 }
 
-export function earlierFiles({ files, name }: Timeline): string[] {
-  return files.filter((file) => timelineOf(file) < name);
+export function earlierFiles({ files, name }: Branch): string[] {
+  return files.filter((file) => branchOf(file) < name);
 }
 
-/** Deletes the earlier timelines, once they can bring nothing back. Returns false if they stay. */
-export async function* retire(timeline: Timeline): AsyncGenerator<void, boolean> {
-  const { store, blobs } = timeline;
-  const files = earlierFiles(timeline);
+/** Deletes the earlier branches, once they can bring nothing back. Returns false if they stay. */
+export async function* retire(branch: Branch): AsyncGenerator<void, boolean> {
+  const { store, blobs } = branch;
+  const files = earlierFiles(branch);
   if (files.length === 0) return true;
   const mayDelete = async () =>
-    !needsFill(await readState(timeline)) &&
+    !needsFill(await readState(branch)) &&
     (await withSnapshot(store, readEpoch)).loss === null &&
     (await blobs.mayDelete?.()) !== false;
   if (!(await mayDelete())) return false;
   for (const file of files) {
-    if (await namesUnknownBlob(timeline, file)) return false;
+    if (await namesUnknownBlob(branch, file)) return false;
     yield;
   }
   for (const file of files) {
@@ -161,8 +158,8 @@ export async function* retire(timeline: Timeline): AsyncGenerator<void, boolean>
 }
 
 /** Returns true if the file describes a blob that is stored, but has no record. */
-async function namesUnknownBlob({ store, blobs }: Timeline, file: string): Promise<boolean> {
-  if (file === indexName(timelineOf(file))) return false;
+async function namesUnknownBlob({ store, blobs }: Branch, file: string): Promise<boolean> {
+  if (file === indexName(branchOf(file))) return false;
   const rows = await readFile<Row>({ sideFiles: blobs.sideFiles, onFault: () => undefined }, file);
   const locations = rows.flatMap(({ entry }) =>
     entry.type === "blob" ? (parseBlobLocation(entry.location) ?? []) : [],

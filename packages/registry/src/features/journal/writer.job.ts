@@ -7,20 +7,20 @@ import { findCursor, putCursor } from "../../events/cursors.ts";
 import { LeaseWatch } from "../../meta/leases.ts";
 import { type Loop, loop, type Next } from "../../meta/loop.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
-import { type Changes, describeChanges, findChanges } from "./changes.store.ts";
-import { type Run, withFillRequest } from "./state.core.ts";
-import { findState, journalCursor, readProgress } from "./state.store.ts";
 import {
   asRows,
+  type Branch,
   changeState,
   type JournalDeps,
-  openTimeline,
+  openBranch,
   startRun,
-  type Timeline,
   withRun,
   writeIndex,
   writeRun,
-} from "./timeline.ts";
+} from "./branch.ts";
+import { type Changes, describeChanges, findChanges } from "./changes.store.ts";
+import { type Run, withFillRequest } from "./state.core.ts";
+import { findState, journalCursor, readProgress } from "./state.store.ts";
 import { compact, expireDeletions, retire, type Steps, verify } from "./upkeep.ts";
 
 const pollMs = 5_000;
@@ -68,7 +68,7 @@ class Writer implements JournalWriter {
   private mayLackIndex = false;
   private hasRun = false;
 
-  // The first turn comes at once, so that a new timeline is set up before clients arrive.
+  // The first turn comes at once, so that a new branch is set up before clients arrive.
   readonly loop = loop({
     name: "journal",
     everyMs: pollMs,
@@ -122,12 +122,12 @@ class Writer implements JournalWriter {
   private async flush(isLast: boolean): Promise<boolean> {
     const { store } = this.deps;
     const known = await withSnapshot(store, findState);
-    let name = known?.timeline ?? (await openTimeline(this.deps)).name;
+    let name = known?.timeline ?? (await openBranch(this.deps)).name;
     const changes = await findChanges(snapshotPerRead(store), isLast);
     const hasRows = changes.subjects.length > 0;
-    const timeline = hasRows || this.mayLackIndex ? await openTimeline(this.deps) : null;
-    name = timeline?.name ?? name;
-    const run = timeline !== null && hasRows ? await writeChanges(timeline, changes) : null;
+    const branch = hasRows || this.mayLackIndex ? await openBranch(this.deps) : null;
+    name = branch?.name ?? name;
+    const run = branch !== null && hasRows ? await writeChanges(branch, changes) : null;
     await changeState({ store, name }, async (state, transaction) => {
       const cursor = await findCursor(transaction, journalCursor);
       const seq = changes.hasGap ? changes.seq : Math.max(cursor ?? 0, changes.seq);
@@ -141,9 +141,9 @@ class Writer implements JournalWriter {
         owner: isLast ? otherOwner : this.instance,
       };
     });
-    if (timeline !== null) {
+    if (branch !== null) {
       this.mayVerify = true;
-      await writeIndex(timeline);
+      await writeIndex(branch);
       this.mayLackIndex = false;
     }
     return changes.hasMore;
@@ -151,15 +151,15 @@ class Writer implements JournalWriter {
 
   private async *maintain(): Steps {
     if (this.shouldVerify()) {
-      const timeline = await openTimeline(this.deps);
-      yield* verify(timeline);
-      await expireDeletions(timeline);
+      const branch = await openBranch(this.deps);
+      yield* verify(branch);
+      await expireDeletions(branch);
       this.postpone("verify", verifyMs);
       this.mayVerify = this.deps.blobs.isRemote !== true;
     }
     yield* this.compactIfNeeded();
     if (this.isDue("retire")) {
-      const isDone = yield* retire(await openTimeline(this.deps));
+      const isDone = yield* retire(await openBranch(this.deps));
       this.postpone("retire", isDone ? Number.POSITIVE_INFINITY : retireMs);
     }
   }
@@ -169,7 +169,7 @@ class Writer implements JournalWriter {
       const { state, needsUpkeep } = await withSnapshot(this.deps.store, readProgress);
       if (!needsUpkeep) return;
       if (state?.fill === null) this.postpone("retire", 0);
-      yield* compact(await openTimeline(this.deps));
+      yield* compact(await openBranch(this.deps));
       yield;
     }
   }
@@ -235,11 +235,11 @@ class Writer implements JournalWriter {
   }
 }
 
-async function writeChanges(timeline: Timeline, changes: Changes): Promise<Run> {
-  const { lastRun: run } = await startRun(timeline);
-  const read = snapshotPerRead(timeline.store);
-  const entries = describeChanges(read, changes, timeline.env.clock.now());
-  return finish(writeRun(timeline, run, asRows(entries, run)));
+async function writeChanges(branch: Branch, changes: Changes): Promise<Run> {
+  const { lastRun: run } = await startRun(branch);
+  const read = snapshotPerRead(branch.store);
+  const entries = describeChanges(read, changes, branch.env.clock.now());
+  return finish(writeRun(branch, run, asRows(entries, run)));
 }
 
 async function finish<Value>(steps: AsyncGenerator<void, Value>): Promise<Value> {

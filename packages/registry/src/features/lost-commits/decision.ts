@@ -4,8 +4,8 @@ import { type Env, IoError, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
 import { epochRecord, type Loss, readEpoch } from "../../meta/epoch.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { readWitnesses, restoreCounters } from "./commit-counters.ts";
 import type { Stores } from "./evidence.ts";
-import { readWitnesses, restoreMarks } from "./marks.ts";
 
 /** Keeps all blobs, and makes the next registry begin a new epoch. */
 export async function recordLoss(transaction: Transaction, loss: Loss): Promise<void> {
@@ -17,7 +17,7 @@ export async function settleLoss(env: Env, { store, blobs }: Stores): Promise<vo
   const witnesses = await readWitnesses(blobs.sideFiles);
   const settled = await runTransaction(store, async (transaction) => {
     const epoch = await readEpoch(transaction);
-    const isOver = (await restoreMarks(transaction, witnesses)) || epoch.isOver === true;
+    const isOver = (await restoreCounters(transaction, witnesses)) || epoch.isOver === true;
     epochRecord.put(transaction, null, {
       ...epoch,
       isOver,

@@ -1,4 +1,4 @@
-// What one process can prove about the store's past: its last commits, its mark, and the witnesses.
+// What one process can prove about the store's past: its last commits, its counter, and the witnesses.
 
 import { createHash } from "node:crypto";
 import type { Env } from "@sampan/env";
@@ -7,18 +7,18 @@ import { type Store, StoreError } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import type { Receipt } from "./gated-store.ts";
 import {
+  type CommitCounter,
   deleteWitness,
-  findLostMarks,
-  type Mark,
-  pruneMarks,
-  putMark,
+  findLostCounters,
+  pruneCounters,
+  putCounter,
   readFloor,
   readWitnesses,
   type Trace,
   writeWitness,
-} from "./marks.ts";
+} from "./commit-counters.ts";
+import type { Receipt } from "./gated-store.ts";
 
 export interface Stores {
   readonly store: Store;
@@ -26,11 +26,11 @@ export interface Stores {
 }
 
 export interface Gathered {
-  readonly marks: readonly Mark[];
-  /** Those of the marks that are lost, although the change before them is not. */
-  readonly harmlessMarks: readonly Mark[];
+  readonly counters: readonly CommitCounter[];
+  /** Those of the counters that are lost, although the change before them is not. */
+  readonly harmlessCounters: readonly CommitCounter[];
   readonly lostReceipts: readonly Receipt[];
-  /** False if the change before a lost mark could not be looked up, so it may or may not be lost. */
+  /** False if the change before a lost counter could not be looked up, so it may or may not be lost. */
   readonly isConclusive: boolean;
   /** False if the witnesses or a receipt could not be read in time. */
   readonly isComplete: boolean;
@@ -40,8 +40,8 @@ export interface Gathered {
 const receiptsMax = 8;
 const gatherMsMax = 3_000;
 const remoteWitnessEveryMs = 10_000;
-/** A mark is raised one tick before its witness is due. */
-const markLeadMs = 1_000;
+/** A counter is raised one tick before its witness is due. */
+const counterLeadMs = 1_000;
 /** With more witnesses than this, a process replaces them with its own. */
 const witnessesKeptMax = 16;
 
@@ -50,24 +50,24 @@ export class Evidence {
   readonly #stores: Stores;
   #changes: Receipt[] = [];
   #housekeeping: Receipt[] = [];
-  #mark: Mark | null = null;
-  #needsMark = false;
+  #counter: CommitCounter | null = null;
+  #needsCounter = false;
   #witnessed = { count: 0, atMs: Number.NEGATIVE_INFINITY };
-  #witnesses: readonly Mark[] = [];
+  #witnesses: readonly CommitCounter[] = [];
 
   constructor(env: Env, stores: Stores) {
     this.#env = env;
     this.#stores = stores;
   }
 
-  get ownMarks(): Mark[] {
-    return this.#mark === null ? [] : [this.#mark];
+  get ownCounters(): CommitCounter[] {
+    return this.#counter === null ? [] : [this.#counter];
   }
 
   add(receipt: Receipt): void {
     const receipts = receipt.isChange ? this.#changes : this.#housekeeping;
     if (receipts.push(receipt) > receiptsMax) receipts.shift();
-    this.#needsMark ||= receipt.isChange;
+    this.#needsCounter ||= receipt.isChange;
   }
 
   /** Call it once the store has recorded the loss of these receipts. */
@@ -84,28 +84,28 @@ export class Evidence {
     ]);
     this.#witnesses = witnesses ?? [];
     // Blobs from before the first witness need one too.
-    this.#needsMark ||= witnesses?.length === 0;
+    this.#needsCounter ||= witnesses?.length === 0;
     const { store } = this.#stores;
-    const marks = [...this.#witnesses, ...this.ownMarks];
-    const lostMarks = await withSnapshot(store, (reader) => findLostMarks(reader, marks));
+    const counters = [...this.#witnesses, ...this.ownCounters];
+    const lostCounters = await withSnapshot(store, (reader) => findLostCounters(reader, counters));
     const changes = await Promise.all(
-      lostMarks.map(({ change }) => change && this.#orNull(lookUp(store, change))),
+      lostCounters.map(({ change }) => change && this.#orNull(lookUp(store, change))),
     );
     return {
-      marks,
-      harmlessMarks: lostMarks.filter((_, at) => changes[at] === "found"),
+      counters,
+      harmlessCounters: lostCounters.filter((_, at) => changes[at] === "found"),
       lostReceipts: receipts.filter((_, at) => areLost[at]),
       isConclusive: !changes.includes(null),
       isComplete: witnesses !== null && !areLost.includes(null),
     };
   }
 
-  /** A pinned server cannot go back unnoticed, so it needs no more marks than there are witnesses. */
-  async raiseMarkIfDue(): Promise<boolean> {
+  /** A pinned server cannot go back unnoticed, so it needs no more counters than there are witnesses. */
+  async raiseCounterIfDue(): Promise<boolean> {
     const { store, blobs } = this.#stores;
     const canWait = blobs.isRemote === true && store.history?.pin !== undefined;
-    const dueMs = this.#witnessed.atMs + remoteWitnessEveryMs - markLeadMs;
-    return (canWait && this.#env.clock.monotonic() < dueMs) || (await this.raiseMark());
+    const dueMs = this.#witnessed.atMs + remoteWitnessEveryMs - counterLeadMs;
+    return (canWait && this.#env.clock.monotonic() < dueMs) || (await this.raiseCounter());
   }
 
   async updateWitnessIfDue(): Promise<void> {
@@ -113,44 +113,44 @@ export class Evidence {
     if (this.#stores.blobs.isRemote !== true || !isRecent) await this.updateWitness();
   }
 
-  /** Returns false, and writes nothing, if the store lacks the previous mark or a recent change. */
-  readonly raiseMark = oneAtATime(() => this.#raiseMark());
+  /** Returns false, and writes nothing, if the store lacks the previous counter or a recent change. */
+  readonly raiseCounter = oneAtATime(() => this.#raiseCounter());
   readonly updateWitness = oneAtATime(() => this.#updateWitness());
 
-  async #raiseMark(): Promise<boolean> {
-    if (!this.#needsMark) return true;
+  async #raiseCounter(): Promise<boolean> {
+    if (!this.#needsCounter) return true;
     const { store } = this.#stores;
     const last = this.#changes.at(-1);
     if (last !== undefined && (await isLost(store, last))) return false;
-    const { process, count } = this.#mark ?? { process: this.#env.random.uuid(), count: 0 };
+    const { process, count } = this.#counter ?? { process: this.#env.random.uuid(), count: 0 };
     const change = last && traceOf(last);
     const outcome = await store.transact(async (transaction) => {
-      if ((await findLostMarks(transaction, this.ownMarks)).length > 0) return null;
-      if (count === 0 && this.#witnesses.length > 0) await pruneMarks(transaction);
+      if ((await findLostCounters(transaction, this.ownCounters)).length > 0) return null;
+      if (count === 0 && this.#witnesses.length > 0) await pruneCounters(transaction);
       const next = { process, count: Math.max(count, await readFloor(transaction)) + 1, change };
-      putMark(transaction, next);
+      putCounter(transaction, next);
       return next;
     });
     if (outcome.type !== "committed") return true;
     if (outcome.value === null) return false;
-    this.#mark = outcome.value;
-    this.#needsMark = this.#changes.at(-1) !== last;
+    this.#counter = outcome.value;
+    this.#needsCounter = this.#changes.at(-1) !== last;
     return true;
   }
 
   async #updateWitness(): Promise<void> {
     const { sideFiles } = this.#stores.blobs;
-    const mark = this.#mark;
+    const counter = this.#counter;
     const { count } = this.#witnessed;
     const nowMs = this.#env.clock.monotonic();
-    if (mark === null || mark.count === count) return;
+    if (counter === null || counter.count === count) return;
     const older = this.#witnesses;
-    await writeWitness(sideFiles, mark);
-    this.#witnessed = { count: mark.count, atMs: nowMs };
-    // A store that loses an older mark loses this one too.
+    await writeWitness(sideFiles, counter);
+    this.#witnessed = { count: counter.count, atMs: nowMs };
+    // A store that loses an older counter loses this one too.
     if (count > 0 || older.length <= witnessesKeptMax) return;
     for (const { process } of older) {
-      if (process !== mark.process) await deleteWitness(sideFiles, process);
+      if (process !== counter.process) await deleteWitness(sideFiles, process);
     }
   }
 
@@ -185,7 +185,7 @@ function traceOf({ commitTs, key, value }: Receipt): Trace {
   return { commitTs, key, hash: hashOf(value) };
 }
 
-/** The mark covers a commit that is too old to look up. */
+/** The counter covers a commit that is too old to look up. */
 async function isLost(store: Store, receipt: Receipt): Promise<boolean> {
   return (await lookUp(store, traceOf(receipt))) === "lost";
 }

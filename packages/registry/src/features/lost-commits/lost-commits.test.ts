@@ -13,12 +13,12 @@ import { epochRecord, readEpoch } from "../../meta/epoch.ts";
 import { lastNumbers, nextNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
+import { countersMax } from "./commit-counters.ts";
 import { settleLoss } from "./decision.ts";
 import { watchStores } from "./index.ts";
 import { predatesLoss } from "./kept-blobs.ts";
 import { lostCommits } from "./lost-commits.health.ts";
-import { marksMax } from "./marks.ts";
-import { storedMarks } from "./tables.store.ts";
+import { commitCounters } from "./tables.store.ts";
 import { epochLimit } from "./watch-state.core.ts";
 
 const change = (store: Store) =>
@@ -179,10 +179,10 @@ check("witnesses that cannot be read stop only deletions", async ({ start, disk 
 
 check("a bucket gets a witness every 10 s under load, and none when idle", async (scene) => {
   let writes = 0;
-  let marks = 0;
+  let counters = 0;
   async function write(_folder: string, _name: string, content: Uint8Array): Promise<void> {
     writes += 1;
-    marks = Number.parseInt(Buffer.from(content).toString(), 10);
+    counters = Number.parseInt(Buffer.from(content).toString(), 10);
   }
   const sideFiles = { ...scene.disk.sideFiles, write };
   const { store, runFor } = scene.start(overriding(scene.disk, { sideFiles, isRemote: true }));
@@ -192,7 +192,7 @@ check("a bucket gets a witness every 10 s under load, and none when idle", async
   }
   await running;
   assert.equal(writes, 4);
-  assert.ok(marks <= 2 * writes, `${marks} marks`);
+  assert.ok(counters <= 2 * writes, `${counters} counters`);
 });
 
 check("the witnesses of earlier processes do not pile up", async ({ start, disk }) => {
@@ -214,13 +214,13 @@ check("an unreadable epoch counts as a loss", async ({ start, server, findings }
 });
 
 check(
-  "the loss of a mark alone raises no finding, even if a query fails",
+  "the loss of a counter alone raises no finding, even if a query fails",
   async ({ start, server, findings }) => {
     const first = start();
     await change(first.store);
     await first.runFor(0);
     await server.store.transact(async (it) => {
-      for (const { key } of await it.scan(storedMarks.range(), { limit: 9 })) it.delete(key);
+      for (const { key } of await it.scan(commitCounters.range(), { limit: 9 })) it.delete(key);
     });
     const { read, steps, view, runFor } = start();
     view.failsLookUps = true;
@@ -231,7 +231,7 @@ check(
   },
 );
 
-check("old marks are deleted without a false alarm, and hide no later loss", async (scene) => {
+check("old counters are deleted without a false alarm, and hide no later loss", async (scene) => {
   async function work({ store, runFor }: ReturnType<typeof scene.start>): Promise<void> {
     await change(store);
     await runFor(0);
@@ -239,13 +239,13 @@ check("old marks are deleted without a false alarm, and hide no later loss", asy
   const lasting = scene.start();
   await work(lasting);
   const busy = scene.start();
-  for (let marks = 0; marks < 5; marks += 1) await work(busy);
-  for (let starts = 0; starts < marksMax; starts += 1) await work(scene.start());
+  for (let counters = 0; counters < 5; counters += 1) await work(busy);
+  for (let starts = 0; starts < countersMax; starts += 1) await work(scene.start());
   await lasting.runFor(6_000);
-  const marks = await withSnapshot(lasting.store, (it) =>
-    it.scan(storedMarks.range(), { limit: 99 }),
+  const counters = await withSnapshot(lasting.store, (it) =>
+    it.scan(commitCounters.range(), { limit: 99 }),
   );
-  assert.deepEqual([marks.length, lasting.steps, await scene.findings()], [3, [], 0]);
+  assert.deepEqual([counters.length, lasting.steps, await scene.findings()], [3, [], 0]);
 
   const goBack = await scene.copy();
   await work(lasting);

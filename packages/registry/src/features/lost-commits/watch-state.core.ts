@@ -26,7 +26,7 @@ export interface WatchState extends Position {
 
 export interface Comparison extends Observation {
   readonly stored: Epoch;
-  /** False if the timeline, or the change behind a lost mark, could not be read. */
+  /** False if the timeline, or the change behind a lost counter, could not be read. */
   readonly isConclusive: boolean;
   /** False if the witnesses or a receipt could not be read. */
   readonly isComplete: boolean;

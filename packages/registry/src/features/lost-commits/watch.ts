@@ -10,9 +10,9 @@ import { LoopRunner } from "../../meta/loop-runner.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isInstalled } from "../system/installation.store.ts";
+import { findLostCounters, restoreCounters } from "./commit-counters.ts";
 import { Evidence, type Gathered, type Stores } from "./evidence.ts";
 import type { Gate, Receipt } from "./gated-store.ts";
-import { findLostMarks, restoreMarks } from "./marks.ts";
 import { needsNewEpoch, successorOf } from "./verdict.core.ts";
 import {
   type Comparison,
@@ -117,7 +117,7 @@ export class EpochWatch implements Gate, Epochs {
   async witness(): Promise<void> {
     const writing = this.#try(async () => {
       const { phase } = this.#state;
-      if (phase === "open" || phase === "postponed") await this.#evidence.raiseMark();
+      if (phase === "open" || phase === "postponed") await this.#evidence.raiseCounter();
       await this.#evidence.updateWitness();
     });
     await waitAtMost(this.#env, witnessMsMax, writing);
@@ -143,7 +143,7 @@ export class EpochWatch implements Gate, Epochs {
     try {
       if (this.#state.phase !== "open") await this.#checkOnce();
       if (this.#state.known === null) return;
-      if ((await this.#poll()) && (await this.#evidence.raiseMarkIfDue())) return;
+      if ((await this.#poll()) && (await this.#evidence.raiseCounterIfDue())) return;
       this.#send({ type: "mismatch" });
       await this.#checkOnce();
     } catch (error) {
@@ -152,15 +152,15 @@ export class EpochWatch implements Gate, Epochs {
     }
   }
 
-  /** Returns false if the store has another epoch, or lacks this process's mark. */
+  /** Returns false if the store has another epoch, or lacks this process's counter. */
   async #poll(): Promise<boolean> {
     const nowMs = this.#env.clock.monotonic();
     if (nowMs < this.#pollDueMs && nowMs >= this.#alertUntilMs) return true;
     this.#pollDueMs = nowMs + pollMs;
     const { store } = this.#stores;
-    const marks = this.#evidence.ownMarks;
+    const counters = this.#evidence.ownCounters;
     const [epoch, lost] = await withSnapshot(store, (reader) =>
-      Promise.all([readEpoch(reader), findLostMarks(reader, marks)]),
+      Promise.all([readEpoch(reader), findLostCounters(reader, counters)]),
     );
     if (epoch.id !== this.#state.known?.id || epoch.isOver === true || lost.length > 0)
       return false;
@@ -247,7 +247,7 @@ export class EpochWatch implements Gate, Epochs {
       const found = await compare(transaction);
       const nowMs = clock.now();
       let epoch = found.stored;
-      await restoreMarks(transaction, gathered.marks);
+      await restoreCounters(transaction, gathered.counters);
       if (found.lost === "change") {
         const evidence = "it lacks changes that it had confirmed to a registry";
         epoch = { ...epoch, loss: epoch.loss ?? { noticedMs: nowMs, evidence } };
@@ -279,19 +279,22 @@ export class EpochWatch implements Gate, Epochs {
 
 async function compareWith(
   reader: Reader,
-  { marks, harmlessMarks, lostReceipts, isConclusive, isComplete }: Gathered,
+  { counters, harmlessCounters, lostReceipts, isConclusive, isComplete }: Gathered,
   timeline: string | null | undefined,
 ): Promise<Comparison> {
-  const [stored, lostMarks] = await Promise.all([readEpoch(reader), findLostMarks(reader, marks)]);
+  const [stored, lostCounters] = await Promise.all([
+    readEpoch(reader),
+    findLostCounters(reader, counters),
+  ]);
   const seen = {
     stored,
     timeline: timeline ?? undefined,
     isConclusive: isConclusive && timeline !== null,
     isComplete,
   };
-  const hasLostMark = lostMarks.some((mark) => !harmlessMarks.includes(mark));
-  if (hasLostMark || lostReceipts.some(({ isChange }) => isChange)) {
+  const hasLostCounter = lostCounters.some((counter) => !harmlessCounters.includes(counter));
+  if (hasLostCounter || lostReceipts.some(({ isChange }) => isChange)) {
     return { ...seen, lost: "change" };
   }
-  return { ...seen, lost: lostReceipts.length + lostMarks.length > 0 ? "housekeeping" : null };
+  return { ...seen, lost: lostReceipts.length + lostCounters.length > 0 ? "housekeeping" : null };
 }

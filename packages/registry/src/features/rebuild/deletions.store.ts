@@ -1,5 +1,5 @@
 // The deletions that hide a live entry of the journal: those of its project or repository in a later
-// timeline, and those that the store has committed but not yet written to the journal.
+// branch, and those that the store has committed but not yet written to the journal.
 
 import { findCursor, lowestCursor } from "../../events/cursors.ts";
 import type { OutboxEvent } from "../../events/event.ts";

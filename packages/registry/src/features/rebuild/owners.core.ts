@@ -21,14 +21,14 @@ function displacedName(name: ProjectName, createdMs: number): ProjectName {
 }
 
 export class Owners {
-  /** Each name's entries, by timeline. */
+  /** Each name's entries, by branch. */
   readonly #entries = new Map<ProjectName, ProjectEntry[]>();
   readonly #stored = new Map<ProjectName, number>();
   readonly #displaced = new Map<ProjectName, number[]>();
 
-  addEntry(entry: ProjectEntry, timeline: number): void {
+  addEntry(entry: ProjectEntry, branch: number): void {
     const entries = this.#entries.get(entry.project) ?? [];
-    entries[timeline] = entry;
+    entries[branch] = entry;
     this.#entries.set(entry.project, entries);
   }
 
@@ -54,14 +54,14 @@ export class Owners {
     return { type: "project", kind: "ordinary", ...entry, project, createdMs };
   }
 
-  /** The latest timeline is not enough: it may have inherited the visibility of older metadata. */
+  /** The latest branch is not enough: it may have inherited the visibility of older metadata. */
   restrictionOf({ project, createdMs }: ProjectEntry): Visibility | undefined {
     const own = this.#entries.get(project)?.filter((each) => each.createdMs === createdMs) ?? [];
     const narrowestFirst = ["private", "internal"] as const;
     return narrowestFirst.find((visibility) => own.some((each) => each.visibility === visibility));
   }
 
-  isInPass(entry: JournalEntry, timeline: number, pass: number): boolean {
+  isInPass(entry: JournalEntry, branch: number, pass: number): boolean {
     const name = projectIn(entry.type === "deletion" ? entry.of : entry);
     if (name === null) return pass === 0;
     const ownerMs = this.#ownerMs(name);
@@ -69,7 +69,7 @@ export class Owners {
     if (entry.type === "deletion") return pass <= displaced.length;
     const madeMs =
       "pushedMs" in entry ? entry.pushedMs : "createdMs" in entry ? entry.createdMs : 0;
-    const known = this.#entries.get(name)?.[timeline];
+    const known = this.#entries.get(name)?.[branch];
     const createdMs = known?.createdMs ?? (madeMs >= ownerMs ? ownerMs : unknownMs);
     if (createdMs === ownerMs) return pass === 0;
     const hasImages = entry.type === "manifest" && (known?.kind ?? "ordinary") === "ordinary";

@@ -103,7 +103,7 @@ export class Pass {
 
   #entries(): AsyncGenerator<JournalEntry> {
     const { journal, owners } = this.#deps;
-    return journal.entries((entry, timeline) => owners.isInPass(entry, timeline, this.#number));
+    return journal.entries((entry, branch) => owners.isInPass(entry, branch, this.#number));
   }
 
   /** Yields the tags. On the way to them, it handles everything that manifests depend on. */

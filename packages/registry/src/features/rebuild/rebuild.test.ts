@@ -27,7 +27,7 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
 import { type JournalEntry, keyOf, type ManifestEntry } from "../journal/entries.core.ts";
-import { encodeFile, indexName, partName, runName, timelineName } from "../journal/format.ts";
+import { branchName, encodeFile, indexName, partName, runName } from "../journal/format.ts";
 import { createProject, effectiveVisibility, findProject } from "../projects/projects.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { quotaRecords } from "../quotas/tables.store.ts";
@@ -54,7 +54,7 @@ function createScene(meta: MetaWorld) {
     add({ type: "blob", digest, location: upload.location, bytes: blobBytes });
     return upload.location;
   }
-  let timeline: string | undefined;
+  let branch: string | undefined;
   add(project);
   return {
     ...meta,
@@ -79,10 +79,10 @@ function createScene(meta: MetaWorld) {
       });
       for (const name of tags) add({ type: "tag", ...of, tag: tag(name), tagVersion: of.pushedMs });
     },
-    /** Writes the added entries as a timeline, with a file for each. */
+    /** Writes the added entries as a branch, with a file for each. */
     async save(isTorn: (entry: JournalEntry) => boolean = () => false) {
-      timeline = timelineName(timeline, "00000000", "00000000");
-      const name = runName(timeline, 1, "00000000");
+      branch = branchName(branch, "00000000", "00000000");
+      const name = runName(branch, 1, "00000000");
       const write = (file: string, line: object, end?: number) =>
         blobs.sideFiles.write(
           "journal",
@@ -97,7 +97,7 @@ function createScene(meta: MetaWorld) {
           isTorn(entry) ? 20 : undefined,
         );
       }
-      await write(indexName(timeline), {
+      await write(indexName(branch), {
         runs: [{ name, parts: entries.size, rows: entries.size }],
         fill: null,
       });
@@ -310,7 +310,7 @@ scenario("lost deletions are listed after registries have run on the older metad
     s.add({ ...deletion, of: { type: "manifest", repository: app, digest } });
   s.add({ ...deletion, of: { type: "tag", repository: app, tag: tag("secret") } });
   await s.save();
-  for (let timelines = 0; timelines < 2; timelines += 1) {
+  for (let branches = 0; branches < 2; branches += 1) {
     s.add(project);
     await s.addImage(one, ["secret"], { pushedMs: nowMs });
     await s.addImage(two, ["pushed-again"]);

@@ -109,11 +109,11 @@ async function addJournal(
 
 async function readOwners(journal: Journal, target: Target): Promise<Owners> {
   const owners = new Owners();
-  const takeProjects: EntryFilter = (entry, timeline) => {
-    if (entry.type === "project") owners.addEntry(entry, timeline);
+  const takeProjects: EntryFilter = (entry, branch) => {
+    if (entry.type === "project") owners.addEntry(entry, branch);
     return (entry.type === "deletion" ? entry.of : entry).type !== "project";
   };
-  // Projects come first, so each timeline has shown all of them when another entry arrives.
+  // Projects come first, so each branch has shown all of them when another entry arrives.
   await journal.entries(takeProjects).next();
   for await (const page of scanPages(target.read, projectRecords.range(), { limit: 1_000 })) {
     for (const { value } of page) {

@@ -11,7 +11,11 @@ import {
   tombstoneKey,
   tombstones,
 } from "../../content/tags/tag-versions.ts";
-import { marksMax, putMark, writeWitness } from "../../features/lost-commits/marks.ts";
+import {
+  countersMax,
+  putCounter,
+  writeWitness,
+} from "../../features/lost-commits/commit-counters.ts";
 import { runTransaction } from "../outcome.ts";
 
 /** Returns a tag that starts with `stem`, and whose tombstone goes to the bucket that `fillLimits` fills. */
@@ -22,7 +26,7 @@ export function tagInFullBucket(repository: string, stem: string): Tag {
   }
 }
 
-/** Stores one bucket of tombstones in the project `library`, and the marks of earlier processes. */
+/** Stores one bucket of tombstones in the project `library`, and the commit counters of earlier processes. */
 export async function fillLimits(store: Store, files: SideFiles): Promise<void> {
   const repository = "library/earlier" as RepositoryName;
   const deleted = Array.from({ length: bucketTombstonesMax }, (_, at) => ({
@@ -31,15 +35,15 @@ export async function fillLimits(store: Store, files: SideFiles): Promise<void> 
     version: 1,
     deletedMs: at,
   }));
-  const marks = Array.from({ length: marksMax - 1 }, (_, at) => ({
+  const counters = Array.from({ length: countersMax - 1 }, (_, at) => ({
     process: String(at).padStart(32, "0"),
     count: 1,
   }));
   const stored = await runTransaction<null, never>(store, async (transaction) => {
     await putTombstones(transaction, deleted);
-    for (const mark of marks) putMark(transaction, mark);
+    for (const counter of counters) putCounter(transaction, counter);
     return ok(null);
   });
   assert(stored.ok, "the records are stored");
-  for (const mark of marks) await writeWitness(files, mark);
+  for (const counter of counters) await writeWitness(files, counter);
 }

@@ -3,13 +3,14 @@
 import type { Key } from "@sampan/kv/txn";
 import { blobRecords } from "../../../content/blobs/blob-records.ts";
 import { hasPrefix } from "../../backup/backed-up.store.ts";
-import { storedMarks } from "../tables.store.ts";
+import { commitCounters } from "../tables.store.ts";
 
 export { readEpoch } from "../../../meta/epoch.ts";
 export { openJournal } from "../../journal/reader.ts";
 
+/** Returns true for the key of a commit counter. The name is a released export. */
 export function isProcessMark(key: Key): boolean {
-  return hasPrefix(key, storedMarks.prefix);
+  return hasPrefix(key, commitCounters.prefix);
 }
 
 export function isDamageMark(key: Key, value: Uint8Array): boolean {

@@ -1,4 +1,4 @@
-// Writes the files of one timeline: an unbroken history of one metadata store.
+// Writes the files of one branch: an unbroken history of one metadata store.
 //
 // A run takes its number before it reads any record, and after it has read the events that it covers.
 // Every run with a higher number therefore also sees those changes, whichever registry writes it.
@@ -16,6 +16,8 @@ import { withSnapshot } from "../../meta/snapshot.ts";
 import { readBlobOwnership } from "../storage/blob-ownership.store.ts";
 import type { Row, StoredEntry } from "./entries.core.ts";
 import {
+  branchName,
+  branchOf,
   encodeFile,
   indexName,
   installationOf,
@@ -25,8 +27,6 @@ import {
   partsOf,
   runName,
   runNumberOf,
-  timelineName,
-  timelineOf,
 } from "./format.ts";
 import { type JournalFault, listJournal } from "./reader.ts";
 import { type JournalState, needsFill, type Run, withFillRequest } from "./state.core.ts";
@@ -39,14 +39,14 @@ export interface JournalDeps {
   readonly blobs: BlobStore;
 }
 
-export interface Timeline extends JournalDeps {
+export interface Branch extends JournalDeps {
   readonly name: string;
-  /** The files of all timelines when this one was opened. */
+  /** The files of all branches when this one was opened. */
   readonly files: readonly string[];
 }
 
-/** Continues the store's timeline, or begins one. Throws if the journal is another installation's. */
-export async function openTimeline(deps: JournalDeps): Promise<Timeline> {
+/** Continues the store's branch, or begins one. Throws if the journal is another installation's. */
+export async function openBranch(deps: JournalDeps): Promise<Branch> {
   const { store, blobs } = deps;
   // A file is stored before the state lists it, and after the state has given its number.
   const before = await withSnapshot(store, findState);
@@ -56,11 +56,11 @@ export async function openTimeline(deps: JournalDeps): Promise<Timeline> {
     readBlobOwnership(store),
   ]);
   const installation = digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
-  const last = files.map(timelineOf).at(-1);
+  const last = files.map(branchOf).at(-1);
   const isShared = async () => (await blobs.isContested?.()) === true;
 
   if (state !== null && installationOf(state.timeline) === installation) {
-    const timeline = { ...deps, name: state.timeline, files };
+    const branch = { ...deps, name: state.timeline, files };
     const parts = partsIn(files, state.timeline);
     const isBehindFiles = parts.some((part) => runNumberOf(part) > state.lastRun);
     const isLast = last === undefined || last <= state.timeline;
@@ -68,9 +68,9 @@ export async function openTimeline(deps: JournalDeps): Promise<Timeline> {
       const stored = new Set(parts);
       const file = state.runs.flatMap(partsOf).find((part) => !stored.has(part));
       if (file !== undefined && before?.revision === state.revision && !needsFill(state)) {
-        await reportFault(timeline, { file, problem: "missing" });
+        await reportFault(branch, { file, problem: "missing" });
       }
-      return timeline;
+      return branch;
     }
   }
   const isCopy =
@@ -79,23 +79,19 @@ export async function openTimeline(deps: JournalDeps): Promise<Timeline> {
     await commit(store, async (transaction) => cursors.delete(transaction, journalCursor));
     throw new IoError("io", "the journal belongs to another installation that claims the blobs");
   }
-  const name = timelineName(last, installation, deps.env.random.uuid());
-  return { ...deps, files, name: await beginTimeline(store, name, state) };
+  const name = branchName(last, installation, deps.env.random.uuid());
+  return { ...deps, files, name: await beginBranch(store, name, state) };
 }
 
-/** Returns the timeline of another registry if that was faster. */
-function beginTimeline(
-  store: Store,
-  timeline: string,
-  ended: JournalState | null,
-): Promise<string> {
+/** Returns the branch of another registry if that was faster. */
+function beginBranch(store: Store, branch: string, ended: JournalState | null): Promise<string> {
   return commit(store, async (transaction) => {
     const state = await findState(transaction);
     if (state !== null && state.timeline !== ended?.timeline) return state.timeline;
     const epoch = (await readEpoch(transaction)).id;
     const counts = { revision: 0, lastRun: 0, fillAfter: 0, deletions: 0 };
     journalState.put(transaction, null, {
-      timeline,
+      timeline: branch,
       epoch,
       owner: null,
       runs: [],
@@ -108,7 +104,7 @@ function beginTimeline(
       readHead(transaction),
     ]);
     putCursor(transaction, journalCursor, Math.min(cursor ?? seq, seq));
-    return timeline;
+    return branch;
   });
 }
 
@@ -121,9 +117,9 @@ export async function commit<T>(
   return result.value;
 }
 
-/** `change` may be applied twice. Throws if the timeline has ended. */
+/** `change` may be applied twice. Throws if the branch has ended. */
 export function changeState(
-  { store, name }: Pick<Timeline, "store" | "name">,
+  { store, name }: Pick<Branch, "store" | "name">,
   change: (state: JournalState, to: Transaction) => JournalState | Promise<JournalState>,
 ): Promise<JournalState> {
   return commit(store, async (transaction) => {
@@ -134,24 +130,24 @@ export function changeState(
   });
 }
 
-/** Throws if the timeline has ended. */
-export async function readState({ store, name }: Timeline): Promise<JournalState> {
+/** Throws if the branch has ended. */
+export async function readState({ store, name }: Branch): Promise<JournalState> {
   return stateOf(name, await withSnapshot(store, findState));
 }
 
-function stateOf(timeline: string, state: JournalState | null): JournalState {
-  if (state?.timeline === timeline) return state;
-  throw new IoError("unavailable", `timeline ${timeline} of the journal has ended`);
+function stateOf(branch: string, state: JournalState | null): JournalState {
+  if (state?.timeline === branch) return state;
+  throw new IoError("unavailable", `branch ${branch} of the journal has ended`);
 }
 
 /** The run's number is `lastRun` of the result. */
-export function startRun(timeline: Timeline): Promise<JournalState> {
-  return changeState(timeline, (state) => ({ ...state, lastRun: state.lastRun + 1 }));
+export function startRun(branch: Branch): Promise<JournalState> {
+  return changeState(branch, (state) => ({ ...state, lastRun: state.lastRun + 1 }));
 }
 
-export async function reportFault(timeline: Timeline, fault: JournalFault): Promise<void> {
-  timeline.env.log.warn("a part of the journal is lost and will be written again", { ...fault });
-  await changeState(timeline, withFillRequest);
+export async function reportFault(branch: Branch, fault: JournalFault): Promise<void> {
+  branch.env.log.warn("a part of the journal is lost and will be written again", { ...fault });
+  await changeState(branch, withFillRequest);
 }
 
 export async function* asRows(
@@ -163,17 +159,17 @@ export async function* asRows(
 
 /** Yields between parts. If it fails or is ended early, it deletes its parts. */
 export async function* writeRun(
-  timeline: Timeline,
+  branch: Branch,
   number: number,
   rows: AsyncIterable<Row>,
 ): AsyncGenerator<void, Run> {
-  const { sideFiles } = timeline.blobs;
-  const name = runName(timeline.name, number, timeline.env.random.uuid());
+  const { sideFiles } = branch.blobs;
+  const name = runName(branch.name, number, branch.env.random.uuid());
   const run = { name, parts: 0, rows: 0 };
   const lines: string[] = [];
   async function writePart(): Promise<void> {
-    // Records of a later epoch must not enter this timeline.
-    await readState(timeline);
+    // Records of a later epoch must not enter this branch.
+    await readState(branch);
     const part = partName(name, run.parts++);
     run.rows += lines.length;
     await sideFiles.write("journal", part, encodeFile(part, lines.splice(0)));
@@ -203,9 +199,9 @@ export function withRun(runs: readonly Run[], run: Run, replaced: readonly Run[]
   return [...runs.filter(({ name }) => !names.has(name)), run];
 }
 
-export async function writeIndex(timeline: Timeline): Promise<void> {
-  const { runs, fill } = await readState(timeline);
-  const name = indexName(timeline.name);
+export async function writeIndex(branch: Branch): Promise<void> {
+  const { runs, fill } = await readState(branch);
+  const name = indexName(branch.name);
   const bytes = encodeFile(name, [JSON.stringify({ runs, fill })]);
-  await timeline.blobs.sideFiles.write("journal", name, bytes);
+  await branch.blobs.sideFiles.write("journal", name, bytes);
 }

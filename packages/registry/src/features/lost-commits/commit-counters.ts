@@ -1,0 +1,103 @@
+// Commit counters prove that a store once had a later state. After it has changed something, a process
+// raises its counter in the store, and then copies it to a side file, the witness. A store whose counter
+// is lower than a witness has lost commits. Each process has its own, so the writes of others hide nothing.
+//
+//   sampan.epochs/witness-PROCESS   the counter, then the last change: COMMIT_TS KEY_IN_HEX VALUE_SHA256
+
+import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
+import type { SideFiles } from "../../blobs/side-files.ts";
+import { commitCounters, counterIn } from "./tables.store.ts";
+
+export interface CommitCounter {
+  readonly process: string;
+  readonly count: number;
+  /** The last change before the counter. A store that has it has lost only the counter. */
+  readonly change?: Trace | undefined;
+}
+
+/** A receipt without the value, which must stay in the store. */
+export interface Trace {
+  readonly commitTs: Timestamp;
+  readonly key: Key;
+  readonly hash: string;
+}
+
+/** Further files are ignored. Processes delete old ones long before that. */
+const witnessesMax = 256;
+const prefix = "witness-";
+/** Each start adds a counter. This many are replaced by the floor. */
+export const countersMax = 64;
+/** The name of the highest of the deleted counters, which counts for every process. */
+const floor = "floor";
+
+export function putCounter(transaction: Transaction, counter: CommitCounter): void {
+  commitCounters.put(transaction, counter.process, counter.count);
+}
+
+/** Only a counter above the floor can be missed. */
+export async function readFloor(reader: Reader): Promise<number> {
+  return (await commitCounters.get(reader, floor)) ?? 0;
+}
+
+/** Compare the witnesses with the store first, because the floor can hide a lost counter. */
+export async function pruneCounters(transaction: Transaction): Promise<void> {
+  const counters = await transaction.scan(commitCounters.range(), { limit: countersMax });
+  if (counters.length < countersMax) return;
+  const count = Math.max(
+    await readFloor(transaction),
+    ...counters.map(({ value }) => counterIn(value) ?? 0),
+  );
+  for (const { key } of counters) transaction.delete(key);
+  commitCounters.put(transaction, floor, count);
+}
+
+/** The reader must have been opened after the counters were read or committed. */
+export async function findLostCounters(
+  reader: Reader,
+  counters: readonly CommitCounter[],
+): Promise<CommitCounter[]> {
+  if (counters.length === 0) return [];
+  const [lowest, ...stored] = await commitCounters.getMany(reader, [
+    floor,
+    ...counters.map(({ process }) => process),
+  ]);
+  return counters.filter(({ count }, at) => Math.max(lowest ?? 0, stored[at] ?? 0) < count);
+}
+
+/** Writes the lost counters again, so that one loss is reported once. Returns true if there were any. */
+export async function restoreCounters(
+  transaction: Transaction,
+  counters: readonly CommitCounter[],
+): Promise<boolean> {
+  const lost = await findLostCounters(transaction, counters);
+  for (const counter of lost.toSorted((a, b) => a.count - b.count))
+    putCounter(transaction, counter);
+  return lost.length > 0;
+}
+
+export function writeWitness(files: SideFiles, counter: CommitCounter): Promise<void> {
+  const { process, count, change } = counter;
+  const trace = change
+    ? [change.commitTs, Buffer.from(change.key).toString("hex"), change.hash]
+    : [];
+  return files.write("epochs", prefix + process, Buffer.from([count, ...trace].join(" ")));
+}
+
+export async function readWitnesses(files: SideFiles): Promise<CommitCounter[]> {
+  const names = (await files.list("epochs")).filter((name) => name.startsWith(prefix));
+  return Promise.all(names.slice(0, witnessesMax).map((name) => readWitness(files, name)));
+}
+
+async function readWitness(files: SideFiles, name: string): Promise<CommitCounter> {
+  const content = await files.read("epochs", name);
+  const counter = { process: name.slice(prefix.length), count: counterIn(content) ?? 0 };
+  const text = Buffer.from(content?.subarray(0, 512) ?? []).toString();
+  const [, commitTs, key = "", hash = ""] =
+    /^\d+ (\d{1,19}) ([0-9a-f]{2,}) (\w+)$/.exec(text) ?? [];
+  if (commitTs === undefined) return counter;
+  return { ...counter, change: { commitTs: BigInt(commitTs), key: Buffer.from(key, "hex"), hash } };
+}
+
+export function deleteWitness(files: SideFiles, process: string): Promise<void> {
+  return files.delete("epochs", prefix + process);
+}
