@@ -48,7 +48,7 @@ const p2pFolders: readonly Area[] = [
   }),
   p2pFolder("identity", { values: ["wire"], why: "keys and tickets do not depend on any swarm" }),
   p2pFolder("hashing", {
-    values: ["pieces/piece-mark.ts", "transfer/addon.ts"],
+    values: ["pieces/piece-checksum.ts", "transfer/addon.ts"],
     why: "it hashes buffers and files for any caller",
   }),
   p2pFolder("pieces", {

@@ -30,7 +30,7 @@ typedef struct {
   int fd;
   int64_t start;
   int64_t end;
-  // A job either continues `digest`, or writes a mark for each piece.
+  // A job either continues `digest`, or writes a mark (a checksum) for each piece.
   Digest* digest;
   uint8_t* marks;
   int64_t piece_bytes;
@@ -73,7 +73,7 @@ static int hash_range(Job* job, int64_t start, int64_t end) {
   return 0;
 }
 
-// src/pieces/piece-mark.ts describes the format.
+// src/pieces/piece-checksum.ts describes the format.
 static int mark_piece(Job* job, int64_t start, int64_t end, uint8_t* mark) {
   job->checksum = 0;
   if (!job->is_checksum && !EVP_DigestInit_ex(job->context, EVP_sha256(), NULL)) return ENOMEM;

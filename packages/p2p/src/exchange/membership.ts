@@ -11,7 +11,7 @@ import type {
   SwarmNumber,
 } from "../core/index.ts";
 import { piecesOf, runsOf, splitRun } from "../core/runs.ts";
-import { hashPieces, markAt } from "../hashing/hasher.ts";
+import { checksumAt, hashPieces } from "../hashing/hasher.ts";
 import type { Trust } from "../identity/identity.ts";
 import { type HeldBlob, writeAll } from "../pieces/piece-store.ts";
 import type { CompressedPieces } from "../transfer/compressed-pieces.ts";
@@ -283,7 +283,7 @@ export class Swarm implements Membership, TransferHost {
     const hashes = known ?? (await hashPieces(held, content));
     if (this.#hasLeft) throw leftError();
     const pieces = splitRun(pieceBytes(held.bytes), first, content)
-      .map((one, at) => ({ ...one, hash: markAt(hashes, at) }))
+      .map((one, at) => ({ ...one, hash: checksumAt(hashes, at) }))
       .map((one) => ({ ...one, isConfirmed: verifier.checkSource(one.piece, one.hash) }))
       .filter(({ piece }) => !held.have.has(piece));
     for (const { piece, isConfirmed } of pieces) if (!isConfirmed) verifier.withhold(piece);

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { computeDigest, createPieceHasher } from "@sampan/oci/model";
-import { checksumMark } from "../pieces/piece-mark.ts";
+import { crc32Checksum } from "../pieces/piece-checksum.ts";
 import { transferAddon } from "../transfer/addon.ts";
 import { inlineHasher } from "./hasher.ts";
 import { ListHasher } from "./list-hasher.ts";
@@ -31,7 +31,7 @@ for (const [name, hasher, options] of [
   ["the native hasher", createThreadHasher(addon), needsAddon],
 ] as const) {
   test(
-    `${name} marks each piece, and reads zeros past the end of a file`,
+    `${name} computes the checksum of each piece, and reads zeros past the end of a file`,
     options,
     async (context) => {
       const file = await openContent(context, "r");
@@ -45,10 +45,10 @@ for (const [name, hasher, options] of [
         );
         const hashes = Buffer.concat(pieces.map((piece) => hash("sha256", piece, "buffer")));
         for (const payload of [run, { file, start: 7, end }]) {
-          assert.deepEqual(await hasher.marks(payload, size, "sha256"), hashes);
+          assert.deepEqual(await hasher.checksums(payload, size, "sha256"), hashes);
           assert.deepEqual(
-            await hasher.marks(payload, size, "crc32"),
-            Buffer.concat(pieces.map(checksumMark)),
+            await hasher.checksums(payload, size, "crc32"),
+            Buffer.concat(pieces.map(crc32Checksum)),
           );
         }
       }
@@ -90,12 +90,12 @@ test(
   needsAddon,
   async () => {
     assert.ok(addon !== null);
-    const marks = Buffer.alloc(32);
-    assert.throws(() => addon.markPieces(marks, 0, 33, marks, 64, 0), /invalid/);
-    assert.throws(() => addon.markPieces(content, 2, 1, marks, 64, 0), /invalid/);
-    assert.throws(() => addon.markPieces(content, 0, 1, marks, 0, 0), /invalid/);
-    assert.throws(() => addon.markPieces(-1, 0, 1, marks, 64, 0), /invalid/);
-    assert.throws(() => addon.markPieces(content, 0, 65, marks, 64, 0), /do not fit/);
+    const checksums = Buffer.alloc(32);
+    assert.throws(() => addon.markPieces(checksums, 0, 33, checksums, 64, 0), /invalid/);
+    assert.throws(() => addon.markPieces(content, 2, 1, checksums, 64, 0), /invalid/);
+    assert.throws(() => addon.markPieces(content, 0, 1, checksums, 0, 0), /invalid/);
+    assert.throws(() => addon.markPieces(-1, 0, 1, checksums, 64, 0), /invalid/);
+    assert.throws(() => addon.markPieces(content, 0, 65, checksums, 64, 0), /do not fit/);
     assert.throws(() => addon.finishDigest({}), /invalid/);
     const digest = addon.startDigest(256);
     const running = addon.updateDigest(content, 0, 1, digest);

@@ -10,7 +10,7 @@ import {
   pieceBytes,
   pieceHashBytes,
 } from "@sampan/oci/model";
-import { checksumMark } from "../pieces/piece-mark.ts";
+import { crc32Checksum } from "../pieces/piece-checksum.ts";
 
 /** Bytes past the end of the file count as zeros. */
 export interface FileRange extends ByteRange {
@@ -20,13 +20,13 @@ export interface FileRange extends ByteRange {
 /** Until the call settles, a buffer must not be changed or freed, and a file must stay open. */
 export type Payload = Uint8Array | FileRange;
 
-/** See pieces/piece-mark.ts. */
-export type MarkKind = "sha256" | "crc32";
+/** See pieces/piece-checksum.ts. */
+export type ChecksumKind = "sha256" | "crc32";
 
 /** Methods throw the file system's errors. */
 export interface Hasher {
-  /** Returns the concatenated marks of the payload's pieces. The last piece may be shorter. */
-  marks(payload: Payload, pieceBytes: number, kind: MarkKind): Promise<Uint8Array>;
+  /** Returns the concatenated checksums of the payload's pieces. The last piece may be shorter. */
+  checksums(payload: Payload, pieceBytes: number, kind: ChecksumKind): Promise<Uint8Array>;
   digester(algorithm: DigestAlgorithm): AsyncDigester;
 }
 
@@ -49,12 +49,12 @@ export const hashRunBytes = 2 * 1024 * 1024;
 const stepBytes = 1024 * 1024;
 
 export const inlineHasher: Hasher = {
-  async marks(payload, size, kind) {
-    const marks: Uint8Array[] = [];
+  async checksums(payload, size, kind) {
+    const checksums: Uint8Array[] = [];
     for await (const piece of partsOf(payload, size)) {
-      marks.push(kind === "crc32" ? checksumMark(piece) : hash("sha256", piece, "buffer"));
+      checksums.push(kind === "crc32" ? crc32Checksum(piece) : hash("sha256", piece, "buffer"));
     }
-    return Buffer.concat(marks);
+    return Buffer.concat(checksums);
   },
   digester(algorithm) {
     let state = createHash(algorithm);
@@ -78,15 +78,15 @@ export function hashPieces(
   blob: HasHasher & { readonly bytes: number },
   pieces: Payload,
 ): Promise<Uint8Array> {
-  return hasherOf(blob).marks(pieces, pieceBytes(blob.bytes), "sha256");
+  return hasherOf(blob).checksums(pieces, pieceBytes(blob.bytes), "sha256");
 }
 
 export function piecesPerCall(blobBytes: number): number {
   return Math.ceil(hashRunBytes / pieceBytes(blobBytes));
 }
 
-export function markAt(marks: Uint8Array, index: number): Uint8Array {
-  return marks.subarray(index * pieceHashBytes, (index + 1) * pieceHashBytes);
+export function checksumAt(checksums: Uint8Array, index: number): Uint8Array {
+  return checksums.subarray(index * pieceHashBytes, (index + 1) * pieceHashBytes);
 }
 
 /** Yields the payload in parts of `size` bytes. Each is valid until the next. */

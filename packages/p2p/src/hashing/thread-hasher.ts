@@ -13,7 +13,7 @@ type NativePayload = [bufferOrFd: Uint8Array | number, start: number, end: numbe
 /** The promises resolve to 0 or an errno. */
 export interface HashingAddon {
   markPieces(
-    ...call: [...NativePayload, marks: Uint8Array, pieceBytes: number, isChecksum: number]
+    ...call: [...NativePayload, checksums: Uint8Array, pieceBytes: number, isCrc32: number]
   ): Promise<number>;
   startDigest(bits: number): object;
   updateDigest(...call: [...NativePayload, digest: object]): Promise<number>;
@@ -42,12 +42,12 @@ function createNativeHasher(addon: HashingAddon, jobs: Semaphore): Hasher {
     if (errno !== 0) throw new IoError("io", `cannot hash a blob: ${getSystemErrorName(-errno)}`);
   }
   return {
-    async marks(payload, pieceBytes, kind) {
+    async checksums(payload, pieceBytes, kind) {
       const [from, start, end] = toNative(payload);
-      const marks = Buffer.alloc(Math.ceil((end - start) / pieceBytes) * pieceHashBytes);
-      const isChecksum = Number(kind === "crc32");
-      await run(() => addon.markPieces(from, start, end, marks, pieceBytes, isChecksum));
-      return marks;
+      const checksums = Buffer.alloc(Math.ceil((end - start) / pieceBytes) * pieceHashBytes);
+      const isCrc32 = Number(kind === "crc32");
+      await run(() => addon.markPieces(from, start, end, checksums, pieceBytes, isCrc32));
+      return checksums;
     },
     digester(algorithm) {
       const digest = addon.startDigest({ sha256: 256, sha512: 512 }[algorithm]);
@@ -77,8 +77,8 @@ function createWebHasher(jobs: Semaphore): Hasher {
   }
   return {
     digester: inlineHasher.digester,
-    marks(payload, pieceBytes, kind) {
-      if (kind === "crc32") return inlineHasher.marks(payload, pieceBytes, kind);
+    checksums(payload, pieceBytes, kind) {
+      if (kind === "crc32") return inlineHasher.checksums(payload, pieceBytes, kind);
       return jobs.run(1, () => hashEach(payload, pieceBytes));
     },
   };

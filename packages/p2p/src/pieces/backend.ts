@@ -29,7 +29,7 @@ export interface Disk {
 
 /** The storage of one blob. Unwritten bytes read as zeros. */
 export interface Space extends HasHasher {
-  /** The marks that an earlier process recorded, by piece. See piece-mark.ts. */
+  /** The checksums that an earlier process recorded, by piece. See piece-checksum.ts. */
   readonly found: ReadonlyMap<PieceIndex, Uint8Array>;
   readonly foundProved: boolean;
   readonly foundNotes?: readonly string[];
@@ -39,7 +39,7 @@ export interface Space extends HasHasher {
   read(into: Uint8Array, position: number): Promise<void>;
   write(content: Uint8Array, position: number): Promise<void>;
   /** Once this resolves, the piece survives a crash of the process. */
-  recordPiece(piece: PieceIndex, mark: Uint8Array): Promise<void>;
+  recordPiece(piece: PieceIndex, checksum: Uint8Array): Promise<void>;
   recordVerified(): Promise<void>;
   recordNote?(note: string): Promise<void>;
   /** Returns a value that changes if the data may have been written. */

@@ -16,7 +16,13 @@ import {
 } from "@sampan/oci/model";
 import { type PieceIndex, PieceSet } from "../core/index.ts";
 import { runsOf } from "../core/runs.ts";
-import { type Hasher, hashPieces, markAt, piecesPerCall, readFully } from "../hashing/hasher.ts";
+import {
+  checksumAt,
+  type Hasher,
+  hashPieces,
+  piecesPerCall,
+  readFully,
+} from "../hashing/hasher.ts";
 import { threadHasher } from "../hashing/thread-hasher.ts";
 import { DigestCheck } from "./digest-check.ts";
 import type { DataFile, HeldBlob } from "./piece-store.ts";
@@ -103,7 +109,7 @@ export class BlobFile implements HeldBlob {
   }
 
   hash(piece: PieceIndex): Uint8Array | null {
-    return this.have.has(piece) ? markAt(this.#hashes, piece) : null;
+    return this.have.has(piece) ? checksumAt(this.#hashes, piece) : null;
   }
 
   async write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void> {

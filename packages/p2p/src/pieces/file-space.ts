@@ -175,8 +175,8 @@ export class FileSpace implements Space {
     });
   }
 
-  recordPiece(piece: PieceIndex, mark: Uint8Array): Promise<void> {
-    return this.#append(pieceRecord(piece, mark));
+  recordPiece(piece: PieceIndex, checksum: Uint8Array): Promise<void> {
+    return this.#append(pieceRecord(piece, checksum));
   }
 
   recordVerified(): Promise<void> {

@@ -69,11 +69,11 @@ export class Handle implements HeldBlob {
 
   async writeWith(
     piece: PieceIndex,
-    mark: Uint8Array,
+    checksum: Uint8Array,
     write: (fd: number) => Promise<void>,
   ): Promise<void> {
     this.#requireOpen();
-    await this.#blob.writeWith(piece, mark, write);
+    await this.#blob.writeWith(piece, checksum, write);
   }
 
   async expose(): Promise<void> {

@@ -1,8 +1,8 @@
-// The piece journal of a blob on disk, an append-only file. Records have no checksum: a corrupt
+// The piece journal of a blob on disk, an append-only file. Records are not protected: a corrupt
 // record no longer matches its piece, so at most that piece is lost.
 //
 //   header   "sampan-pieces 1\n" · blob size u64 · zero padding to 36 bytes
-//   record   piece u32 · its mark (piece-mark.ts); piece ffffffff means the digest was verified
+//   record   piece u32 · its checksum (piece-checksum.ts); piece ffffffff means the digest was verified
 //   note     fffffffe · the next 32 bytes of the owner's lines of text, padded with newlines
 //
 // Older releases take a note for a piece beyond the blob, and ignore it.
@@ -13,8 +13,8 @@ import type { PieceIndex } from "../core/index.ts";
 
 export const recordBytes = 36;
 const magic = Buffer.from("sampan-pieces 1\n");
-const provedMark = 0xffffffff;
-const noteMark = 0xfffffffe;
+const provedTag = 0xffffffff;
+const noteTag = 0xfffffffe;
 const noteBytes = recordBytes - 4;
 const zeros = Buffer.alloc(recordBytes);
 
@@ -36,15 +36,15 @@ export function journalHeader(blobBytes: number): Buffer {
   return header;
 }
 
-export function pieceRecord(piece: PieceIndex, mark: Uint8Array): Buffer {
+export function pieceRecord(piece: PieceIndex, checksum: Uint8Array): Buffer {
   const record = Buffer.alloc(recordBytes);
   record.writeUInt32BE(piece);
-  record.set(mark, 4);
+  record.set(checksum, 4);
   return record;
 }
 
 export function verifiedRecord(): Buffer {
-  return pieceRecord(provedMark, new Uint8Array(0));
+  return pieceRecord(provedTag, new Uint8Array(0));
 }
 
 /** The leading newline separates the note from one that a crash cut short. */
@@ -52,7 +52,7 @@ export function noteRecords(note: string): Buffer {
   const text = Buffer.from(`\n${note}\n`);
   const records = Buffer.alloc(Math.ceil(text.byteLength / noteBytes) * recordBytes, "\n");
   for (let at = 0, start = 0; start < text.byteLength; at += recordBytes, start += noteBytes) {
-    records.writeUInt32BE(noteMark, at);
+    records.writeUInt32BE(noteTag, at);
     records.set(text.subarray(start, start + noteBytes), at + 4);
   }
   return records;
@@ -73,10 +73,10 @@ export function parseJournal(file: Buffer): Journal | null {
     const record = file.subarray(at, at + recordBytes);
     const piece = record.readUInt32BE();
     if (record.equals(zeros)) hasGap = true;
-    else if (piece === noteMark) text.push(record.subarray(4));
+    else if (piece === noteTag) text.push(record.subarray(4));
     else {
       // A piece that was replaced after the verification is not covered by it.
-      proved = piece === provedMark;
+      proved = piece === provedTag;
       if (!proved) pieces.set(piece, record.subarray(4));
     }
   }

@@ -22,7 +22,7 @@ export interface MemoryPiecesOptions extends PieceStoreOptions {
 
 interface MemoryBlob {
   readonly content: Uint8Array;
-  readonly marks: Map<PieceIndex, Uint8Array>;
+  readonly checksums: Map<PieceIndex, Uint8Array>;
   readonly notes: string[];
   proved: boolean;
 }
@@ -39,8 +39,8 @@ function openMemoryPieces(
   blobs: MemoryBlobs,
   options: MemoryPiecesOptions,
 ): MemoryPieces {
-  const stored = [...blobs].map(([digest, { content, marks, proved }]) => {
-    return { digest, bytes: content.byteLength, pieces: marks.size, proved };
+  const stored = [...blobs].map(([digest, { content, checksums, proved }]) => {
+    return { digest, bytes: content.byteLength, pieces: checksums.size, proved };
   });
   const store = createPieceCache(env, { backend: memoryBackend(blobs, options), stored }, options);
   return Object.assign(store, {
@@ -58,7 +58,7 @@ function memoryBackend(blobs: MemoryBlobs, { disk }: MemoryPiecesOptions): Backe
     async open(digest, bytes): Promise<Space> {
       const blob = blobs.get(digest) ?? {
         content: new Uint8Array(bytes),
-        marks: new Map(),
+        checksums: new Map(),
         notes: [],
         proved: false,
       };
@@ -82,7 +82,7 @@ function memoryBackend(blobs: MemoryBlobs, { disk }: MemoryPiecesOptions): Backe
 
 function memorySpace(blob: MemoryBlob): Space {
   return {
-    found: new Map(blob.marks),
+    found: new Map(blob.checksums),
     foundProved: blob.proved,
     foundNotes: [...blob.notes],
     file: null,
@@ -92,8 +92,8 @@ function memorySpace(blob: MemoryBlob): Space {
     async write(content, position): Promise<void> {
       blob.content.set(content, position);
     },
-    async recordPiece(piece, mark): Promise<void> {
-      blob.marks.set(piece, mark.slice());
+    async recordPiece(piece, checksum): Promise<void> {
+      blob.checksums.set(piece, checksum.slice());
       blob.proved = false;
     },
     async recordVerified(): Promise<void> {

@@ -104,12 +104,12 @@ export interface HeldBlob extends HasHasher {
   /** For such a blob: returns true if its owner has deleted the file. Never rejects. */
   isUnlinked?(): Promise<boolean>;
   /**
-   * Like `write`, but the callback writes the piece to `file`. For `mark`, see piece-mark.ts.
+   * Like `write`, but the callback writes the piece to `file`. For `checksum`, see piece-checksum.ts.
    * @deprecated Use `write` or `writeAll`.
    */
   writeWith(
     piece: PieceIndex,
-    mark: Uint8Array,
+    checksum: Uint8Array,
     write: (fd: number) => Promise<void>,
   ): Promise<void>;
   /**

@@ -1,7 +1,7 @@
 // An open cached blob: which pieces are stored, and which were left by an earlier process and are
 // still unchecked. This is a hot path.
 //
-// Crash safety: a piece is recorded with its mark after its bytes are written, so a killed process
+// Crash safety: a piece is recorded with its checksum after its bytes are written, so a killed process
 // loses only the pieces in flight. A power failure may keep a record but lose the bytes, so each
 // recovered piece is checked before its first read. The same applies after the file of a complete
 // blob has changed, for example through a hard link.
@@ -17,17 +17,17 @@ import {
 } from "@sampan/oci/model";
 import { type PieceIndex, type PieceRun, PieceSet } from "../core/index.ts";
 import {
+  type ChecksumKind,
+  checksumAt,
   type Hasher,
   hasherOf,
-  type MarkKind,
-  markAt,
   type Payload,
   piecesPerCall,
 } from "../hashing/hasher.ts";
 import { isFileId } from "../wire/file-id.ts";
 import type { Space } from "./backend.ts";
 import { DigestCheck } from "./digest-check.ts";
-import { isHash, markBytes } from "./piece-mark.ts";
+import { checksumBytes, isHash } from "./piece-checksum.ts";
 import type { DataFile, WrittenPiece } from "./piece-store.ts";
 
 /** If a linked file changes during this many checks in a row, the store moves to a copy. */
@@ -35,7 +35,7 @@ const passesMax = 8;
 
 interface PieceWrite {
   readonly piece: PieceIndex;
-  readonly mark: Uint8Array;
+  readonly checksum: Uint8Array;
   write(): Promise<void>;
 }
 
@@ -48,9 +48,9 @@ export class StoredBlob {
   proved: boolean;
   readonly #log: Log;
   readonly #space: Space;
-  /** The marks of the pieces in `have`. */
-  readonly #marks: Uint8Array;
-  /** Pieces that must match their marks before they are read. A change replaces the set. */
+  /** The checksums of the pieces in `have`. */
+  readonly #checksums: Uint8Array;
+  /** Pieces that must match their checksums before they are read. A change replaces the set. */
   #unchecked: PieceSet;
   /** The file's stamp when that set was made. Null while pieces are being written. */
   #stamp: string | null = null;
@@ -70,9 +70,9 @@ export class StoredBlob {
     this.#log = log;
     this.#space = space;
     this.have = new PieceSet(pieceCount(blob.bytes));
-    this.#marks = new Uint8Array(markBytes * this.have.length);
-    for (const [piece, mark] of space.found) {
-      if (this.have.add(piece)) this.#marks.set(mark, piece * markBytes);
+    this.#checksums = new Uint8Array(checksumBytes * this.have.length);
+    for (const [piece, checksum] of space.found) {
+      if (this.have.add(piece)) this.#checksums.set(checksum, piece * checksumBytes);
     }
     this.#unchecked = this.have.copy();
     this.proved = space.foundProved && this.have.isFull;
@@ -128,8 +128,8 @@ export class StoredBlob {
   }
 
   hash(piece: PieceIndex): Uint8Array | null {
-    const mark = this.#mark(piece);
-    return mark !== null && isHash(mark) ? mark : null;
+    const checksum = this.#checksum(piece);
+    return checksum !== null && isHash(checksum) ? checksum : null;
   }
 
   write(piece: PieceIndex, content: Uint8Array, hash: Uint8Array | null): Promise<void> {
@@ -140,26 +140,26 @@ export class StoredBlob {
     const writes = pieces.map(({ piece, content, hash }): PieceWrite => {
       const { start, end } = pieceRange(this.bytes, piece);
       assert(content.byteLength === end - start, "a piece must have its exact size");
-      assert(hash === null || hash.byteLength === markBytes, "a piece hash must be a SHA-256");
+      assert(hash === null || hash.byteLength === checksumBytes, "a piece hash must be a SHA-256");
       const write = (): Promise<void> => this.#space.write(content, start);
-      if (hash !== null) return { piece, mark: hash, write };
-      // A mark of zeros already counts as a checksum, and is filled in before it is recorded.
-      const mark = new Uint8Array(markBytes);
-      const fillMark = async (): Promise<void> =>
-        mark.set(await this.hasher.marks(content, content.length, "crc32"));
-      return { piece, mark, write: () => write().then(fillMark) };
+      if (hash !== null) return { piece, checksum: hash, write };
+      // A checksum of zeros already counts as a CRC-32, and is filled in before it is recorded.
+      const checksum = new Uint8Array(checksumBytes);
+      const fillChecksum = async (): Promise<void> =>
+        checksum.set(await this.hasher.checksums(content, content.length, "crc32"));
+      return { piece, checksum, write: () => write().then(fillChecksum) };
     });
     return this.#store(writes);
   }
 
   writeWith(
     piece: PieceIndex,
-    mark: Uint8Array,
+    checksum: Uint8Array,
     write: (fd: number) => Promise<void>,
   ): Promise<void> {
     const { file } = this;
     assert(file !== null, "the blob must be in a file");
-    return this.#store([{ piece, mark, write: () => write(file.fd) }]);
+    return this.#store([{ piece, checksum, write: () => write(file.fd) }]);
   }
 
   advanceDigest(): void {
@@ -206,7 +206,8 @@ export class StoredBlob {
 
   async #store(writes: readonly PieceWrite[]): Promise<void> {
     const needed = writes.filter(
-      ({ piece, mark }) => !this.have.has(piece) || (isHash(mark) && this.hash(piece) === null),
+      ({ piece, checksum }) =>
+        !this.have.has(piece) || (isHash(checksum) && this.hash(piece) === null),
     );
     const own = needed.filter(({ piece }) => !this.#writes.has(piece));
     if (own.length > 0) {
@@ -220,11 +221,11 @@ export class StoredBlob {
 
   async #writeAndRecord(writes: readonly PieceWrite[]): Promise<void> {
     await allEnded(writes.filter(({ piece }) => !this.have.has(piece)).map(({ write }) => write()));
-    await allEnded(writes.map(({ piece, mark }) => this.#space.recordPiece(piece, mark)));
+    await allEnded(writes.map(({ piece, checksum }) => this.#space.recordPiece(piece, checksum)));
     // A verified blob only gains hashes, so it stays verified.
     if (this.proved) await this.#space.recordVerified();
-    for (const { piece, mark } of writes) {
-      this.#marks.set(mark, piece * markBytes);
+    for (const { piece, checksum } of writes) {
+      this.#checksums.set(checksum, piece * checksumBytes);
       this.have.add(piece);
     }
     if (this.have.isFull) this.#stamp ??= this.#space.stamp();
@@ -317,19 +318,20 @@ export class StoredBlob {
     let end = first + 1;
     while (end < limit && unchecked.has(end) && this.#kindOf(end) === kind) end++;
     const range = { start: pieceRange(bytes, first).start, end: pieceRange(bytes, end - 1).end };
-    const found = await this.#scan(range, (run) => hasher.marks(run, pieceBytes(bytes), kind));
+    const found = await this.#scan(range, (run) => hasher.checksums(run, pieceBytes(bytes), kind));
     for (let piece = first; piece < end; piece++) {
       // Another reader may have checked the piece meanwhile, and it may have been replaced.
-      const mark = unchecked.has(piece) ? this.#mark(piece) : null;
+      const checksum = unchecked.has(piece) ? this.#checksum(piece) : null;
       // If the piece has gained a hash, the caller checks it again.
-      if (mark !== null && this.#kindOf(piece) !== kind) continue;
-      const isIntact = mark === null || Buffer.compare(mark, markAt(found, piece - first)) === 0;
+      if (checksum !== null && this.#kindOf(piece) !== kind) continue;
+      const isIntact =
+        checksum === null || Buffer.compare(checksum, checksumAt(found, piece - first)) === 0;
       if (isIntact) unchecked.delete(piece);
       else await this.#dropCorrupt(piece);
     }
   }
 
-  #kindOf(piece: PieceIndex): MarkKind {
+  #kindOf(piece: PieceIndex): ChecksumKind {
     return this.hash(piece) === null ? "crc32" : "sha256";
   }
 
@@ -350,9 +352,9 @@ export class StoredBlob {
     });
   }
 
-  #mark(piece: PieceIndex): Uint8Array | null {
+  #checksum(piece: PieceIndex): Uint8Array | null {
     if (!this.have.has(piece)) return null;
-    return this.#marks.subarray(piece * markBytes, (piece + 1) * markBytes);
+    return this.#checksums.subarray(piece * checksumBytes, (piece + 1) * checksumBytes);
   }
 
   #missing(piece: PieceIndex): IoError {

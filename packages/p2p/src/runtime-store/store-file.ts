@@ -5,7 +5,13 @@ import { type FileHandle, open } from "node:fs/promises";
 import { IoError } from "@sampan/env";
 import { type ByteRange, type Digest, pieceBytes, pieceHashBytes } from "@sampan/oci/model";
 import type { PieceIndex } from "../core/index.ts";
-import { type Hasher, markAt, type Payload, piecesPerCall, readFully } from "../hashing/hasher.ts";
+import {
+  checksumAt,
+  type Hasher,
+  type Payload,
+  piecesPerCall,
+  readFully,
+} from "../hashing/hasher.ts";
 import { threadHasher } from "../hashing/thread-hasher.ts";
 import type { Space } from "../pieces/backend.ts";
 import { explained } from "../pieces/file-space.ts";
@@ -29,7 +35,7 @@ export class StoreFile implements Space {
     this.#data = data;
   }
 
-  /** Reads the whole file to verify its digest and to mark its pieces. Throws IoError. */
+  /** Reads the whole file to verify its digest and to compute its pieces' checksums. Throws IoError. */
   static async open(
     path: string,
     { bytes, digest }: { readonly digest: Digest; readonly bytes: number },
@@ -88,7 +94,7 @@ export class StoreFile implements Space {
     throw this.#readOnly();
   }
 
-  /** The marks are only in memory. */
+  /** The checksums are only in memory. */
   async recordPiece(): Promise<void> {}
 
   async recordVerified(): Promise<void> {}
@@ -117,12 +123,12 @@ export class StoreFile implements Space {
       signal.throwIfAborted();
       const content = buffer.subarray(0, bytes - start);
       await this.read(content, start);
-      const [marks] = await Promise.all([
-        this.hasher.marks(content, size, "crc32"),
+      const [checksums] = await Promise.all([
+        this.hasher.checksums(content, size, "crc32"),
         digester.update(content),
       ]);
-      for (let at = 0; at < marks.length / pieceHashBytes; at++) {
-        this.found.set(start / size + at, markAt(marks, at));
+      for (let at = 0; at < checksums.length / pieceHashBytes; at++) {
+        this.found.set(start / size + at, checksumAt(checksums, at));
       }
     }
     if (digester.finish() !== this.#digest) throw this.#damaged();

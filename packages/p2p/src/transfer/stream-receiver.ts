@@ -120,7 +120,7 @@ export class StreamReceiver implements Receiver {
     const content = await decompress(compressed, request.bytes);
     if (content === null)
       return this.#deps.onViolation(`sent piece ${piece}, which cannot be decompressed`);
-    const hash = await threadHasher().marks(content, content.length, "sha256");
+    const hash = await threadHasher().checksums(content, content.length, "sha256");
     const received: ReceivedPiece = { piece, content, hash, compressed, transferMs, release() {} };
     if (this.#end(request)) request.received(received);
   }

@@ -10,7 +10,7 @@ import { backoffMs } from "@sampan/env/backoff";
 import { pieceHashBytes } from "@sampan/oci/model";
 import type { PieceIndex } from "../../core/index.ts";
 import { isListed } from "../../exchange/signed-hashes.ts";
-import { hashPieces, markAt } from "../../hashing/hasher.ts";
+import { checksumAt, hashPieces } from "../../hashing/hasher.ts";
 import { ListHasher } from "../../hashing/list-hasher.ts";
 import type { HeldBlob } from "../../pieces/piece-store.ts";
 import { pendingMsMax, type Source } from "../../source/source.ts";
@@ -129,7 +129,7 @@ export class PieceCheck {
     const list = this.#list;
     for (let at = 0; list !== null && at < hashes.length / pieceHashBytes; at++) {
       const piece = first + at;
-      if (isListed(list.hashes, piece, markAt(hashes, at))) continue;
+      if (isListed(list.hashes, piece, checksumAt(hashes, at))) continue;
       // One mismatch may be a fault in transit.
       if (++this.#mismatches > 1 && !list.isVerified) this.#stream();
       throw new IoError("corrupt", `piece ${piece} does not match the registry's hash`);
