@@ -58,12 +58,7 @@ import { createVerification } from "./verification/verification.ts";
 
 export type { RepositoryAction } from "../core/rbac.ts";
 export type { AuthFailure } from "./failure.ts";
-export type { TokenAccess } from "./identity.ts";
 export { actorOf, type Identity } from "./identity.ts";
-export type {
-  PasswordChange,
-  PasswordChangeFailure,
-} from "./passwords/password-change.ts";
 export type { Need } from "./permissions/need.ts";
 export type { IssuedToken } from "./tokens/tokens.ts";
 

@@ -4,7 +4,7 @@ import { errorCode } from "@sampan/env";
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import { scanPages } from "./scan-pages.ts";
 import { oneSnapshot } from "./snapshot.ts";
-import type { Row, Table } from "./table.ts";
+import type { Row, Table, TableReads } from "./table.ts";
 
 const limit = 1_000;
 
@@ -48,10 +48,23 @@ export async function listIds<Id, Value>(
   range = table.range(),
 ): Promise<Id[]> {
   const ids: Id[] = [];
-  for await (const entries of scanPages(oneSnapshot(reader), range, { limit, keysOnly: true })) {
-    ids.push(...entries.map(({ key }) => table.idOf(key)));
-  }
+  for await (const page of table.idPages(oneSnapshot(reader), range, { limit })) ids.push(...page);
   return ids;
+}
+
+export async function hasRows(reader: Reader, range: Range): Promise<boolean> {
+  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+}
+
+/** Yields the rows in key order. An unreadable one throws or is left out, as in the other reads of `table`. */
+export async function* scanRows<Id, Value>(
+  reader: Reader,
+  table: TableReads<Id, Value>,
+  range: Range,
+  pageRows = limit,
+): AsyncGenerator<Row<Id, Value>> {
+  for await (const rows of table.pages(oneSnapshot(reader), range, { limit: pageRows }))
+    yield* rows;
 }
 
 /** Returns the first readable row that matches. It scans the table, which only a repair is worth. */

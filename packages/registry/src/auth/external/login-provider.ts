@@ -8,7 +8,7 @@ import type { ProviderGroup } from "../../features/groups/group.core.ts";
 import type { EntryIdentity } from "../../features/users/entry-identity.core.ts";
 import type { ExternalUser, ProviderName } from "../../features/users/users.store.ts";
 
-export type { ExternalUser, ProviderName };
+export type { ProviderName };
 
 /** A person as the provider describes them. */
 export interface ExternalProfile {

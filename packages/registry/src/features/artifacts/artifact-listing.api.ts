@@ -3,6 +3,7 @@
 import type { Snapshot } from "@sampan/kv/txn";
 import { parseDigest, type RepositoryName } from "@sampan/oci/model";
 import { withoutGenerated } from "../../content/manifests/lazy-copies.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import {
   type Artifact,
@@ -22,10 +23,10 @@ import {
 } from "../../management/listing.ts";
 import { numberOf } from "../../management/number.ts";
 import { sortedPage } from "../../management/sorted-page.ts";
-import { readPullTimesOf } from "../pulls/pulls.store.ts";
+import { pullTimes } from "../pulls/tables.store.ts";
 import { withoutAccessories } from "./accessories/accessories.store.ts";
 import { typeOf } from "./artifact.api.ts";
-import type { ManifestOf, Visitor } from "./artifact-scan.store.ts";
+import type { Visitor } from "./artifact-scan.store.ts";
 import {
   findLabelled,
   onlyListed,
@@ -139,7 +140,7 @@ async function* scanArtifacts(
     }
     batch = await passing(batch, tagTests, tags);
     batch = await passing(batch, labelTests, (visit) => visitLabels(reader, batch, visit));
-    const pulls = fields.has("pull_time") ? await readPullTimesOf(reader, batch) : null;
+    const pulls = fields.has("pull_time") ? await pullTimes.readable.getMany(reader, batch) : null;
     const formats = fields.has("type")
       ? await readModelFormats(reader, batch, source.formats)
       : null;

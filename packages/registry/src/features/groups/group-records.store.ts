@@ -4,9 +4,8 @@ import type { Reader } from "@sampan/kv/txn";
 import { computeDigest, type Digest } from "@sampan/oci/model";
 import { digest, single, u32 } from "../../meta/key-formats.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
 import { json, setting, type Table, type TableReads, table } from "../../meta/table.ts";
-import { findRow, listIds } from "../../meta/table-scans.ts";
+import { findRow, listIds, scanRows } from "../../meta/table-scans.ts";
 import type { KnownDirectory } from "./directory-identity.core.ts";
 import { type GroupFields, identityOf } from "./group.core.ts";
 
@@ -99,10 +98,8 @@ export async function listGroups(
   groups = groupRecords.readable,
 ): Promise<Group[]> {
   const found: Group[] = [];
-  for await (const page of groups.pages(oneSnapshot(reader), groupRecords.range(), {
-    limit: pageSize,
-  })) {
-    found.push(...page.map(({ value }) => value).filter(matches));
+  for await (const { value } of scanRows(reader, groups, groupRecords.range(), pageSize)) {
+    if (matches(value)) found.push(value);
   }
   return found;
 }

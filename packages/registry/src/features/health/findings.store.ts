@@ -7,8 +7,8 @@ import type { Snapshot, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import { fields, text } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
 import { json, table } from "../../meta/table.ts";
+import { scanRows } from "../../meta/table-scans.ts";
 import { compareWithStored, type StoredFinding } from "./changes.core.ts";
 
 /** The `instance` of a check whose result is the same on every registry. */
@@ -36,10 +36,8 @@ export const checkRecords = table({
 
 export async function listCheckRecords(reader: Snapshot): Promise<CheckRecord[]> {
   const records: CheckRecord[] = [];
-  for await (const page of checkRecords.pages(oneSnapshot(reader), checkRecords.range(), {
-    limit: 100,
-  })) {
-    records.push(...page.map(({ value }) => value));
+  for await (const { value } of scanRows(reader, checkRecords, checkRecords.range(), 100)) {
+    records.push(value);
   }
   return records;
 }

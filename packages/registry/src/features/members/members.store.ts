@@ -13,6 +13,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, lastNumber } from "../../meta/settings.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { scanRows } from "../../meta/table-scans.ts";
 import { reservedNameOf } from "../groups/group.core.ts";
 import { findGroupById, groupRecords } from "../groups/group-records.store.ts";
 import {
@@ -162,11 +163,9 @@ export async function findProjectsWithRole(
   limit: number,
 ): Promise<string[]> {
   const projects = new Set<string>();
-  const pages = memberRecords.readable.pages(oneSnapshot(reader), memberRecords.range(), {
-    limit: membersMax,
-  });
-  for await (const page of pages) {
-    for (const { id, value } of page) if (value.role === idOfRole(role)) projects.add(id.project);
+  const rows = scanRows(reader, memberRecords.readable, memberRecords.range(), membersMax);
+  for await (const { id, value } of rows) {
+    if (value.role === idOfRole(role)) projects.add(id.project);
     if (projects.size >= limit) break;
   }
   return [...projects].slice(0, limit);

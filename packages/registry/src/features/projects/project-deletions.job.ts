@@ -2,10 +2,10 @@
 
 import type { Env } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import { projectDeletions } from "../../content/gc/tables.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type Fail, type Loop, longRounds, loop } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { listProjectDeletions } from "./project-deletions.store.ts";
 import { finishProjectDeletion } from "./project-removal.store.ts";
 
 const pollMs = 2_000;
@@ -22,7 +22,7 @@ export function createProjectDeletionLoop(env: Env, store: Store): Loop {
 
   async function run(signal: AbortSignal, fail: Fail): Promise<void> {
     const listed = await withSnapshot(store, (reader) =>
-      listProjectDeletions(reader, deletionsTogetherMax),
+      projectDeletions.scanIds(reader, projectDeletions.range(), { limit: deletionsTogetherMax }),
     );
     // A new deletion is left to its request for one round.
     const due = listed.filter((name) => known.includes(name));

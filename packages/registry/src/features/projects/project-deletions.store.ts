@@ -2,16 +2,12 @@
 // (content/project-admission.ts), and every registry works on the deletion (project-deletions.job.ts).
 
 import { err, ok, type Result } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Store, Transaction } from "@sampan/kv/txn";
 import { type PendingProjectDeletion, projectDeletions } from "../../content/gc/tables.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { findProject, type Project } from "./projects.store.ts";
-
-export function listProjectDeletions(reader: Reader, limit: number): Promise<ProjectName[]> {
-  return projectDeletions.scanIds(reader, projectDeletions.range(), { limit });
-}
 
 export type StepBody<Value> = (
   transaction: Transaction,

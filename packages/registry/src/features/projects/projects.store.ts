@@ -10,7 +10,7 @@ import { underAfter } from "../../meta/keys.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
+import { listIds } from "../../meta/table-scans.ts";
 import { projectSetting } from "../../schema/project-settings.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
@@ -104,17 +104,8 @@ export async function findProjects(
  * Lists the public and the internal projects in lexical order. With the caller's memberships, this
  * avoids a scan of all projects.
  */
-export async function listPublicProjects(reader: Reader): Promise<ProjectName[]> {
-  const names: ProjectName[] = [];
-  const options = { limit: projectsTogether, keysOnly: true };
-  for await (const page of publicProjects.pages(
-    oneSnapshot(reader),
-    publicProjects.range(),
-    options,
-  )) {
-    names.push(...page.map(({ id }) => id));
-  }
-  return names;
+export function listPublicProjects(reader: Reader): Promise<ProjectName[]> {
+  return listIds(reader, publicProjects);
 }
 
 const projectsTogether = 1_000;

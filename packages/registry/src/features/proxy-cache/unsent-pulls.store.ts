@@ -7,8 +7,9 @@ import type { Store } from "@sampan/kv/txn";
 import type { PullReportStore, UnsentPull } from "@sampan/oci/remote";
 import { fields, text } from "../../meta/key-formats.ts";
 import { runTransaction } from "../../meta/outcome.ts";
-import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { json, table } from "../../meta/table.ts";
+import { scanRows } from "../../meta/table-scans.ts";
 
 export interface UnsentPulls extends PullReportStore {
   /** Takes over stored pulls: a later `save` deletes those that it lacks. */
@@ -77,10 +78,8 @@ export function createUnsentPulls(store: Store): UnsentPulls {
 export function readUnsentPulls(store: Store): Promise<UnsentPull[]> {
   return withSnapshot(store, async (reader) => {
     const pulls: UnsentPull[] = [];
-    for await (const rows of unsentPulls.pages(oneSnapshot(reader), unsentPulls.range(), {
-      limit: page,
-    })) {
-      pulls.push(...rows.map(({ value }) => value));
+    for await (const { value } of scanRows(reader, unsentPulls, unsentPulls.range(), page)) {
+      pulls.push(value);
       if (pulls.length >= loadedMax) break;
     }
     return pulls;

@@ -144,16 +144,8 @@ export function readPullTimes(
   repository: RepositoryName,
   digests: readonly Digest[],
 ): Promise<(number | null)[]> {
-  return readPullTimesOf(
+  return pullTimes.readable.getMany(
     reader,
     digests.map((digest) => ({ repository, digest })),
   );
-}
-
-/** Like `readPullTimes`, for manifests of any repositories. */
-export function readPullTimesOf(
-  reader: Reader,
-  manifests: readonly { readonly repository: RepositoryName; readonly digest: Digest }[],
-): Promise<(number | null)[]> {
-  return pullTimes.readable.getMany(reader, manifests);
 }

@@ -4,8 +4,8 @@ import type { Transaction } from "@sampan/kv/txn";
 import { blobRecords } from "../../content/blobs/blob-records.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { digest, fields, project, repository } from "../../meta/key-formats.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
 import { json, setting, table } from "../../meta/table.ts";
+import { scanRows } from "../../meta/table-scans.ts";
 import { plainText, varint } from "../../meta/value-formats.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import type { Usage } from "./quota.core.ts";
@@ -126,11 +126,7 @@ async function sumReservations(transaction: Transaction, name: ProjectName): Pro
   await transaction.lock([quotaRecords.key(name)]);
   let total = 0;
   const range = reservations.range({ project: name });
-  for await (const page of reservations.readable.pages(oneSnapshot(transaction), range, {
-    limit: 1_000,
-  })) {
-    for (const { value } of page) total += value;
-  }
+  for await (const { value } of scanRows(transaction, reservations.readable, range)) total += value;
   return total;
 }
 

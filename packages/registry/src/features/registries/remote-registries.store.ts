@@ -70,7 +70,7 @@ async function repairRegistry({ transaction, nowMs }: Repair, id: number): Promi
     updatedMs: nowMs,
     changeTs: String(transaction.startTs),
   };
-  putName(transaction, registry);
+  remoteRegistryNames.put(transaction, registry.name, { id: registry.id });
   return registry;
 }
 
@@ -161,7 +161,7 @@ export function createRemoteRegistry(
         changeTs: String(transaction.startTs),
       };
       remoteRegistries.put(transaction, registry.id, registry);
-      putName(transaction, registry);
+      remoteRegistryNames.put(transaction, registry.name, { id: registry.id });
       addEvent(transaction, registry, { operation: "create", actor, nowMs });
       return ok(registry);
     },
@@ -171,10 +171,6 @@ export function createRemoteRegistry(
 async function findByName(reader: Reader, name: string): Promise<RemoteRegistry | null> {
   const row = await remoteRegistryNames.get(reader, name);
   return row && findRemoteRegistry(reader, row.id);
-}
-
-function putName(transaction: Transaction, { id, name }: RemoteRegistry): void {
-  remoteRegistryNames.put(transaction, name, { id });
 }
 
 /** Fails if the record has changed since `before`, from which the new fields were derived. */
@@ -194,7 +190,7 @@ export function changeRemoteRegistry(
       const taken = await findByName(transaction, changed.name);
       if (taken !== null) return err({ code: "registry-exists" });
       remoteRegistryNames.delete(transaction, found.name);
-      putName(transaction, changed);
+      remoteRegistryNames.put(transaction, changed.name, { id: changed.id });
     }
     remoteRegistries.put(transaction, changed.id, changed);
     addEvent(transaction, changed, { operation: "update", actor, nowMs });

@@ -4,8 +4,8 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { text } from "../../meta/key-formats.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
 import { table, type ValueFormat } from "../../meta/table.ts";
+import { scanRows } from "../../meta/table-scans.ts";
 import { plainText } from "../../meta/value-formats.ts";
 
 /** `routed` is the name of a deleted proxy cache or virtual project. */
@@ -25,8 +25,6 @@ export const localNames = table({
   repair: () => "routed" as const,
 });
 
-const pageNames = 1_000;
-
 /** Takes the name of a project, or of a repository in it. */
 export async function findLocalName(reader: Reader, name: string): Promise<LocalName | null> {
   const [project = name] = name.split("/", 1);
@@ -45,7 +43,7 @@ export async function setLocalName(
 }
 
 export async function* localNamesOf(reader: Reader, kind: LocalName): AsyncGenerator<string> {
-  const pages = localNames.pages(oneSnapshot(reader), localNames.range(), { limit: pageNames });
-  for await (const rows of pages)
-    yield* rows.flatMap(({ id, value }) => (value === kind ? id : []));
+  for await (const { id, value } of scanRows(reader, localNames, localNames.range())) {
+    if (value === kind) yield id;
+  }
 }

@@ -12,6 +12,7 @@ import { single, text } from "../../meta/key-formats.ts";
 import { under } from "../../meta/keys.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { empty, json, table, type ValueFormat } from "../../meta/table.ts";
+import { scanRows } from "../../meta/table-scans.ts";
 import { plainText } from "../../meta/value-formats.ts";
 
 const reservedPageMax = 1_000;
@@ -24,7 +25,7 @@ export const mirrors = table({
   name: "the mirror of",
   // The host's clients must not be answered by any other project.
   repair({ transaction }, host) {
-    holdHost(transaction, host);
+    heldHosts.put(transaction, host, true);
     return null;
   },
 });
@@ -82,10 +83,6 @@ export const finalRefusals = table({
 
 export async function isHeldHost(reader: Reader, host: string): Promise<boolean> {
   return (await heldHosts.get(reader, host)) !== null;
-}
-
-export function holdHost(transaction: Transaction, host: string): void {
-  heldHosts.put(transaction, host, true);
 }
 
 /** Returns the held hosts that have no mirror, in lexical order. */
@@ -158,7 +155,7 @@ export async function moveMirror(
   }
   if (formerHost !== undefined) mirrors.delete(transaction, formerHost);
   for (const each of [host, formerHost]) {
-    if (each !== undefined) holdHost(transaction, each);
+    if (each !== undefined) heldHosts.put(transaction, each, true);
   }
   return null;
 }
@@ -187,12 +184,8 @@ export async function* formerMembers(
   virtual: ProjectName,
 ): AsyncGenerator<ProjectName> {
   const range = under(`${nameReservations.prefix}${virtual}/`);
-  for await (const rows of nameReservations.pages(oneSnapshot(reader), range, {
-    limit: reservedPageMax,
-  })) {
-    for (const { id, value: isMember } of rows) {
-      if (isMember) yield id.slice(virtual.length + 1) as ProjectName;
-    }
+  for await (const { id, value: isMember } of scanRows(reader, nameReservations, range)) {
+    if (isMember) yield id.slice(virtual.length + 1) as ProjectName;
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { Snapshot, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
-import { oneSnapshot } from "../../meta/snapshot.ts";
+import { scanRows } from "../../meta/table-scans.ts";
 import { projectIds, projectRecords } from "../projects/tables.store.ts";
 import { findLocalName, localNamesOf, setLocalName } from "./local-names.store.ts";
 import { isReserved, nameReservations, reserveMember, reserveName } from "./names.store.ts";
@@ -10,7 +10,6 @@ import { allProjects } from "./sources.store.ts";
 
 export const reservationKinds = ["deleted", "members", "local", "routed"] as const;
 const localKinds = { local: "ordinary", routed: "routed" } as const;
-const pageNames = 1_000;
 
 export interface Reservation {
   readonly kind: (typeof reservationKinds)[number];
@@ -20,10 +19,8 @@ export interface Reservation {
 export async function listReservations(reader: Snapshot): Promise<Reservation[]> {
   const kinds = new Map<string, Reservation["kind"]>();
   const range = nameReservations.range();
-  for await (const rows of nameReservations.pages(oneSnapshot(reader), range, {
-    limit: pageNames,
-  })) {
-    for (const { id, value: isMember } of rows) kinds.set(id, isMember ? "members" : "deleted");
+  for await (const { id, value: isMember } of scanRows(reader, nameReservations, range)) {
+    kinds.set(id, isMember ? "members" : "deleted");
   }
   // A deleted member stays in its virtual project's record, but the API no longer lists it there.
   for await (const { name: virtual, virtualOf = [] } of allProjects(reader)) {

@@ -9,7 +9,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { arrayOf } from "../../schema/index.ts";
 import { parseMirrorHost } from "./hosts.core.ts";
 import {
-  holdHost,
+  heldHosts,
   isHeldHost,
   listReservedHosts,
   type MirrorExists,
@@ -53,7 +53,7 @@ async function reserve(context: Context, { query, identity }: NameRequest): Prom
     const project = await mirrors.get(transaction, host);
     if (project !== null) return err({ code: "mirror-exists", host, project });
     if (await isHeldHost(transaction, host)) return ok(null);
-    holdHost(transaction, host);
+    heldHosts.put(transaction, host, true);
     auditName(transaction, by, `${host}: host reserved`);
     return ok(null);
   });

@@ -3,7 +3,7 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { type Api, check } from "../../management/testing/api-world.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { findLocalName } from "./local-names.store.ts";
-import { holdHost, isReserved, moveMirror, reserveName } from "./names.store.ts";
+import { heldHosts, isReserved, moveMirror, reserveName } from "./names.store.ts";
 import { sweepUnusedNames } from "./unused-names.store.ts";
 
 const kept = [true, true, "ordinary"];
@@ -53,7 +53,7 @@ const mirror = { name: "hub" as ProjectName, mirrorHost: "docker.io" };
 const upstreams: Record<string, (api: Api) => Promise<unknown>> = {
   "a mirror": ({ store }) => store.transact((transaction) => moveMirror(transaction, mirror)),
   "a former mirror": ({ store }) =>
-    store.transact(async (transaction) => holdHost(transaction, "docker.io")),
+    store.transact(async (transaction) => heldHosts.put(transaction, "docker.io", true)),
   "a virtual project": addVirtual,
   "a deleted virtual project": (api) => addVirtual(api).then(() => remove(api, "all")),
 };

@@ -33,8 +33,7 @@ import {
   userRecords,
 } from "./tables.store.ts";
 
-export type { CliSecret, External, ExternalId, ImportedUser, ProviderName, User };
-export { firstAdminId };
+export type { CliSecret, External, ExternalId, ProviderName, User };
 
 const userSequence = idSequences.user;
 

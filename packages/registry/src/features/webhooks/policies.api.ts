@@ -2,7 +2,6 @@
 
 import { err, type Result } from "@sampan/env";
 import type { Reader, Snapshot } from "@sampan/kv/txn";
-import type { XStatic } from "typebox/schema";
 import type { IsWithin } from "../../http/networks.ts";
 import { viaRoute } from "../../management/audit-state.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
@@ -55,7 +54,6 @@ export const policyParams = {
   required: ["project", "policy"],
   properties: { ...projectParams.properties, policy: { type: "integer" } },
 } as const;
-export type PolicyParams = XStatic<typeof policyParams>;
 
 export const audit: Audit = {
   resource: "webhook-policy",

@@ -7,7 +7,7 @@ import type { FormatCache } from "../../../content/manifests/model-formats.ts";
 import { type Artifact, readArtifacts } from "../../../content/manifests/push-times.ts";
 import { boundsOf, type Condition } from "../../../management/filter.ts";
 import type { IndexRequest, Page } from "../../../management/listing.ts";
-import { readPullTimesOf } from "../../pulls/pulls.store.ts";
+import { pullTimes } from "../../pulls/tables.store.ts";
 import type { ArtifactScope } from "../artifact-scan.store.ts";
 import type { ListIndex } from "./list-index.job.ts";
 import { type OrderedField, pageRows, pageTaggedRows, type Selection } from "./pages.store.ts";
@@ -69,7 +69,7 @@ export async function pageByIndex(
       ? await pageTaggedRows(reader, selection, page)
       : await pageRows(reader, { ...selection, isUntagged }, { ...page, ...first });
   const items = await readArtifacts(reader, rows.map(manifestOf));
-  const pulls = field === "pull_time" ? await readPullTimesOf(reader, rows) : [];
+  const pulls = field === "pull_time" ? await pullTimes.readable.getMany(reader, rows) : [];
   // Scripts delete what a page shows, so each row is compared with the records that it follows from.
   const isExact = rows.every(({ digest, pushedMs, value }, place) => {
     const item = items[place];
