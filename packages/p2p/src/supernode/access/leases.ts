@@ -1,7 +1,7 @@
 // Downloads that the source has authorized. Like an open HTTP response, such a download may finish
 // after its URL or token has expired: its node gets further tickets for as long as it keeps reading.
 
-import { type Env, err, ok, type Result } from "@sampan/env";
+import { assert, type Env, err, ok, type Result } from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import { isFileCaller } from "../../files/file-caller.ts";
@@ -129,7 +129,9 @@ export class Leases {
     if (lease === undefined) return;
     this.#leases.delete(key);
     const { caller, shared } = lease;
-    if (--shared.leases === 0) this.#files.delete(nameOf(caller, shared.bytes));
+    const name = nameOf(caller, shared.bytes);
+    assert(this.#files.get(name) === shared, "a file stays registered until its last lease ends");
+    if (--shared.leases === 0) this.#files.delete(name);
   }
 }
 

@@ -4,7 +4,7 @@
 // blob then takes the slot of a much larger blob, or of a repository that has more slots than its own.
 // All other reads take turns. A stopped read later resumes at its first missing piece.
 
-import type { Clock, Timer } from "@sampan/env";
+import { assert, type Clock, type Timer } from "@sampan/env";
 
 /** Limits on concurrent reads. Each uses the memory of one piece. */
 const readsMax = 64;
@@ -107,6 +107,7 @@ export class ReadSlots {
   }
 
   #hold(request: SlotRequest): Slot {
+    assert(this.#hasRoom(request.host, overdraftMax), "reads never exceed the overdraft");
     const holder = { request, sinceMs: this.#clock.monotonic(), taken: new AbortController() };
     this.#holders.add(holder);
     return {

@@ -2,6 +2,7 @@
 // a response, if only an error.
 
 import {
+  assert,
   type Env,
   err,
   errorCode,
@@ -221,6 +222,7 @@ export class AgentRequests {
       holdingOn.cancel();
       this.#awaited.delete(key);
       const open = this.#open.get(link.node) ?? 0;
+      assert(open > 0, "a request is counted until it is answered");
       if (open > 1) this.#open.set(link.node, open - 1);
       else this.#open.delete(link.node);
     }

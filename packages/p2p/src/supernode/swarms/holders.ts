@@ -2,7 +2,7 @@
 // layer, and an agent is not trusted. The supernode therefore copies all of it and verifies the digest
 // before it opens the swarm. runtime-store/sharing.ts and agent/downloads/held-reads.ts are the other end.
 
-import { type Env, errorCode, errorMessage, IoError } from "@sampan/env";
+import { assert, type Env, errorCode, errorMessage, IoError } from "@sampan/env";
 import { Semaphore } from "@sampan/env/async";
 import { BoundedCache } from "@sampan/env/cache";
 import { type ByteRange, type Digest, pieceRange } from "@sampan/oci/model";
@@ -325,8 +325,10 @@ export class Holders {
 
   #remove(holder: Holder, digest: Digest): void {
     const holders = this.#byDigest.get(digest);
-    holder.layers.delete(digest);
-    if (holders?.delete(holder) && holders.size === 0) this.#byDigest.delete(digest);
+    const wasListed = holders?.delete(holder) === true;
+    const wasHeld = holder.layers.delete(digest);
+    assert(wasListed === wasHeld, "a layer's holders and a holder's layers agree");
+    if (holders?.size === 0) this.#byDigest.delete(digest);
   }
 }
 

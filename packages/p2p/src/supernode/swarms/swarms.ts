@@ -1,6 +1,15 @@
 // All swarms of a supernode. One opens at the first authorized request and closes when unused.
 
-import { type Env, err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
+import {
+  assert,
+  type Env,
+  err,
+  errorCode,
+  errorMessage,
+  IoError,
+  ok,
+  type Result,
+} from "@sampan/env";
 import { BoundedCache } from "@sampan/env/cache";
 import type { Digest } from "@sampan/oci/model";
 import type { Exchange, Membership, TrackerMessage } from "../../exchange/exchange.ts";
@@ -562,6 +571,7 @@ export class Swarms {
   close(swarm: Swarm): void {
     const { digest } = swarm.membership.held;
     if (this.#open.get(digest) !== swarm) return;
+    assert(this.#opening.has(digest), "an open swarm counts towards the limit on swarms");
     this.#open.delete(digest);
     this.#opening.delete(digest);
     swarm.end();
