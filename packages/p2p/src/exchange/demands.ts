@@ -22,6 +22,7 @@ export interface DemandsDeps {
   readonly have: Pick<PieceSet, "isFull">;
   readonly sessions: ReadonlyMap<PeerNumber, PeerSession>;
   readonly dispatch: (event: MeshEvent) => void;
+  readonly onAllWanted: (() => void) | undefined;
 }
 
 export class Demands {
@@ -58,8 +59,11 @@ export class Demands {
   wantAll(): void {
     const before = this.#mode;
     this.#mode = "whole";
-    if (before === "on-demand") this.#announce(noPieces);
-    else if (before === "undecided") this.repeat();
+    if (before === "on-demand") {
+      // The owner is told first, because the mesh may ask it to read the source at once.
+      this.#deps.onAllWanted?.();
+      this.#announce(noPieces);
+    } else if (before === "undecided") this.repeat();
   }
 
   /** Tells the supernodes that read only what they are asked for. They ignore a node without a ticket. */

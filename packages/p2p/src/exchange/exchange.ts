@@ -112,6 +112,8 @@ export interface SwarmBlob {
   readonly shared: boolean;
   /** Downloads nothing until `wantOnly` or `wantAll`. */
   readonly isOnDemand?: boolean;
+  /** Called when `isOnDemand` ends, which the exchange also decides if a supernode cannot send parts. */
+  readonly onAllWanted?: () => void;
   /** The `signedHashes` of an earlier membership that had the same ticket. */
   readonly signedHashes?: readonly HashBatch[];
 }

@@ -87,14 +87,13 @@ export class Swarm implements Membership, TransferHost {
   #released = false;
 
   constructor(env: Env, deps: SwarmDeps, blob: SwarmBlob & { readonly number: SwarmNumber }) {
-    const { number, held } = blob;
+    const { number, held, ticket, onAllWanted } = blob;
     this.#env = env;
     this.#deps = deps;
     this.number = number;
     this.held = held;
-    this.ticket = blob.ticket;
+    this.ticket = ticket;
     this.ticketAt = env.clock.monotonic();
-    const { ticket } = blob;
     this.opening =
       blob.opening ?? (ticket === null || held.proved ? 0 : deps.verifier.openingOf(ticket));
     this.complete = new Promise((resolve) => {
@@ -122,7 +121,7 @@ export class Swarm implements Membership, TransferHost {
     });
     this.#beganOnDemand = blob.isOnDemand === true;
     this.#demands = new Demands(
-      { swarm: number, verifier, have: held.have, sessions, dispatch: deps.dispatch },
+      { swarm: number, verifier, have: held.have, sessions, dispatch: deps.dispatch, onAllWanted },
       this.#beganOnDemand,
     );
     this.writer = new PieceWriter(env.clock, this, {

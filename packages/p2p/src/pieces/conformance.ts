@@ -209,6 +209,21 @@ function checkRestarts(check: Check): void {
     assert.equal(await held.prove(), true);
   });
 
+  check("a handle hears when another one finds damage or verifies the blob", async (world) => {
+    const blob = sampleBlob(1);
+    await (await fill(world.store, blob)).prove();
+    await world.damage(blob.digest, 7);
+    const store = await world.restart();
+    const [watched, other] = [await found(store, blob.digest), await found(store, blob.digest)];
+    const heard: boolean[] = [];
+    watched.watchProved?.(() => heard.push(watched.proved));
+    await assert.rejects(other.read(0, 1), { code: "corrupt" });
+    assert.deepEqual(heard, [false]);
+    await writePiece(other, blob, 0);
+    await other.prove();
+    assert.deepEqual(heard, [false, true]);
+  });
+
   check(
     "an unhashed piece is checked after a restart, and its hash can be added later",
     async (world) => {

@@ -11,6 +11,7 @@ type Target = Omit<HeldBlob, "release" | "forget" | "redirect">;
 export class Handle implements HeldBlob {
   #blob: Target;
   readonly #owner: { release(): void; forget(): void };
+  readonly #provedListeners: (() => void)[] = [];
   #released = false;
   #redirected: HeldBlob["read"] | null = null;
 
@@ -22,6 +23,16 @@ export class Handle implements HeldBlob {
   /** Sends later operations to another copy of the blob. */
   moveTo(blob: Target): void {
     this.#blob = blob;
+    for (const listener of this.#provedListeners) {
+      blob.watchProved?.(listener);
+      // The new copy may be intact where the old one was damaged.
+      listener();
+    }
+  }
+
+  watchProved(listener: () => void): void {
+    this.#provedListeners.push(listener);
+    this.#blob.watchProved?.(listener);
   }
 
   get digest(): Digest {

@@ -83,6 +83,11 @@ export interface HeldBlob extends HasHasher {
   /** True if the whole digest was verified. This survives a restart. */
   readonly proved: boolean;
   /**
+   * Calls `listener` in the same tick as each change of `proved`, whichever handle causes it, until the
+   * blob's last handle is released. It may also be called without a change.
+   */
+  watchProved?(listener: () => void): void;
+  /**
    * Null if the blob is in memory or borrowed. A repair may replace the file, so get it for each operation.
    * Every descriptor stays open until `release`.
    */

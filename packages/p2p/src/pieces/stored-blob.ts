@@ -45,7 +45,8 @@ export class StoredBlob {
   readonly have: PieceSet;
   readonly notes: string[];
   readonly corruptions: Map<PieceIndex, number> = new Map();
-  proved: boolean;
+  #proved: boolean;
+  readonly #provedListeners: (() => void)[] = [];
   readonly #log: Log;
   readonly #space: Space;
   /** The checksums of the pieces in `have`. */
@@ -75,9 +76,23 @@ export class StoredBlob {
       if (this.have.add(piece)) this.#checksums.set(checksum, piece * checksumBytes);
     }
     this.#unchecked = this.have.copy();
-    this.proved = space.foundProved && this.have.isFull;
+    this.#proved = space.foundProved && this.have.isFull;
     this.#digestCheck = this.#newDigestCheck();
     if (this.have.isFull) this.#stamp = space.stamp();
+  }
+
+  get proved(): boolean {
+    return this.#proved;
+  }
+
+  watchProved(listener: () => void): void {
+    this.#provedListeners.push(listener);
+  }
+
+  #setProved(proved: boolean): void {
+    this.#proved = proved;
+    this.#digestCheck = this.#newDigestCheck();
+    for (const listener of this.#provedListeners) listener();
   }
 
   get file(): DataFile | null {
@@ -171,8 +186,7 @@ export class StoredBlob {
       this.#requireAll();
       if (!this.proved) await this.#space.recordVerified();
       this.#requireAll();
-      this.proved = true;
-      this.#digestCheck = this.#newDigestCheck();
+      this.#setProved(true);
     });
   }
 
@@ -344,8 +358,7 @@ export class StoredBlob {
     this.#unchecked.delete(piece);
     this.have.delete(piece);
     this.corruptions.set(piece, (this.corruptions.get(piece) ?? 0) + 1);
-    this.proved = false;
-    this.#digestCheck = this.#newDigestCheck();
+    this.#setProved(false);
     this.#log.warn("a cached piece is corrupt; it will be downloaded again", {
       digest: this.digest,
       piece,

@@ -80,35 +80,31 @@ export class Download {
     this.notes = notes;
     this.#stalls = new StallWatch(env.clock, this);
     this.#state = initialState(notes !== null, stored, env.clock.monotonic());
+    membership.held.watchProved?.(() => this.#followCache());
+    this.#followCache();
     // One listener serves all readers, because this never settles for a partly read layer.
     void membership.complete.then((isWhole) => {
       this.#wasComplete = isWhole;
+      // A store need not have `watchProved`.
+      this.#followCache();
       this.dispatch({ type: "segments-ended", hasFailed: false });
       this.#perform("wake-readers");
     });
   }
 
-  /**
-   * Any user of the cache can verify the blob or find it corrupt, and the exchange downloads all of it if a
-   * supernode cannot send parts. These changes become events here, so no decision uses a stale phase.
-   */
   get state(): BlobState {
-    const { held, isOnDemand } = this.membership;
-    const { type } = this.#state.phase;
-    if (held.proved) {
-      if (type !== "complete") this.#step({ type: "verified" });
-    } else if (type === "complete") {
-      this.#step({ type: "damaged", isOnDemand: isOnDemand && this.notes !== null });
-    } else if (type === "ranges" && !isOnDemand) this.#step({ type: "all-wanted" });
     return this.#state;
   }
 
-  dispatch(event: BlobEvent): void {
-    this.#step(event, this.state);
+  /** Any user of the cache can verify the blob or find it corrupt. */
+  #followCache(): void {
+    const { held, isOnDemand } = this.membership;
+    if (held.proved) this.dispatch({ type: "verified" });
+    else this.dispatch({ type: "damaged", isOnDemand: isOnDemand && this.notes !== null });
   }
 
-  #step(event: BlobEvent, from = this.#state): void {
-    const { blob, actions } = step(from, event);
+  dispatch(event: BlobEvent): void {
+    const { blob, actions } = step(this.#state, event);
     this.#state = blob;
     for (const action of actions) this.#perform(action);
   }
@@ -210,6 +206,7 @@ export class Download {
   }
 
   mayServe({ registry }: BlobRequest, isClosedRange: boolean): Verdict {
+    assert(!this.isComplete || this.membership.held.proved, "a complete blob is a verified one");
     const hasProvenTicket = isClosedRange && this.membership.trust.isSure;
     return mayServe(this.state, {
       registry: registry.toLowerCase(),
@@ -313,6 +310,7 @@ export class Download {
           digest: held.digest,
           reason,
         });
+        this.#followCache();
         this.dispatch({ type: "ticket-needed" });
         this.#owner.damaged(this);
       }

@@ -233,8 +233,8 @@ export class Downloads {
 
   close(download: Download): void {
     download.dispatch({ type: "closed", nowMs: this.#env.clock.monotonic() });
+    if (!this.#isOpen(download)) return;
     const { digest } = download.membership.held;
-    if (this.#all.get(digest) !== download) return;
     this.#all.delete(digest);
     this.#all.set(digest, download);
   }
@@ -332,9 +332,8 @@ export class Downloads {
 
   /** Stops an incomplete download and deletes its pieces. */
   discard(download: Download): void {
-    const { held } = download.membership;
-    if (download.isComplete || this.#all.get(held.digest) !== download) return;
-    held.forget();
+    if (download.isComplete || !this.#isOpen(download)) return;
+    download.membership.held.forget();
     this.leave(download);
   }
 
@@ -468,12 +467,13 @@ export class Downloads {
 
   #enter(blob: SwarmBlob, stored: StoredState, noted: PartialState | null = null): Download {
     const { digest } = blob.held;
-    const membership = this.#deps.exchange.enter(blob);
+    const onAllWanted = (): void => download.dispatch({ type: "all-wanted" });
+    const membership = this.#deps.exchange.enter({ ...blob, onAllWanted });
     const notes = blob.isOnDemand ? new PartialNotes(membership, noted) : null;
     const download = new Download(this.#env, this.#owner, { membership, notes, stored });
     this.#all.set(digest, download);
     void download.membership.complete.then((isWhole) => {
-      if (isWhole || this.#all.get(digest) !== download) return;
+      if (isWhole || !this.#isOpen(download)) return;
       this.#remove(download);
       // A download also ends if the agent stops or its disk fails, with no digest to check yet.
       if (blob.held.have.isFull && !isFileId(digest)) this.#denySources(download);
