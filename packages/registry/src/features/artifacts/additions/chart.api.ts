@@ -3,7 +3,7 @@
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
 import { Semaphore } from "@sampan/env/async";
-import { findInTar } from "./tar.core.ts";
+import { findInTar } from "./tar.ts";
 
 export interface ChartReader {
   /**
@@ -25,7 +25,7 @@ export function createChartReader(): ChartReader {
 async function readFile(chart: Uint8Array, name: string): Promise<Buffer | null> {
   try {
     const archive = await promisify(gunzip)(chart, { maxOutputLength: unpackedBytesMax });
-    const file = findInTar(archive, (path) => isInFolder(path, name));
+    const file = await findInTar(archive, (path) => isInFolder(path, name));
     if (file === "damaged") return null;
     // The copy lets the archive be freed.
     return Buffer.from(file ?? []);

@@ -12,7 +12,7 @@ import type { ModelFormat } from "../../../core/model-format.ts";
 import { failed } from "../../../management/failure.ts";
 import { type ApiReply, reply } from "../../../management/route.ts";
 import { modelTextBytesMax } from "../../../schema/index.ts";
-import { findInTar } from "../additions/tar.core.ts";
+import { findInTar } from "../additions/tar.ts";
 import type { ArtifactContent } from "../artifact-content.store.ts";
 import { fileTree, isArchive, type ModelText, pathOf, textLayers } from "./model-layers.core.ts";
 
@@ -136,7 +136,10 @@ async function unpack(layer: Descriptor, bytes: Uint8Array): Promise<Result<Uint
   if (isTooLarge) return err(tooLarge);
   const baseName = (path: string) => path.slice(path.lastIndexOf("/") + 1);
   const name = baseName(pathOf(layer));
-  const file = findInTar(archive, (path) => baseName(path).toLowerCase() === name.toLowerCase());
+  const file = await findInTar(
+    archive,
+    (path) => baseName(path).toLowerCase() === name.toLowerCase(),
+  );
   if (file === "damaged") return invalid("is not a valid tar archive");
   if (file === null) return invalid(`does not contain ${name}`);
   return ok(file);

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import test from "node:test";
-import { seededRandom } from "@sampan/oci/testing";
+import { seededRandom, tarArchive, tarFile } from "@sampan/oci/testing";
 import { pack } from "tar-stream";
-import { findInTar } from "./tar.core.ts";
+import { findInTar, tarEntriesMax } from "./tar.ts";
 
 async function archiveOf(files: Readonly<Record<string, string>>): Promise<Buffer> {
   const archive = pack();
@@ -20,19 +20,17 @@ const files = {
   "app/Chart.yaml": "a",
   "app/empty": "",
   [deep]: "deep",
+  [`app/${"n".repeat(300)}`]: "only a PAX header can hold this name",
   "app/last": "x".repeat(2_000),
 };
 
 test("each file is found by its name, with its bytes", async () => {
   const archive = await archiveOf(files);
   for (const [name, text] of Object.entries(files)) {
-    const found = findInTar(archive, (each) => each === name);
+    const found = await findInTar(archive, (each) => each === name);
     assert.equal(found === null ? null : Buffer.from(found).toString(), text, name);
   }
-  assert.equal(
-    findInTar(archive, (name) => name.startsWith("app") && name.length < 4),
-    null,
-  );
+  assert.equal(await findInTar(archive, (name) => name.startsWith("app") && name.length < 4), null);
 });
 
 test("a search in a damaged archive always ends, and returns only bytes of the archive", async () => {
@@ -43,7 +41,26 @@ test("a search in a damaged archive always ends, and returns only bytes of the a
     for (let flips = random.int(8); flips > 0 && archive.length > 0; flips -= 1) {
       archive[random.int(archive.length)] = random.int(256);
     }
-    const found = findInTar(archive, (name) => name.endsWith("last"));
+    const found = await findInTar(archive, (name) => name.endsWith("last"));
     assert.ok(found === null || found === "damaged" || archive.includes(Buffer.from(found)));
   }
+});
+
+test("a global PAX header is not copied to the entries", async () => {
+  const global = {
+    type: "other",
+    flag: "g",
+    path: "g",
+    bytes: Buffer.from("10 path=b\n"),
+  } as const;
+  const archive = Buffer.from(tarArchive([global, tarFile("a", "text", { pax: { uid: "1" } })]));
+  assert.equal(String(await findInTar(archive, (name) => name === "a")), "text");
+});
+
+test("a search ends at the limit of entries", async () => {
+  const entries = Array.from({ length: tarEntriesMax + 1 }, (_, at) => tarFile(`${at + 1}`, "x"));
+  const archive = Buffer.from(tarArchive(entries));
+  const find = (number: number) => findInTar(archive, (name) => name === `${number}`);
+  assert.equal(String(await find(tarEntriesMax)), "x");
+  assert.equal(await find(tarEntriesMax + 1), "damaged");
 });
