@@ -27,6 +27,14 @@ export type ApiErrors = XStatic<typeof errorsSchema>;
 export const arrayOf = <const Items extends object>(items: Items) =>
   ({ type: "array", items }) as const;
 
+/** Returns the schema of the parameters of a path, which are all required. */
+export function pathParams<const Properties extends object>(properties: Properties) {
+  type Name = keyof Properties & string;
+  // XStatic reads the required names only from a tuple.
+  const required = Object.keys(properties) as [Name, ...Name[]];
+  return { type: "object", required, properties } as const;
+}
+
 /** What a sender may give for a value of this type. JSON leaves out a field that is undefined. */
 export type Sent<Value> = Value extends readonly (infer Item)[]
   ? readonly Sent<Item>[]

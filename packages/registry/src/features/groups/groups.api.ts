@@ -10,6 +10,7 @@ import { failed } from "../../management/failure.ts";
 import { type PageQuery, pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../management/route.ts";
 import { read, reply, route } from "../../management/route.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { ApiFoundGroup, ApiGroup, ApiGroupRequest } from "../../schema/index.ts";
 import { arrayOf, foundGroupSchema, groupRequestSchema, groupSchema } from "../../schema/index.ts";
 import { listGroupMemberships } from "../members/members.store.ts";
@@ -24,11 +25,7 @@ import { createGroup, deleteGroup, renameGroup } from "./groups.store.ts";
 const all = "/api/v2.0/usergroups";
 const one = `${all}/:group`;
 
-const params = {
-  type: "object",
-  required: ["group"],
-  properties: { group: { type: "integer", minimum: 1 } },
-} as const;
+const params = pathParams({ group: { type: "integer", minimum: 1 } });
 type Params = XStatic<typeof params>;
 
 const paging = { page: pageQuery.page, page_size: pageQuery.page_size } as const;

@@ -11,6 +11,7 @@ import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { ApiImmutableRule, ApiSelector } from "../../schema/index.ts";
 import { arrayOf, immutableRuleSchema } from "../../schema/index.ts";
 import { storesNothing } from "../routing/virtual.core.ts";
@@ -27,11 +28,7 @@ import {
 const all = "/api/v2.0/projects/:project/immutabletagrules";
 const one = `${all}/:rule`;
 
-const ruleParams = {
-  type: "object",
-  required: ["project", "rule"],
-  properties: { ...projectParams.properties, rule: { type: "integer" } },
-} as const;
+const ruleParams = pathParams({ ...projectParams.properties, rule: { type: "integer" } });
 
 const listQuery = {
   type: "object",

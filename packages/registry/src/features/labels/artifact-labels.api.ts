@@ -5,6 +5,7 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
 import { read, reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import { labelRequestSchema } from "../../schema/index.ts";
 import type { ArtifactParams } from "../artifacts/path-params.api.ts";
 import { artifactAt, artifactParams, artifactPath } from "../artifacts/path-params.api.ts";
@@ -17,11 +18,10 @@ import {
 
 const labels = `${artifactPath}/labels`;
 
-const artifactLabelParams = {
-  type: "object",
-  required: [...artifactParams.required, "label"],
-  properties: { ...artifactParams.properties, label: { type: "integer" } },
-} as const;
+const artifactLabelParams = pathParams({
+  ...artifactParams.properties,
+  label: { type: "integer" },
+});
 
 export const artifactLabelRoutes = [
   route({

@@ -20,6 +20,7 @@ import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../mana
 import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { ApiLabel, ApiLabelRequest } from "../../schema/index.ts";
 import { arrayOf, labelRequestSchema, labelSchema } from "../../schema/index.ts";
 import type { Project } from "../projects/projects.store.ts";
@@ -37,11 +38,7 @@ import {
 const base = "/api/v2.0/labels";
 const one = `${base}/:label`;
 
-const labelParams = {
-  type: "object",
-  required: ["label"],
-  properties: { label: { type: "integer" } },
-} as const;
+const labelParams = pathParams({ label: { type: "integer" } });
 type Params = XStatic<typeof labelParams>;
 
 const listQuery = {

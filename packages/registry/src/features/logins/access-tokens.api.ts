@@ -15,6 +15,7 @@ import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../mana
 import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type {
   ApiAccessToken,
   ApiAccessTokenCreated,
@@ -46,13 +47,9 @@ const listQuery = {
 } as const;
 
 const token = { type: "integer", minimum: 1 } as const;
-const ownParams = { type: "object", required: ["token"], properties: { token } } as const;
+const ownParams = pathParams({ token });
 type TokenParams = XStatic<typeof ownParams>;
-const othersParams = {
-  type: "object",
-  required: ["user", "token"],
-  properties: { ...userParams.properties, token },
-} as const;
+const othersParams = pathParams({ ...userParams.properties, token });
 
 const audit: Audit = { resource: "access-token", state: viaRoute("sampanListOwnAccessTokens") };
 

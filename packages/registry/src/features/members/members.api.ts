@@ -14,6 +14,7 @@ import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
 import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { ApiMember, ApiMemberRequest, ApiRoleRequest } from "../../schema/index.ts";
 import {
   arrayOf,
@@ -46,11 +47,10 @@ import {
 const all = "/api/v2.0/projects/:project/members";
 const one = `${all}/:member`;
 
-const memberParams = {
-  type: "object",
-  required: ["project", "member"],
-  properties: { ...projectParams.properties, member: { type: "integer", minimum: 1 } },
-} as const;
+const memberParams = pathParams({
+  ...projectParams.properties,
+  member: { type: "integer", minimum: 1 },
+});
 type MemberParams = XStatic<typeof memberParams>;
 
 const listQuery = {

@@ -4,6 +4,7 @@ import { actorOf } from "../../auth/auth.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
 import { projectIn, projectParams, reply, route } from "../../management/route.ts";
+import { pathParams } from "../../schema/api.ts";
 import { type ApiMetadata, metadataSchema } from "../../schema/index.ts";
 import { filterChangeProblem } from "../proxy-cache/repository-filter.ts";
 import { denyMirrorFilter } from "../routing/refusals.api.ts";
@@ -20,11 +21,10 @@ import { denyVisibility, withoutCurrentVisibility } from "./visibility.api.ts";
 const all = "/api/v2.0/projects/:project/metadatas/";
 const one = `${all}:key`;
 
-const keyParams = {
-  type: "object",
-  required: ["project", "key"],
-  properties: { ...projectParams.properties, key: { type: "string", maxLength: 255 } },
-} as const;
+const keyParams = pathParams({
+  ...projectParams.properties,
+  key: { type: "string", maxLength: 255 },
+});
 
 export const metadataRoutes = [
   route({

@@ -10,6 +10,7 @@ import { listedMax, pagedReply, pageOf, pageQuery } from "../../management/pagin
 import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
 import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
+import { pathParams } from "../../schema/api.ts";
 import { type ApiQuota, arrayOf, quotaSchema, quotaUpdateSchema } from "../../schema/index.ts";
 import { findProjectById, listProjects, type Project } from "../projects/projects.store.ts";
 import { storageLimitProblem, unlimitedBytes } from "./quota.core.ts";
@@ -20,11 +21,7 @@ const base = "/api/v2.0/quotas";
 /** Further rows of a page show the last background count of a project without a limit. */
 const recountedMax = 25;
 
-const params = {
-  type: "object",
-  required: ["id"],
-  properties: { id: { type: "integer" } },
-} as const;
+const params = pathParams({ id: { type: "integer" } });
 
 const listQuery = {
   type: "object",

@@ -23,6 +23,7 @@ import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import {
   type ApiRegistry,
   type ApiRegistryChange,
@@ -63,11 +64,7 @@ import { sealTarget, secretsOf, targetOf } from "./target.ts";
 const base = "/api/v2.0/registries";
 const one = `${base}/:registry`;
 
-const registryParams = {
-  type: "object",
-  required: ["registry"],
-  properties: { registry: { type: "integer" } },
-} as const;
+const registryParams = pathParams({ registry: { type: "integer" } });
 
 const listQuery = {
   type: "object",

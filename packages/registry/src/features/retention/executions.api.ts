@@ -10,6 +10,7 @@ import { read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import { isSequenceNumber } from "../../meta/settings.ts";
+import { pathParams } from "../../schema/api.ts";
 import {
   type ApiRetentionExecution,
   type ApiRetentionTask,
@@ -41,18 +42,10 @@ import {
 const all = `${policyPath}/executions`;
 const one = `${all}/:execution`;
 
-const params = {
-  type: "object",
-  required: ["policy", "execution"],
-  properties: { ...policyParams.properties, execution: { type: "integer" } },
-} as const;
+const params = pathParams({ ...policyParams.properties, execution: { type: "integer" } });
 type Params = XStatic<typeof params>;
 
-const taskParams = {
-  type: "object",
-  required: [...params.required, "task"],
-  properties: { ...params.properties, task: { type: "integer" } },
-} as const;
+const taskParams = pathParams({ ...params.properties, task: { type: "integer" } });
 
 const query = {
   type: "object",

@@ -13,6 +13,7 @@ import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type {
   ApiRetentionMetadata,
   ApiRetentionPolicy,
@@ -49,11 +50,7 @@ import { parseRules, withStoredFields } from "./rules.api.ts";
 const all = "/api/v2.0/retentions";
 export const policyPath = `${all}/:policy`;
 
-export const policyParams = {
-  type: "object",
-  required: ["policy"],
-  properties: { policy: { type: "integer" } },
-} as const;
+export const policyParams = pathParams({ policy: { type: "integer" } });
 export type PolicyParams = XStatic<typeof policyParams>;
 
 interface Deps {

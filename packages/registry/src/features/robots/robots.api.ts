@@ -30,6 +30,7 @@ import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { withWarnings } from "../../management/unapplied.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type {
   ApiRobot,
   ApiRobotCreated,
@@ -62,11 +63,7 @@ import {
 const all = "/api/v2.0/robots";
 const one = `${all}/:robot`;
 
-export const robotParams = {
-  type: "object",
-  required: ["robot"],
-  properties: { robot: { type: "integer", minimum: 1 } },
-} as const;
+export const robotParams = pathParams({ robot: { type: "integer", minimum: 1 } });
 type RobotParams = XStatic<typeof robotParams>;
 
 const listQuery = {

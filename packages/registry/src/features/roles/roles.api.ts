@@ -11,6 +11,7 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import { pagedReply, pageOf, pageQuery } from "../../management/paging.ts";
 import type { ApiReply, ApiRequest, Audit, Context } from "../../management/route.ts";
 import { read, reply, route } from "../../management/route.ts";
+import { pathParams } from "../../schema/api.ts";
 import {
   type ApiRole,
   type ApiRoleChange,
@@ -38,11 +39,7 @@ const one = `${all}/:role`;
 /** Only administrators have this permission. */
 const access = { system: "configuration:update" } as const;
 
-const params = {
-  type: "object",
-  required: ["role"],
-  properties: { role: { type: "integer", minimum: 1 } },
-} as const;
+const params = pathParams({ role: { type: "integer", minimum: 1 } });
 type Params = XStatic<typeof params>;
 
 const query = {

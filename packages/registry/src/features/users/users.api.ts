@@ -18,6 +18,7 @@ import type { ApiReply, ApiRequest, Audit, Context } from "../../management/rout
 import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type {
   ApiFoundUser,
   ApiProfileRequest,
@@ -52,11 +53,7 @@ import {
 const base = "/api/v2.0/users";
 const one = `${base}/:user`;
 
-export const userParams = {
-  type: "object",
-  required: ["user"],
-  properties: { user: { type: "integer", minimum: 1 } },
-} as const;
+export const userParams = pathParams({ user: { type: "integer", minimum: 1 } });
 export type UserParams = XStatic<typeof userParams>;
 
 const listQuery = {

@@ -10,6 +10,7 @@ import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/
 import { projectParams, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
+import { pathParams } from "../../schema/api.ts";
 import { arrayOf } from "../../schema/index.ts";
 import {
   type ApiWebhookExecution,
@@ -39,18 +40,10 @@ import { findDelivery, findMessage, scanDeliveries } from "./queues.store.ts";
 const executionPath = `${policyPath}/executions/:execution`;
 const id = { type: "integer" } as const;
 
-const params = {
-  type: "object",
-  required: [...policyParams.required, "execution"],
-  properties: { ...policyParams.properties, execution: id },
-} as const;
+const params = pathParams({ ...policyParams.properties, execution: id });
 type Params = XStatic<typeof params>;
 
-const taskParams = {
-  type: "object",
-  required: [...params.required, "task"],
-  properties: { ...params.properties, task: id },
-} as const;
+const taskParams = pathParams({ ...params.properties, task: id });
 
 const jobsQuery = {
   type: "object",

@@ -9,6 +9,7 @@ import type { ApiReply, ApiRequest, Audit, Context } from "../../management/rout
 import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { requestActor } from "../../management/system-job.ts";
 import { isoTime } from "../../management/time.ts";
+import { pathParams } from "../../schema/api.ts";
 import { type ApiWebhookEvents, arrayOf, type Sent } from "../../schema/index.ts";
 import {
   type ApiWebhookLastTrigger,
@@ -49,11 +50,10 @@ export const webhookPath = "/api/v2.0/projects/:project/webhook";
 export const systemWebhookPath = "/api/v2.0/system/webhook";
 export const policyPath = `${webhookPath}/policies/:policy`;
 
-export const policyParams = {
-  type: "object",
-  required: ["project", "policy"],
-  properties: { ...projectParams.properties, policy: { type: "integer" } },
-} as const;
+export const policyParams = pathParams({
+  ...projectParams.properties,
+  policy: { type: "integer" },
+});
 
 export const audit: Audit = {
   resource: "webhook-policy",

@@ -2,6 +2,7 @@
 
 import { viaRoute } from "../../management/audit-state.ts";
 import type { Audit, Route, Typed } from "../../management/route.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { deliveryRoutes } from "./deliveries.api.ts";
 import {
   audit,
@@ -48,7 +49,7 @@ export function systemRoutesOf(routes: readonly Route<WebhookDeps>[]): Route<Web
     const { project: _, ...properties } = (
       route.schema.params as { properties: { project: object } }
     ).properties;
-    const params = { type: "object", required: Object.keys(properties), properties };
+    const params = pathParams(properties);
     const path = route.path.replace(webhookPath, systemWebhookPath);
     const schema = { ...route.schema, params };
     return {

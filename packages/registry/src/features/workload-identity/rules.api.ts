@@ -8,6 +8,7 @@ import { denyIfOutlived } from "../../management/delegation.ts";
 import { commitFailed, failed } from "../../management/failure.ts";
 import { type ApiReply, type Audit, read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { ApiWorkloadRule } from "../../schema/index.ts";
 import { arrayOf, workloadRuleRequestSchema, workloadRuleSchema } from "../../schema/index.ts";
 import { findFor, robotParams } from "../robots/robots.api.ts";
@@ -23,11 +24,10 @@ import {
 const all = "/api/v2.0/robots/:robot/workload-identities";
 const one = `${all}/:rule`;
 
-const ruleParams = {
-  type: "object",
-  required: ["robot", "rule"],
-  properties: { ...robotParams.properties, rule: { type: "string", maxLength: 64 } },
-} as const;
+const ruleParams = pathParams({
+  ...robotParams.properties,
+  rule: { type: "string", maxLength: 64 },
+});
 
 const ruleName = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
 
