@@ -7,6 +7,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
+import type { Actor } from "../../jobs/actor.ts";
 import { type Attempt, type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
@@ -77,12 +78,6 @@ export interface LabelFields {
   readonly color: string;
 }
 
-interface By {
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
-}
-
 export type LabelFailure =
   | { readonly code: "label-unknown" }
   /** Another label in the same scope has this name. */
@@ -93,7 +88,7 @@ const labelSequence = idSequences.label;
 
 export function createLabel(
   store: Store,
-  what: LabelFields & By & { readonly project: LabelProject | null },
+  what: LabelFields & Actor & { readonly project: LabelProject | null },
 ): Promise<Result<Label, LabelFailure | CommitFailure>> {
   const { project, actor, nowMs } = what;
   return runTransaction<Label, LabelFailure>(store, async (transaction, attempt) => {
@@ -171,7 +166,7 @@ function putLabel(transaction: Transaction, record: LabelRecord): void {
 
 export function changeLabel(
   store: Store,
-  what: LabelFields & By & { readonly id: number },
+  what: LabelFields & Actor & { readonly id: number },
 ): Promise<Result<null, LabelFailure | CommitFailure>> {
   const { id, name, description, color, actor, nowMs } = what;
   return runTransaction<null, LabelFailure>(store, async (transaction) => {
@@ -198,7 +193,7 @@ const manifestsPage = 1_000;
  */
 export async function deleteLabel(
   store: Store,
-  what: By & { readonly id: number },
+  what: Actor & { readonly id: number },
 ): Promise<Result<null, { readonly code: "label-unknown" } | CommitFailure>> {
   const condemned = await runTransaction(store, (transaction, attempt) =>
     condemn(transaction, what, attempt),
@@ -220,7 +215,7 @@ export async function deleteLabel(
 
 async function condemn(
   transaction: Transaction,
-  { id, actor, nowMs }: By & { readonly id: number },
+  { id, actor, nowMs }: Actor & { readonly id: number },
   attempt: Attempt,
 ): Promise<Result<null, { readonly code: "label-unknown" }>> {
   const record = await labelRecords.get(transaction, id);
@@ -259,7 +254,7 @@ export async function removeProjectLabels(
 function addEvent(
   transaction: Transaction,
   label: Label,
-  what: By & { readonly operation: "create" | "update" | "delete" },
+  what: Actor & { readonly operation: "create" | "update" | "delete" },
 ): void {
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
   const { operation } = what;

@@ -5,6 +5,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Limit } from "../../core/rbac.ts";
 import { createOutbox, type Outbox } from "../../events/outbox.ts";
+import type { Actor } from "../../jobs/actor.ts";
 import { fields, u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
@@ -66,12 +67,6 @@ export async function listAccessTokens(
   return rows.map(({ value }) => value);
 }
 
-interface By {
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
-}
-
 export type AccessTokenFailure =
   | { readonly code: "user-unknown" }
   /** The password or factor of the caller has changed, or the user was disabled, since the login. */
@@ -82,7 +77,7 @@ export type AccessTokenFailure =
   | { readonly code: "tokens-too-many" }
   | { readonly code: "token-unknown" };
 
-export type AccessTokenCreation = Omit<AccessToken, "id" | "createdMs" | "usedMs"> & By;
+export type AccessTokenCreation = Omit<AccessToken, "id" | "createdMs" | "usedMs"> & Actor;
 
 /** Creates a token, replacing an expired one with the same name. */
 export function createAccessToken(
@@ -128,7 +123,7 @@ export function hasEnded({ expiresMs }: AccessToken, nowMs: number): boolean {
 
 export function deleteAccessToken(
   store: Store,
-  { userId, id, actor, nowMs }: { readonly userId: number; readonly id: number } & By,
+  { userId, id, actor, nowMs }: { readonly userId: number; readonly id: number } & Actor,
 ): Promise<Result<null, AccessTokenFailure | CommitFailure>> {
   return runTransaction<null, AccessTokenFailure>(store, async (transaction, attempt) => {
     const token = await findAccessToken(transaction, userId, id);
@@ -183,7 +178,7 @@ export async function noteUse(store: Store, token: AccessToken, nowMs: number): 
 
 function addEvent(
   transaction: Transaction,
-  { actor, nowMs }: By,
+  { actor, nowMs }: Actor,
   what: { readonly operation: "create" | "delete"; readonly name: string },
 ): void {
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });

@@ -4,6 +4,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
+import type { Actor } from "../../jobs/actor.ts";
 import { text, u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
@@ -103,12 +104,6 @@ export async function listRemoteRegistries(reader: Reader): Promise<RemoteRegist
   return rows.map(({ value }) => value);
 }
 
-interface By {
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
-}
-
 export type RemoteRegistryFailure =
   | { readonly code: "registry-unknown" }
   /** Another registry has this name. */
@@ -143,7 +138,7 @@ export type PingedFields = RemoteRegistryFields & { readonly isHealthy?: boolean
 
 export function createRemoteRegistry(
   store: Store,
-  { fields, actor, nowMs }: By & { readonly fields: PingedFields },
+  { fields, actor, nowMs }: Actor & { readonly fields: PingedFields },
 ): Promise<Result<RemoteRegistry, RemoteRegistryFailure | CommitFailure>> {
   return runTransaction<RemoteRegistry, RemoteRegistryFailure>(
     store,
@@ -176,7 +171,7 @@ async function findByName(reader: Reader, name: string): Promise<RemoteRegistry 
 /** Fails if the record has changed since `before`, from which the new fields were derived. */
 export function changeRemoteRegistry(
   store: Store,
-  change: By & { readonly before: RemoteRegistry; readonly fields: PingedFields },
+  change: Actor & { readonly before: RemoteRegistry; readonly fields: PingedFields },
 ): Promise<Result<null, RemoteRegistryFailure | CommitFailure>> {
   const { before, fields, actor, nowMs } = change;
   return runTransaction<null, RemoteRegistryFailure>(store, async (transaction, attempt) => {
@@ -200,7 +195,7 @@ export function changeRemoteRegistry(
 
 export function deleteRemoteRegistry(
   store: Store,
-  { id, actor, nowMs }: By & { readonly id: number },
+  { id, actor, nowMs }: Actor & { readonly id: number },
   uses: readonly RegistryUse[] = [],
 ): Promise<Result<null, RemoteRegistryFailure | CommitFailure>> {
   return runTransaction<null, RemoteRegistryFailure>(store, async (transaction, attempt) => {
@@ -235,7 +230,7 @@ export function noteRemoteHealth(
 function addEvent(
   transaction: Transaction,
   { name }: RemoteRegistry,
-  what: By & { readonly operation: "create" | "update" | "delete" },
+  what: Actor & { readonly operation: "create" | "update" | "delete" },
 ): void {
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
   const { operation } = what;

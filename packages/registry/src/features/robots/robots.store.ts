@@ -7,6 +7,7 @@ import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { isLimited } from "../../core/rbac.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import type { Actor } from "../../jobs/actor.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber, nextNumber } from "../../meta/settings.ts";
@@ -94,12 +95,6 @@ export async function listRobots(reader: Reader, project: RobotProject | null): 
   return records.flatMap((record) => (record === null ? [] : robotIn(record)));
 }
 
-interface By {
-  readonly actor: string;
-  /** Wall clock, milliseconds since the epoch. */
-  readonly nowMs: number;
-}
-
 export type RobotFailure =
   | { readonly code: "robot-unknown" }
   /** Another robot in the same scope has this name. */
@@ -107,7 +102,7 @@ export type RobotFailure =
   | { readonly code: "limits-changed" }
   | { readonly code: "project-unknown" };
 
-export type RobotCreation = Omit<Robot, "id" | "createdMs" | "updatedMs"> & By;
+export type RobotCreation = Omit<Robot, "id" | "createdMs" | "updatedMs"> & Actor;
 
 const robotSequence = idSequences.robot;
 
@@ -149,7 +144,7 @@ async function originOf(
 }
 
 /** Omitted fields stay unchanged. */
-export type RobotChange = { readonly id: number } & By &
+export type RobotChange = { readonly id: number } & Actor &
   Partial<Omit<Robot, "id" | "name" | "project" | "creator" | "updatedMs">>;
 
 /** Fails if the repository limits are no longer those of `seen`, which the change was based on. */
@@ -242,7 +237,7 @@ export async function announceExpiry(
 
 export function deleteRobot(
   store: Store,
-  { id, actor, nowMs }: { readonly id: number } & By,
+  { id, actor, nowMs }: { readonly id: number } & Actor,
 ): Promise<Result<null, { readonly code: "robot-unknown" } | CommitFailure>> {
   return runTransaction(store, async (transaction, attempt) => {
     const record = await findRecord(transaction, id);
@@ -297,7 +292,7 @@ export async function removeProjectRobots(
 export async function restoreRobot(
   transaction: Transaction,
   removed: Omit<RemovedRobot, "id">,
-  { project, ...by }: By & { readonly project: RobotProject },
+  { project, ...by }: Actor & { readonly project: RobotProject },
 ): Promise<string | null> {
   const record = { ...robotRecords.decode(removed.record), project };
   const nameId = { projectId: project.id, name: record.name };
@@ -322,7 +317,7 @@ function addEvent(
     operation,
     details,
     ...by
-  }: By & { readonly operation: "create" | "update" | "delete"; readonly details?: string },
+  }: Actor & { readonly operation: "create" | "update" | "delete"; readonly details?: string },
 ): void {
   const outbox = createOutbox(transaction, { actor: by.actor, occurredMs: by.nowMs });
   const project = robot.project?.name ?? null;

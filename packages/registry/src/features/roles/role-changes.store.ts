@@ -4,6 +4,7 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
+import type { Actor } from "../../jobs/actor.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { lastNumbers, nextNumber } from "../../meta/settings.ts";
 import { customRolesMax } from "../../schema/role.ts";
@@ -29,15 +30,10 @@ export type RoleFailure =
   | { readonly code: "role-in-use"; readonly name: string; readonly projects: readonly string[] }
   | CommitFailure;
 
-interface By {
-  readonly actor: string;
-  readonly nowMs: number;
-}
-
 export function createRole(
   store: Store,
   fields: RoleFields,
-  by: By,
+  by: Actor,
 ): Promise<Result<CustomRole, RoleFailure>> {
   return runTransaction<CustomRole, RoleFailure>(store, async (transaction, attempt) => {
     await transaction.lock([lastNumbers.key(sequence)], { hot: true });
@@ -56,7 +52,7 @@ export function updateRole(
   store: Store,
   id: number,
   fields: Partial<RoleFields>,
-  by: By,
+  by: Actor,
 ): Promise<Result<CustomRole, RoleFailure>> {
   return runTransaction<CustomRole, RoleFailure>(store, async (transaction) => {
     await transaction.lock([lastNumbers.key(sequence)], { hot: true });
@@ -71,7 +67,11 @@ export function updateRole(
   });
 }
 
-export function deleteRole(store: Store, id: number, by: By): Promise<Result<null, RoleFailure>> {
+export function deleteRole(
+  store: Store,
+  id: number,
+  by: Actor,
+): Promise<Result<null, RoleFailure>> {
   return runTransaction<null, RoleFailure>(store, async (transaction, attempt) => {
     const role = await findCustomRole(transaction, id);
     if (role === null) return attempt.mayBeDone ? ok(null) : err({ code: "role-unknown" });
@@ -99,7 +99,7 @@ function write(
   transaction: Transaction,
   operation: "create" | "update" | "delete",
   role: CustomRole,
-  { before, ...by }: By & { readonly before?: CustomRole },
+  { before, ...by }: Actor & { readonly before?: CustomRole },
 ): void {
   if (operation === "delete") roleRecords.delete(transaction, role.id);
   else roleRecords.put(transaction, role.id, role);

@@ -2,9 +2,10 @@
 
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { Actor } from "../../jobs/actor.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
-import { audit, type By, findPolicy, type Outcome, type WebhookFailure } from "./policies.store.ts";
+import { audit, findPolicy, type Outcome, type WebhookFailure } from "./policies.store.ts";
 import type { PolicyRef } from "./policy.core.ts";
 import { enqueue, findDelivery, findMessage, putDelivery, retryNow } from "./queues.store.ts";
 
@@ -21,7 +22,7 @@ export function deliveryUnknown({ policy, id }: DeliveryRef): WebhookFailure {
 export function redeliver(
   store: Store,
   ref: DeliveryRef,
-  by: By & { readonly uuid: string },
+  by: Actor & { readonly uuid: string },
 ): Promise<Outcome<number>> {
   const refuse = (cause: string) =>
     err({ code: "precondition", message: `cannot redeliver ${ref.id}: ${cause}` } as const);
@@ -51,7 +52,7 @@ export function redeliver(
 }
 
 /** Makes the sender skip a waiting delivery. An attempt that is in flight may still succeed. */
-export function stopDelivery(store: Store, ref: DeliveryRef, by: By): Promise<Outcome<null>> {
+export function stopDelivery(store: Store, ref: DeliveryRef, by: Actor): Promise<Outcome<null>> {
   return runTransaction<null, WebhookFailure>(store, async (transaction) => {
     const policy = await findPolicy(transaction, ref.policy);
     const delivery = await findDelivery(transaction, ref.policy, ref.id);

@@ -7,6 +7,7 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { createCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import type { Actor } from "../../jobs/actor.ts";
 import { fields, u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";
@@ -36,11 +37,6 @@ export interface WebhookFailure {
 }
 
 export type Outcome<Value> = Result<Value, WebhookFailure | CommitFailure>;
-
-export interface By {
-  readonly actor: string;
-  readonly nowMs: number;
-}
 
 export const webhookPolicies = table({
   prefix: ["webhooks", 1],
@@ -100,7 +96,11 @@ export interface PolicyChange extends Pick<Policy, "project" | "projectId" | "or
 }
 
 /** Returns the policy's id. */
-export function savePolicy(store: Store, change: PolicyChange, by: By): Promise<Outcome<number>> {
+export function savePolicy(
+  store: Store,
+  change: PolicyChange,
+  by: Actor,
+): Promise<Outcome<number>> {
   const { id, project, projectId, origin, fields } = change;
   const { name } = fields;
   return runTransaction<number, WebhookFailure>(store, async (transaction, attempt) => {
@@ -177,7 +177,7 @@ async function storedTargets(
   return result;
 }
 
-export function deletePolicy(store: Store, ref: PolicyRef, by: By): Promise<Outcome<null>> {
+export function deletePolicy(store: Store, ref: PolicyRef, by: Actor): Promise<Outcome<null>> {
   return runTransaction<null, never>(store, async (transaction) => {
     const policy = await findPolicy(transaction, ref);
     if (policy === null) return ok(null);
@@ -206,7 +206,7 @@ export function audit(
   transaction: Transaction,
   { name, project }: Policy,
   operation: "create" | "update" | "delete",
-  { actor, nowMs }: By,
+  { actor, nowMs }: Actor,
 ): void {
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   outbox.add({ type: "managed", resource: "webhook-policy", operation, name, project });
