@@ -105,6 +105,8 @@ export interface Table<Id, Value> extends TableReads<Id, Value>, ValueFormat<Val
   /** The records whose IDs begin with the fields of `leading`, and that follow `after`. */
   range(leading?: Partial<Id> | null, after?: Id | null): Range;
   scanIds(reader: Reader, range: Range, options: ScanOptions): Promise<Id[]>;
+  /** Like `pages`, but reads no values. */
+  idPages(read: Read, range: Range, options: PageOptions): AsyncGenerator<Id[]>;
   put(transaction: Transaction, id: Id, value: Value): void;
   delete(transaction: Transaction, id: Id): void;
 }
@@ -150,6 +152,11 @@ export function table<Id, Value>(spec: TableSpec<Id, Value>): Table<Id, Value> {
     },
     scanIds: async (reader, range, options) =>
       (await reader.scan(range, { ...options, keysOnly: true })).map((entry) => idOf(entry.key)),
+    async *idPages(read, range, options) {
+      for await (const page of scanPages(read, range, { ...options, keysOnly: true })) {
+        yield page.map((entry) => idOf(entry.key));
+      }
+    },
     put: (transaction, id, value) => transaction.put(key(id), encode(value)),
     delete: (transaction, id) => transaction.delete(key(id)),
   };

@@ -27,6 +27,7 @@ import { runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import type { RecordState } from "../../meta/record-state.ts";
 import { live } from "../../meta/record-state.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { addNewLink, addWork, type WorkItem } from "../gc/work-queue.ts";
 import { admissionKeys, type ProjectUnknown, refusalIn } from "../project-admission.ts";
 import { type BlobLinkRecord, blobLinks, referenceRows } from "../references.ts";
@@ -85,7 +86,7 @@ export async function linkCounts(reader: Reader, link: Uint8Array, of: BlobOf): 
 /** Returns true if a manifest of the repository references the blob. */
 export async function isNamed(reader: Reader, of: BlobOf): Promise<boolean> {
   const range = referenceRows.range({ digest: of.digest, kind: "blob", repository: of.repository });
-  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+  return hasRows(reader, range);
 }
 
 export interface BlobCommit {

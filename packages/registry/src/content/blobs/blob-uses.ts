@@ -6,6 +6,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { blobLinks, referenceRows } from "../references.ts";
 import { type BlobOf, isNamed } from "./blob-links.ts";
 import { hasLeases } from "./layer-leases.ts";
@@ -75,8 +76,7 @@ export async function isBlobNeeded(
   if (uses.naming.size > 0 || uses.isLeased) return true;
   for (const repository of uses.linking) if (!without.has(repository)) return true;
   if (uses.isWhole) return false;
-  const named = referenceRows.range({ digest, kind: "blob" });
-  if ((await reader.scan(named, { limit: 1, keysOnly: true })).length > 0) return true;
+  if (await hasRows(reader, referenceRows.range({ digest, kind: "blob" }))) return true;
   const links = referenceRows.range({ digest, kind: "link" });
   for await (const page of scanPages(oneSnapshot(reader), links, { limit: linksPage })) {
     const linking = page.filter(({ value }) => isLive(value));

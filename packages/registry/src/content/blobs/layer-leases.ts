@@ -11,6 +11,7 @@ import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead } from "../../meta/snapshot.ts";
 import { json, table } from "../../meta/table.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { addWork } from "../gc/work-queue.ts";
 import { blobRecords } from "./blob-records.ts";
 
@@ -47,10 +48,7 @@ export const layerLeases = table({
 
 /** Returns true if the blob has a lease or, for null, if any blob has. */
 export async function hasLeases(reader: Reader, digest: Digest | null): Promise<boolean> {
-  return (
-    (await reader.scan(layerLeases.range(digest && { digest }), { limit: 1, keysOnly: true }))
-      .length > 0
-  );
+  return hasRows(reader, layerLeases.range(digest && { digest }));
 }
 
 export async function putLease(
@@ -67,9 +65,13 @@ export async function putLease(
 
 export async function listLeasedLayers(store: Store, projectId: number): Promise<Set<Digest>> {
   const layers = new Set<Digest>();
-  const paged = { limit: leasesPage, keysOnly: true };
-  for await (const page of scanPages(snapshotPerRead(store), layerLeases.range(), paged)) {
-    for (const lease of page.map(({ key }) => layerLeases.idOf(key))) {
+  const paged = { limit: leasesPage };
+  for await (const page of layerLeases.idPages(
+    snapshotPerRead(store),
+    layerLeases.range(),
+    paged,
+  )) {
+    for (const lease of page) {
       if (lease.projectId === projectId) layers.add(lease.digest);
     }
   }

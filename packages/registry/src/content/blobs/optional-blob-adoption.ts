@@ -6,6 +6,7 @@ import { projectOf } from "../../core/project-name.ts";
 import { noteForJournal } from "../../features/journal/notes.store.ts";
 import { isNamedIn } from "../../features/quotas/quota-charge.store.ts";
 import { noteCount, quotaRecords } from "../../features/quotas/tables.store.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { awaitedBlobs } from "../gc/tables.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";
 import { referenceRows } from "../references.ts";
@@ -20,15 +21,11 @@ export async function findAdopter(
   reader: Reader,
   { repository, digest }: BlobOf,
 ): Promise<Digest | null> {
-  const first = { limit: 1, keysOnly: true };
-  const [waiting] = await reader.scan(awaitedBlobs.range({ blob: digest, repository }), first);
+  const range = awaitedBlobs.range({ blob: digest, repository });
+  const [waiting] = await awaitedBlobs.scanIds(reader, range, { limit: 1 });
   if (waiting === undefined) return null;
-  const [holding] = await reader.scan(
-    referenceRows.range({ digest, kind: "blob", repository }),
-    first,
-  );
-  if (holding !== undefined) return null;
-  return awaitedBlobs.idOf(waiting.key).manifest;
+  const isHeld = await hasRows(reader, referenceRows.range({ digest, kind: "blob", repository }));
+  return isHeld ? null : waiting.manifest;
 }
 
 /** The caller makes sure that the blob and its link are live. */

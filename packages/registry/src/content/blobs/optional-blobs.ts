@@ -14,6 +14,7 @@ import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { getGroups } from "../../meta/groups.ts";
 import { live } from "../../meta/record-state.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { awaitedBlobs } from "../gc/tables.ts";
 import type { ManifestOf } from "../manifests/manifest-records.ts";
 import { manifestLinks } from "../manifests/manifest-records.ts";
@@ -91,11 +92,8 @@ export async function adoptBlobs(
   blobs: readonly BlobOf[],
 ): Promise<void> {
   if (blobs.length === 0) return;
-  const first = { limit: 1, keysOnly: true };
   // In most registries no manifest awaits anything, which one scan shows.
-  if (blobs.length > 1 && (await transaction.scan(awaitedBlobs.range(), first)).length === 0) {
-    return;
-  }
+  if (blobs.length > 1 && !(await hasRows(transaction, awaitedBlobs.range()))) return;
   let adoptions = 0;
   for (let start = 0; start < blobs.length; start += readsTogetherMax) {
     const batch = blobs.slice(start, start + readsTogetherMax);

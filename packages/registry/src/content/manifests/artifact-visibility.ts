@@ -11,7 +11,6 @@
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { listReferring, referenceRows } from "../references.ts";
 import { manifestTags } from "../tags/tag-times.ts";
@@ -19,13 +18,8 @@ import { listTagsOf } from "../tags/tags.ts";
 import { manifestOutlines, type Outline } from "./content-records.ts";
 import { isGenerated } from "./lazy-copies.ts";
 import { pushTimeOf, pushTimeRows, untaggedRows } from "./list-rows.ts";
-import { manifestLinks, tagRecords } from "./manifest-records.ts";
+import { type ManifestOf, manifestLinks, tagRecords } from "./manifest-records.ts";
 import { deletePushTime, putPushTime, readListed } from "./push-times.ts";
-
-interface ManifestOf {
-  readonly repository: RepositoryName;
-  readonly digest: Digest;
-}
 
 /**
  * The most children that an index hides. Each takes up to nine keys in the transaction, and no image has
@@ -60,9 +54,9 @@ async function hasHidingParent(
   { repository, digest }: ManifestOf,
 ): Promise<boolean> {
   const parents = referenceRows.range({ digest, kind: "child", repository });
-  const options = { limit: parentsTogether, keysOnly: true };
-  for await (const page of scanPages(oneSnapshot(reader), parents, options)) {
-    const indexes = page.flatMap(({ key }) => referenceRows.idOf(key).manifest ?? []);
+  const options = { limit: parentsTogether };
+  for await (const page of referenceRows.idPages(oneSnapshot(reader), parents, options)) {
+    const indexes = page.flatMap(({ manifest }) => manifest ?? []);
     const outlines = await reader.getMany(indexes.map(manifestOutlines.key));
     if (
       outlines.some(

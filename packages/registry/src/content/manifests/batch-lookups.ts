@@ -3,7 +3,7 @@
 
 import type { Reader } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
-import type { BlobLocation } from "../../blobs/blobs.ts";
+import type { FoundBlob } from "../blobs/blob-links.ts";
 import { blobRecords } from "../blobs/blob-records.ts";
 import { type ManifestContent, manifestContents } from "./content-records.ts";
 
@@ -18,17 +18,11 @@ export async function readContents(
   return records.map((record) => record?.content ?? null);
 }
 
-export interface LocatedBlob {
-  readonly location: BlobLocation;
-  readonly bytes: number;
-  readonly isDamaged?: boolean;
-}
-
 /** Returns the blobs in the order of `digests`, with null for one that is deleted or unreadable. */
 export async function locateBlobs(
   reader: Reader,
   digests: readonly Digest[],
-): Promise<(LocatedBlob | null)[]> {
+): Promise<(FoundBlob | null)[]> {
   return (await blobRecords.readable.getMany(reader, digests)).map((blob) => {
     if (blob === null) return null;
     const { location, bytes, isDamaged } = blob;

@@ -11,9 +11,9 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { byManifest } from "../../meta/key-formats.ts";
 import { inProject } from "../../meta/keys.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead } from "../../meta/snapshot.ts";
 import { json, table } from "../../meta/table.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import type { ManifestOf } from "./manifest-records.ts";
 import { manifestLinks } from "./manifest-records.ts";
 
@@ -51,32 +51,30 @@ export const copyOrigins = table({
   deletedWith: { manifest: untieCopy },
 });
 
-export function copyIn(value: Uint8Array | null | undefined): Digest | null {
-  return readable(value, lazyCopies.decode)?.copy ?? null;
-}
-
 export function originIn(value: Uint8Array | null | undefined): CopyOrigin | null {
   return readable(value, copyOrigins.decode);
 }
 
 /** In most repositories this one scan saves a read per artifact or tag. */
 export async function hasCopies(reader: Reader, repository: RepositoryName): Promise<boolean> {
-  const range = lazyCopies.range({ repository });
-  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+  return hasRows(reader, lazyCopies.range({ repository }));
 }
 
 export async function projectHasCopies(reader: Reader, project: ProjectName): Promise<boolean> {
-  const range = inProject(lazyCopies, project);
-  return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
+  return hasRows(reader, inProject(lazyCopies, project));
 }
 
 const originalsPage = 256;
 
 /** Lists the manifests of all repositories that have a copy. */
 export async function* listOriginals(store: Store): AsyncGenerator<ManifestOf> {
-  const options = { limit: originalsPage, keysOnly: true };
-  for await (const rows of scanPages(snapshotPerRead(store), lazyCopies.range(), options)) {
-    yield* rows.map(({ key }) => lazyCopies.idOf(key));
+  const options = { limit: originalsPage };
+  for await (const page of lazyCopies.idPages(
+    snapshotPerRead(store),
+    lazyCopies.range(),
+    options,
+  )) {
+    yield* page;
   }
 }
 

@@ -9,6 +9,7 @@ import { noteForJournal } from "../../features/journal/notes.store.ts";
 import { pullTimes } from "../../features/pulls/tables.store.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { readable } from "../../meta/record-bytes.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import {
   chartRows,
@@ -72,8 +73,7 @@ export async function putPushTime(
   projectPushTimeRows.put(transaction, inProjectOrder(row), true);
   putListRows(transaction, of);
   const tags = manifestTags.range({ repository, digest });
-  const hasTag =
-    isTagged || (!isNew && (await transaction.scan(tags, { limit: 1, keysOnly: true })).length > 0);
+  const hasTag = isTagged || (!isNew && (await hasRows(transaction, tags)));
   // Either write conflicts with the removal of the last tag.
   if (!hasTag) untaggedRows.put(transaction, row, true);
   else if (!isNew) untaggedRows.delete(transaction, row);

@@ -8,6 +8,7 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { forgetSightings } from "../../meta/ages/ages.ts";
 import { isStoreFailure, runTransaction } from "../../meta/outcome.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { repushes } from "../gc/tables.ts";
 import { manifestTags } from "../tags/tag-times.ts";
 import type { ManifestOf } from "./manifest-records.ts";
@@ -52,8 +53,7 @@ export async function renewUntagged(store: Store, of: ManifestOf, nowMs: number)
   try {
     await runTransaction<null, never>(store, async (transaction) => {
       const range = manifestTags.range({ repository: of.repository, digest: of.digest });
-      const tags = await transaction.scan(range, { limit: 1, keysOnly: true });
-      if (tags.length === 0) await recordRepush(transaction, of, nowMs);
+      if (!(await hasRows(transaction, range))) await recordRepush(transaction, of, nowMs);
       return ok(null);
     });
   } catch (error) {

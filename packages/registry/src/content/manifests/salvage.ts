@@ -2,18 +2,13 @@
 // manifest or tag can be deleted or replaced. These functions scan the repository, and run only then.
 
 import type { Range, Reader, Transaction } from "@sampan/kv/txn";
-import {
-  type Digest,
-  parseManifest,
-  type Reference,
-  type RepositoryName,
-  type Tag,
-} from "@sampan/oci/model";
+import { type Digest, parseManifest, type Reference, type RepositoryName } from "@sampan/oci/model";
 import { readable } from "../../meta/record-bytes.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import type { Table } from "../../meta/table.ts";
 import { blobLinks, referenceRows } from "../references.ts";
 import { manifestTags } from "../tags/tag-times.ts";
+import type { TagName } from "../tags/tag-versions.ts";
 import { manifestContents, manifestOutlines, type Outline, outlineOf } from "./content-records.ts";
 import { pushTimeRows } from "./list-rows.ts";
 import {
@@ -80,11 +75,6 @@ async function salvageOutline(
     blobs: await referenced(blobLinks, "blob"),
     children: await referenced(manifestLinks, "child"),
   };
-}
-
-interface TagName {
-  readonly repository: RepositoryName;
-  readonly tag: Tag;
 }
 
 /** Returns null if no manifest has the tag. */
@@ -155,20 +145,16 @@ export async function findAnyTags(
 const rowsPage = 1_000;
 
 /** A table whose keys start with a repository. */
-interface ByRepository<Id> {
+interface ByRepository<Id> extends Pick<Table<Id, unknown>, "idPages"> {
   range(leading: { readonly repository: RepositoryName }): Range;
-  idOf(key: Uint8Array): Id;
 }
 
-async function* pagesOf<Id>(
+function pagesOf<Id>(
   reader: Reader,
   table: ByRepository<Id>,
   repository: RepositoryName,
 ): AsyncGenerator<Id[]> {
-  const options = { limit: rowsPage, keysOnly: true };
-  for await (const rows of scanPages(oneSnapshot(reader), table.range({ repository }), options)) {
-    yield rows.map(({ key }) => table.idOf(key));
-  }
+  return table.idPages(oneSnapshot(reader), table.range({ repository }), { limit: rowsPage });
 }
 
 async function findId<Id>(

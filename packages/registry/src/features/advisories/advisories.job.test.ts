@@ -14,10 +14,10 @@ import { withAuth } from "../../auth/testing/auth-world.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { json } from "../../meta/table.ts";
+import { listIds } from "../../meta/table-scans.ts";
 import { damageAndRepair } from "../storage/testing/repairing.ts";
 import { type Advisories, type AdvisoryOptions, createAdvisories } from "./advisories.job.ts";
 import {
-  findAdvisories,
   readAdvisories,
   readChangedKeys,
   readCoverage,
@@ -27,6 +27,7 @@ import { readContents } from "./advisory-writes.store.ts";
 import { requestUpdate, type UpdateState } from "./schedule.core.ts";
 import {
   advisoryHeads,
+  advisoryNames,
   advisoryOutlines,
   affectedEntries,
   feedContents,
@@ -98,7 +99,8 @@ for (const part of ["archive", "records"] as const) {
     const kept = flaw("GHSA-1", "kept", { aliases: ["CVE-2024-0001"] });
     await writeFeed(world.directory, { npm: [kept, flaw("GHSA-2", "gone")] }, [part]);
     await load(world.env, world.start(), ["npm"]);
-    equal((await world.read((reader) => findAdvisories(reader, "cve-2024-0001")))[0]?.id, "GHSA-1");
+    const range = advisoryNames.range({ name: "CVE-2024-0001" });
+    equal((await world.read((reader) => listIds(reader, advisoryNames, range)))[0]?.id, "GHSA-1");
     const revision = await world.read(readFeedRevision);
 
     await writeFeed(world.directory, { npm: [kept, flaw("GHSA-3", "added")] }, [part]);
@@ -251,8 +253,15 @@ check("an interrupted first load is invisible, and a huge advisory is stored", a
   const isLoaded = await loading.then(Boolean, () => false);
   deepEqual(await world.idsOf("p0"), isLoaded ? ["GHSA-1"] : []);
   await world.update();
-  const [advisory] = await world.read((reader) => findAdvisories(reader, "GHSA-1"));
-  equal(advisory?.affected.length, 5_100);
+  const stored = await world.read(async (reader) => {
+    const of = { ecosystem: "npm", id: "GHSA-1" };
+    const lookups = (await advisoryOutlines.get(reader, of))?.keys ?? [];
+    return affectedEntries.getMany(
+      reader,
+      lookups.map((lookup) => ({ ...of, lookup })),
+    );
+  });
+  equal(stored.flatMap((entry) => entry?.affected ?? []).length, 5_100);
 });
 
 check("an ecosystem that cannot be loaded is returned with the reason", async (world) => {

@@ -5,10 +5,7 @@ import type { Advisory } from "@sampan/scanner/advisories";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import type { StaleDates } from "./age.core.ts";
 import {
-  type AdvisoryOf,
   advisoryHeads,
-  advisoryNames,
-  advisoryOutlines,
   affectedEntries,
   ageGrace,
   changesRetained,
@@ -18,9 +15,7 @@ import {
   staleEcosystems,
 } from "./tables.store.ts";
 
-/** The entries of one read. */
-const pageEntries = 500;
-const paging = { limit: pageEntries };
+const paging = { limit: 500 };
 /** The lookup keys that are read concurrently. */
 const concurrentScans = 16;
 /** Above this many changed lookup keys, `readChangedKeys` returns "all". */
@@ -104,36 +99,6 @@ async function readOfKey(
     }
   }
   return advisories;
-}
-
-/**
- * Returns the advisories that have this id, alias or CVE id, ignoring case, with all their affected
- * entries. A record that is in several ecosystems is returned once for each.
- */
-export async function findAdvisories(reader: Reader, name: string): Promise<Advisory[]> {
-  if (!isStorable(name)) return [];
-  const { ecosystems } = await readCoverage(reader);
-  const advisories: Advisory[] = [];
-  const range = advisoryNames.range({ name: name.toUpperCase() });
-  for await (const page of advisoryNames.pages(oneSnapshot(reader), range, paging)) {
-    for (const { id: of } of page) {
-      const advisory = ecosystems.has(of.ecosystem) ? await readWhole(reader, of) : null;
-      if (advisory !== null) advisories.push(advisory);
-    }
-  }
-  return advisories;
-}
-
-async function readWhole(reader: Reader, of: AdvisoryOf): Promise<Advisory | null> {
-  const [outline, head] = await reader.getMany([advisoryOutlines.key(of), advisoryHeads.key(of)]);
-  if (!outline || !head) return null;
-  const ids = advisoryOutlines.decode(outline).keys.map((lookup) => ({ ...of, lookup }));
-  const values = [];
-  for (let start = 0; start < ids.length; start += pageEntries) {
-    values.push(...(await affectedEntries.getMany(reader, ids.slice(start, start + pageEntries))));
-  }
-  const affected = values.flatMap((value) => value?.affected ?? []);
-  return { ...advisoryHeads.decode(head), affected };
 }
 
 /**

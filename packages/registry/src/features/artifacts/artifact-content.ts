@@ -5,11 +5,8 @@ import { StoreError } from "@sampan/kv/txn";
 import type { Descriptor, Digest } from "@sampan/oci/model";
 import { computeDigest, parseManifest } from "@sampan/oci/model";
 import { readBlobBody } from "../../blobs/whole-body.ts";
-import {
-  type LocatedBlob,
-  locateBlobs,
-  readContents,
-} from "../../content/manifests/batch-lookups.ts";
+import type { FoundBlob } from "../../content/blobs/blob-links.ts";
+import { locateBlobs, readContents } from "../../content/manifests/batch-lookups.ts";
 import { runnableLayersOf } from "../../content/manifests/manifest-kinds.ts";
 import { reportSuspect, type VerificationDeps } from "../storage/verification.ts";
 import type { ArtifactContent } from "./artifact-content.store.ts";
@@ -20,7 +17,7 @@ export function createArtifactContent(
   env: Env,
   { store, blobs }: Pick<VerificationDeps, "store" | "blobs">,
 ): ArtifactContent {
-  async function readVerified(digest: Digest, stored: LocatedBlob): Promise<Uint8Array | null> {
+  async function readVerified(digest: Digest, stored: FoundBlob): Promise<Uint8Array | null> {
     const warn = (error: string) =>
       env.log.warn("cannot read the content of an artifact", { digest, error });
     try {

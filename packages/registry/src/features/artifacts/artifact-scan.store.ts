@@ -2,25 +2,25 @@
 // labels are stored in the same order, so those of a batch are one range each.
 
 import type { Range, Reader } from "@sampan/kv/txn";
-import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
+import type { RepositoryName, Tag } from "@sampan/oci/model";
 import { pushTimeRows } from "../../content/manifests/list-rows.ts";
-import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import type { Artifact } from "../../content/manifests/push-times.ts";
 import { manifestTags } from "../../content/tags/tag-times.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import { inProject } from "../../meta/keys.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
+import type { Table } from "../../meta/table.ts";
 import { labelManifests, manifestLabels } from "../labels/tables.store.ts";
 
 export type ArtifactScope =
   | { readonly repository: RepositoryName }
   | { readonly project: ProjectName };
-
-export interface ManifestOf {
-  readonly repository: RepositoryName;
-  readonly digest: Digest;
-}
 
 const batchEntries = 1_000;
 
@@ -88,7 +88,7 @@ export function visitLabels(
 async function visitRows<Id>(
   reader: Reader,
   batch: readonly ManifestOf[],
-  table: { range(of: ManifestOf): Range; idOf(key: Uint8Array): Id },
+  table: { range(of: ManifestOf): Range } & Pick<Table<Id, unknown>, "idPages">,
   visit: (id: Id) => void,
 ): Promise<void> {
   const first = batch[0];
@@ -96,8 +96,7 @@ async function visitRows<Id>(
   if (first === undefined || last === undefined) return;
   const rangeOf = ({ repository, digest }: ManifestOf) => table.range({ repository, digest });
   const range = { start: rangeOf(first).start, end: rangeOf(last).end };
-  const options = { limit: batchEntries, keysOnly: true };
-  for await (const entries of scanPages(oneSnapshot(reader), range, options)) {
-    for (const { key } of entries) visit(table.idOf(key));
+  for await (const ids of table.idPages(oneSnapshot(reader), range, { limit: batchEntries })) {
+    for (const id of ids) visit(id);
   }
 }

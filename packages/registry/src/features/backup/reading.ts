@@ -19,6 +19,7 @@ import { masterKeysOf } from "../../meta/master-keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import type { ApiBackupOrigin, ApiBackupSchedule } from "../../schema/index.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { readMasterId } from "../keys/rotation.ts";
@@ -191,11 +192,8 @@ async function lostBlobOf(
   digest: Digest,
   kind: "blob" | "content",
 ): Promise<BlobItem | null> {
-  const uses = await reader.scan(referenceRows.range({ digest, kind }), {
-    limit: 1,
-    keysOnly: true,
-  });
-  return uses.length === 0 ? null : { type: "blob", digest, bytes: 0, location: nowhere };
+  const isUsed = await hasRows(reader, referenceRows.range({ digest, kind }));
+  return isUsed ? { type: "blob", digest, bytes: 0, location: nowhere } : null;
 }
 
 /**

@@ -13,6 +13,7 @@ import { type ContentRecord, manifestContents } from "../../content/manifests/co
 import { type BlobLinkRecord, blobLinks, referenceRows } from "../../content/references.ts";
 import { getGroups } from "../../meta/groups.ts";
 import { unlessUnreadable } from "../../meta/record-bytes.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 
 /**
  * Items per transaction. Each costs one or two reads, one scan and three writes, during which
@@ -129,9 +130,8 @@ async function readNeededContents(
   reader: Reader,
   digests: readonly Digest[],
 ): Promise<Set<Digest>> {
-  const first = { limit: 1, keysOnly: true };
-  const references = await Promise.all(
-    digests.map((digest) => reader.scan(referenceRows.range({ digest, kind: "content" }), first)),
+  const isNeeded = await Promise.all(
+    digests.map((digest) => hasRows(reader, referenceRows.range({ digest, kind: "content" }))),
   );
-  return new Set(digests.filter((_, index) => references[index]?.length === 1));
+  return new Set(digests.filter((_, index) => isNeeded[index]));
 }

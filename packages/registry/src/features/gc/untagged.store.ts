@@ -13,6 +13,7 @@ import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { lastPushMs } from "../../content/manifests/repeated-pushes.ts";
 import { referenceRows } from "../../content/references.ts";
 import { manifestTags } from "../../content/tags/tag-times.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 
 /** A set of manifests, keyed by `manifestName`. */
 export type ManifestSet = Pick<ReadonlySet<string>, "has">;
@@ -31,8 +32,7 @@ export async function isManifestNeeded(
   criteria: { readonly sinceMs: number; readonly gone: ManifestSet },
 ): Promise<boolean> {
   const { repository, digest } = of;
-  const tags = manifestTags.range({ repository, digest });
-  if ((await reader.scan(tags, { limit: 1, keysOnly: true })).length > 0) return true;
+  if (await hasRows(reader, manifestTags.range({ repository, digest }))) return true;
   const [pushedMs, outline, tie] = await Promise.all([
     lastPushMs(reader, of),
     reader.get(manifestOutlines.key(digest)),

@@ -5,6 +5,7 @@ import test from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { IoError } from "@sampan/env";
+import type { Transaction } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
@@ -43,8 +44,10 @@ import { openBranch } from "./branch.ts";
 import { createJournalFeature } from "./index.ts";
 import { listJournal, openJournal } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
-import { runsMax } from "./state.core.ts";
-import { requestJournalFill } from "./state.store.ts";
+import { runsMax, withFillRequest } from "./state.core.ts";
+import { findState } from "./state.store.ts";
+import { journalState } from "./tables.store.ts";
+
 import { compact } from "./upkeep.ts";
 import { createJournalWriter } from "./writer.job.ts";
 
@@ -441,3 +444,8 @@ scenario("a project's entry follows its visibility and anonymous_access", async 
   value(await changeProject(scene.calm, { ...by, name, public: false }));
   assert.equal(await visibility(), "private");
 });
+
+async function requestJournalFill(transaction: Transaction): Promise<void> {
+  const state = await findState(transaction);
+  if (state !== null) journalState.put(transaction, null, withFillRequest(state));
+}

@@ -1,10 +1,11 @@
 // What the registries of one metadata store have written to the journal.
 
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Reader } from "@sampan/kv/txn";
 import { findCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { readEpoch } from "../../meta/epoch.ts";
-import { type JournalState, needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
+import { hasRows } from "../../meta/table-scans.ts";
+import { type JournalState, needsFill, runsToMerge } from "./state.core.ts";
 import { journalNotes, journalState } from "./tables.store.ts";
 
 export const journalCursor = "journal";
@@ -15,20 +16,14 @@ export async function findState(reader: Reader): Promise<JournalState | null> {
   return state?.epoch === epoch.id ? state : null;
 }
 
-/** Call it after writing content without events. */
-export async function requestJournalFill(transaction: Transaction): Promise<void> {
-  const state = await findState(transaction);
-  if (state !== null) journalState.put(transaction, null, withFillRequest(state));
-}
-
 export async function readProgress(reader: Reader) {
-  const [state, cursor, head, notes] = await Promise.all([
+  const [state, cursor, head, hasNotes] = await Promise.all([
     findState(reader),
     findCursor(reader, journalCursor),
     readHead(reader),
-    reader.scan(journalNotes.range(), { limit: 1, keysOnly: true }),
+    hasRows(reader, journalNotes.range()),
   ]);
-  const hasChanges = state === null || cursor !== head.seq || notes.length > 0;
+  const hasChanges = state === null || cursor !== head.seq || hasNotes;
   const needsUpkeep = state !== null && (needsFill(state) || runsToMerge(state.runs).length > 0);
   return { state, cursor, head: head.seq, hasChanges, needsUpkeep };
 }

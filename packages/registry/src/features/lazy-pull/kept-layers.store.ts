@@ -8,7 +8,6 @@ import { type LayerLease, layerLeases } from "../../content/blobs/layer-leases.t
 import { locateBlobs } from "../../content/manifests/batch-lookups.ts";
 import { referenceRows, referencesFrom } from "../../content/references.ts";
 import { projectOf } from "../../core/project-name.ts";
-import { scanPages } from "../../meta/scan-pages.ts";
 import { oneSnapshot } from "../../meta/snapshot.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { type EntryOf, holderOf, holdersPrefix, pathOf } from "../trash/entries/keys.store.ts";
@@ -43,10 +42,9 @@ export async function leaseFor(
 /** Returns a manifest in the repository's recycle bin that has the layer. */
 export async function findDeletedImage(reader: Reader, of: LayerLease): Promise<Digest | null> {
   const range = referencesFrom(of.digest, "blob", holdersPrefix(of.projectId));
-  const newestFirst = { limit: holdsPage, keysOnly: true, reverse: true };
+  const newestFirst = { limit: holdsPage, reverse: true };
   let searched = 0;
-  for await (const page of scanPages(oneSnapshot(reader), range, newestFirst)) {
-    const holds = page.map(({ key }) => referenceRows.idOf(key));
+  for await (const holds of referenceRows.idPages(oneSnapshot(reader), range, newestFirst)) {
     const ids = holds.map(({ repository }) => (holderOf(repository) as EntryOf).id);
     const listed = await entriesByPath.getMany(
       reader,
@@ -54,7 +52,7 @@ export async function findDeletedImage(reader: Reader, of: LayerLease): Promise<
     );
     const own = holds.find((_, index) => listed[index] !== null);
     if (own !== undefined) return own.manifest ?? null;
-    searched += page.length;
+    searched += holds.length;
     if (searched >= holdsMax) break;
   }
   return null;

@@ -154,8 +154,7 @@ async function selectPage(
     only === null
       ? inProject(manifestLinks, project, after)
       : manifestLinks.range({ repository: only }, after);
-  const rows = await reader.scan(range, { limit: pageManifests, keysOnly: true });
-  const manifests = rows.map(({ key }) => manifestLinks.idOf(key));
+  const manifests = await manifestLinks.scanIds(reader, range, { limit: pageManifests });
   const last = manifests[pageManifests - 1];
   return ok({ manifests, isPage: true, next: last && `${last.repository}@${last.digest}` });
 }

@@ -5,7 +5,7 @@
 import { promisify } from "node:util";
 import { deflateRaw, inflateRaw } from "node:zlib";
 import { IoError, ok } from "@sampan/env";
-import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Store, Transaction } from "@sampan/kv/txn";
 import { fields, text, u32 } from "../../meta/key-formats.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
@@ -44,10 +44,6 @@ export const exportChunks = table({
 
 export function isExpired(file: ExportFile, nowMs: number): boolean {
   return nowMs >= file.createdMs + exportLifetimeMs;
-}
-
-export function findExportFile(reader: Reader, id: string): Promise<ExportFile | null> {
-  return exportRecords.get(reader, id);
 }
 
 export function createExportFile(store: Store, file: ExportFile): Promise<void> {

@@ -32,7 +32,7 @@ import {
 } from "../../schema/security-hub.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { type ExportParameters, type ExportResult, scanDataExport } from "./export.job.ts";
-import { findExportFile, isExpired, readChunks } from "./export-files.store.ts";
+import { exportRecords, isExpired, readChunks } from "./export-files.store.ts";
 import { exportPattern } from "./export-filter.core.ts";
 
 /** How many exports of one requester may be pending or running. */
@@ -252,7 +252,7 @@ async function storedResult(
 ): Promise<ExportResult | null> {
   if (execution.status !== "Success") return null;
   const result = execution.attributes as ExportResult;
-  const file = await findExportFile(reader, result.file);
+  const file = await exportRecords.get(reader, result.file);
   return file === null || isExpired(file, env.clock.now()) ? null : result;
 }
 

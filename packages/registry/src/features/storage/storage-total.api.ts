@@ -3,8 +3,8 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { withSnapshot } from "../../meta/snapshot.ts";
-import { sumBlobBytes } from "./blob-bytes.store.ts";
+import { blobRecords } from "../../content/blobs/blob-records.ts";
+import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
 
 export interface StorageTotal {
   /** Returns the total size of all distinct blobs, possibly a little out of date. */
@@ -51,13 +51,15 @@ export function createStorageTotal(env: Env, store: Store): StorageTotal {
 async function sumAll(env: Env, store: Store): Promise<number> {
   return withSnapshot(store, async (snapshot) => {
     let total = 0;
-    for (let from: Uint8Array | null = null; ; ) {
-      const { bytes, next } = await sumBlobBytes(snapshot, from);
-      total += bytes;
-      if (next === null) return total;
-      from = next;
+    for await (const page of blobRecords.readable.pages(
+      oneSnapshot(snapshot),
+      blobRecords.range(),
+      { limit: 1_000 },
+    )) {
+      for (const { value } of page) total += value.bytes;
       // Yield to requests between two pages.
       await env.clock.sleep(0);
     }
+    return total;
   });
 }

@@ -122,10 +122,9 @@ export async function listNeighbours(
   { digest }: StoredRecord,
   limit: number,
 ): Promise<BlobLocation[]> {
-  const [all, key] = [blobRecords.range(), blobRecords.key(digest)];
   const pages = await Promise.all([
-    reader.scan({ ...all, start: keyAfter(key) }, { limit }),
-    reader.scan({ ...all, end: key }, { limit }),
+    reader.scan(blobRecords.range(null, digest), { limit }),
+    reader.scan({ ...blobRecords.range(), end: blobRecords.key(digest) }, { limit }),
   ]);
   const blobs = pages.flat().map(({ value }) => readable(value, blobRecords.decode));
   return blobs.flatMap((blob) => (blob && !blob.isDamaged ? [blob.location] : [])).slice(0, limit);

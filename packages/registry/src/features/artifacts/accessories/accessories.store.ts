@@ -13,6 +13,7 @@ import {
   tagsRange,
 } from "../../../content/manifests/manifest-records.ts";
 import { readable } from "../../../meta/record-bytes.ts";
+import { hasRows } from "../../../meta/table-scans.ts";
 
 export interface Accessory extends ManifestRecord {
   readonly digest: Digest;
@@ -36,11 +37,11 @@ export async function accessoriesOf(
   subjects: readonly Digest[],
 ): Promise<Accessory[][]> {
   const all = referrerRecords.range({ repository });
-  const [[some], tagged] = await Promise.all([
-    reader.scan(all, { limit: 1, keysOnly: true }),
+  const [hasReferrers, tagged] = await Promise.all([
+    hasRows(reader, all),
     signaturesOf(reader, repository, subjects),
   ]);
-  const referring = some === undefined ? [] : await referrersOf(reader, repository, subjects);
+  const referring = hasReferrers ? await referrersOf(reader, repository, subjects) : [];
   const found = [...referring, ...tagged];
   const links = await reader.getMany(
     found.map(({ digest }) => manifestLinks.key({ repository, digest })),

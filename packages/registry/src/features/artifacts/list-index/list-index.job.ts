@@ -14,6 +14,7 @@ import type { ProjectName } from "../../../core/project-name.ts";
 import { type Loop, loop } from "../../../meta/loop.ts";
 import { runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { hasRows } from "../../../meta/table-scans.ts";
 import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { Comparisons } from "./comparisons.ts";
 import {
@@ -184,11 +185,8 @@ export function createListIndex(
     },
     async hasCharts(reader, project) {
       if (!(await isComplete(reader, { project }))) return plan(project);
-      const referrers = await reader.scan(projectReferrersRange(project), {
-        limit: 1,
-        keysOnly: true,
-      });
-      return referrers.length === 0 || comparisons.areExact(reader, project);
+      const hasReferrers = await hasRows(reader, projectReferrersRange(project));
+      return !hasReferrers || comparisons.areExact(reader, project);
     },
     distrust(repository) {
       comparisons.distrust(repository);

@@ -6,6 +6,7 @@ import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { describeManifest, manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { blobLinks, referenceRows, referencesFrom } from "../../../content/references.ts";
+import { hasRows } from "../../../meta/table-scans.ts";
 import { holdersPrefix } from "../../trash/entries/keys.store.ts";
 
 /** Bytes, by what else uses them: nothing, only entries of the recycle bin, or another repository. */
@@ -61,7 +62,7 @@ async function findUse(
     const next = first.find(({ key }) => Buffer.compare(key, start) >= 0);
     if (next !== undefined) return end === null || Buffer.compare(next.key, end) < 0;
     if (first.length < referencesPage) return false;
-    return (await reader.scan({ start, end }, { limit: 1, keysOnly: true })).length > 0;
+    return hasRows(reader, { start, end });
   };
   if (!(await has(own))) return null;
   if (await has({ start: all.start, end: own.start })) return "shared";

@@ -8,8 +8,6 @@ import type { Advisories } from "../../advisories/advisories.job.ts";
 import { type FeedCoverage, readAdvisories } from "../../advisories/advisories.store.ts";
 import { explainStale } from "../../advisories/age.core.ts";
 
-export type { Coverage };
-
 interface Feed {
   readonly reader: Reader;
   /** The same object for as long as the feed's revision is the same. */

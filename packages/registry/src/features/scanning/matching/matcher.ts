@@ -4,6 +4,7 @@
 import { BoundedCache } from "@sampan/env/cache";
 import type { Reader } from "@sampan/kv/txn";
 import type { Advisory } from "@sampan/scanner/advisories";
+import type { Coverage } from "@sampan/scanner/coverage";
 import {
   type Finding,
   type InstalledPackage,
@@ -19,7 +20,7 @@ import {
   readFeedRevision,
 } from "../../advisories/advisories.store.ts";
 import { readRatings } from "../../advisories/ratings.store.ts";
-import { type Coverage, findCoverage } from "../coverage/find-coverage.ts";
+import { findCoverage } from "../coverage/find-coverage.ts";
 import { findingsMax } from "../scan.core.ts";
 
 type Library = typeof import("@sampan/scanner/advisories");

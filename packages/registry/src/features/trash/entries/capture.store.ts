@@ -13,6 +13,7 @@ import { repositoryDescriptions } from "../../../content/repositories/repositori
 import type { Cause } from "../../../core/cause.ts";
 import { projectOf } from "../../../core/project-name.ts";
 import { readable } from "../../../meta/record-bytes.ts";
+import { hasRows } from "../../../meta/table-scans.ts";
 import { findProject } from "../../projects/projects.store.ts";
 import { readTrashPeriod } from "../period/period.store.ts";
 import { idIn, idPrefixAt, type PathOf, pathOf, startingWith } from "./keys.store.ts";
@@ -80,8 +81,6 @@ export interface Capture extends ManifestOf, PathOf {
   readonly spareKeys: number;
 }
 
-const first = { limit: 1, keysOnly: true };
-
 export type Captured =
   /** The caller must commit without deleting anything, and capture again in a new transaction. */
   | "unfinished"
@@ -141,9 +140,9 @@ async function findBegun(reader: Reader, what: Capture): Promise<UnlistedEntry |
     if (isRoot && entry.kind === "tag") return { entry };
     if (isRoot) continue;
     const tags = what.tags.map((tag) =>
-      reader.scan(atTime(entriesByTag.range({ projectId, tag, path })), first),
+      hasRows(reader, atTime(entriesByTag.range({ projectId, tag, path }))),
     );
-    if ((await Promise.all(tags)).every((rows) => rows.length > 0)) return "copied";
+    if ((await Promise.all(tags)).every(Boolean)) return "copied";
     mayBeCopied = false;
   }
   for await (const { value } of rowsIn(reader, atTime(unlistedEntries.range({ projectId })))) {
@@ -229,11 +228,11 @@ export async function keepDescription(
 ): Promise<void> {
   const bin = await findProjectOf(transaction, repository);
   if (!bin?.hasTrash) return;
-  const [value, manifests, entries] = await Promise.all([
+  const [value, hasManifests, hasEntries] = await Promise.all([
     transaction.get(repositoryDescriptions.key(repository)),
-    transaction.scan(manifestLinks.range({ repository }), first),
-    transaction.scan(entriesByPath.range({ projectId: bin.projectId, path: bin.path }), first),
+    hasRows(transaction, manifestLinks.range({ repository })),
+    hasRows(transaction, entriesByPath.range({ projectId: bin.projectId, path: bin.path })),
   ]);
-  if (value !== null && manifests.length + entries.length > 0)
+  if (value !== null && (hasManifests || hasEntries))
     transaction.put(deletedDescriptions.key(bin), value);
 }

@@ -1,12 +1,13 @@
 // Measures what the recycle bin holds. Content counts for the first member in the order of its
 // references, so a shared layer counts once without a set of all digests in memory.
 
-import type { Range, Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store } from "@sampan/kv/txn";
 import type { Digest } from "@sampan/oci/model";
 import { locateBlobs } from "../../../content/manifests/batch-lookups.ts";
 import { referenceRows } from "../../../content/references.ts";
 import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
+import { hasRows } from "../../../meta/table-scans.ts";
 import {
   type EntryOf,
   holderOf,
@@ -61,9 +62,9 @@ async function addEntry(reader: Reader, entry: EntryOf, projectId: number | null
       if (Buffer.compare(counted.key, own) !== 0 || digests.indexOf(digest) < index) continue;
       const bytes = stored[index]?.bytes ?? 0;
       usage.bytes += bytes;
-      if (await hasKey(reader, { start: all.start, end: holds.start })) continue;
+      if (await hasRows(reader, { start: all.start, end: holds.start })) continue;
       const later = projectId === null ? null : holds.end;
-      if (later !== null && (await hasKey(reader, { start: later, end: all.end }))) continue;
+      if (later !== null && (await hasRows(reader, { start: later, end: all.end }))) continue;
       usage.reclaimableBytes += bytes;
     }
   }
@@ -90,8 +91,4 @@ export async function listSoleHolders(
 
 function holderIn(referenceKey: Uint8Array): EntryOf | null {
   return holderOf(referenceRows.idOf(referenceKey).repository);
-}
-
-async function hasKey(reader: Reader, range: Range): Promise<boolean> {
-  return (await reader.scan(range, first)).length > 0;
 }
