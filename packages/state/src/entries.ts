@@ -19,6 +19,8 @@ export interface Entry {
 }
 
 export interface Note {
+  /** Set if the whole object is left out of the document, or skipped by the plan. */
+  readonly code?: "left-out" | "skipped";
   readonly subject: string;
   readonly message: string;
 }

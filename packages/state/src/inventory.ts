@@ -42,6 +42,10 @@ export function createInventory(
       idOf: (other, key) => idOf(other, [key]),
       cached,
       note: (key, message) => notes.push({ subject: subjectOf(kind, [...owner, key]), message }),
+      leaveOut(key, reason) {
+        const subject = subjectOf(kind, [...owner, key]);
+        notes.push({ code: "left-out", subject, message: `left out: ${reason}` });
+      },
     };
   }
 

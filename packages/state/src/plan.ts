@@ -306,7 +306,7 @@ function planEntry(draft: Draft, entry: Entry, faults: readonly Problem[]): void
   if (draft.problems.length > problemsBefore) return;
   const reason = obstacle ?? (before === undefined ? kind.postpone?.(after, planning) : null);
   if (reason) {
-    draft.notes.push({ subject, message: `skipped: ${reason}` });
+    draft.notes.push({ code: "skipped", subject, message: `skipped: ${reason}` });
     return;
   }
   draft.values.set(subject, after);

@@ -50,10 +50,11 @@ export async function runApply(call: Call<ApplyOptions>): Promise<void> {
   });
   const { changes, unlisted } = plan;
   // Pruning cannot remove an object that a document cannot describe.
-  const kept = unread.filter(({ message }) => prune && message.startsWith("left out"));
+  const kept = unread.filter(({ code }) => prune && code === "left-out");
   // An account that can only read must be able to check a registry for drift.
-  const denied = plan.denied.map(({ subject, message }) => ({ subject, message }));
-  const notes = [...plan.notes, ...kept, ...notesOnDefaults(current, desired), ...denied];
+  const notes = [...plan.notes, ...kept, ...notesOnDefaults(current, desired), ...plan.denied].map(
+    ({ subject, message }) => ({ subject, message }),
+  );
   const problems = [...plan.problems, ...(dryRun ? [] : plan.denied)].map(
     ({ path, subject, message }) => ({
       line: lineOf(path),

@@ -86,7 +86,7 @@ export async function planMerge(
   // The caller is a system administrator, so its memberships need no protection.
   const facts = { ...read, caller: null };
   const plan = planChanges(current, desired, { prune: true, rotateSecrets: true, facts });
-  const skipped = plan.notes.filter(({ message }) => message.startsWith("skipped"));
+  const skipped = plan.notes.filter(({ code }) => code === "skipped");
   for (const { subject, message } of [...plan.problems, ...skipped])
     options.report(
       "missing",

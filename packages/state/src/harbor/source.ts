@@ -99,8 +99,8 @@ export async function readSource(
   // These come second, so that they include all that the document refers to.
   const projects = await gaps.read([project], listHarborProjects, byName);
   const accounts = await readAccounts(harbor, database, { gaps, projects });
-  for (const { subject, message } of notes)
-    report(message.startsWith("left out") ? "missing" : "changed", subject, message);
+  for (const { code, subject, message } of notes)
+    report(code === "left-out" ? "missing" : "changed", subject, message);
   const robots = new Set(accounts.robots.map(({ name }) => name));
   const translated = translate(withoutUnguardedRules(read, notes, gaps, report), robots, report);
   const { document, findings } = withSecrets(translated, accounts);
@@ -140,7 +140,7 @@ function withoutUnguardedRules(
     const start = `${immutabilityRule.name} ${each.name}/`;
     const isUnread = !gaps.isComplete(immutabilityRule, [each.name]);
     const lacksRule = notes.some(
-      ({ subject, message }) => subject.startsWith(start) && message.startsWith("left out"),
+      ({ code, subject }) => subject.startsWith(start) && code === "left-out",
     );
     if (!(lacksRule || isUnread) || each.retention === undefined) return each;
     // Retention spares immutable tags.

@@ -50,7 +50,7 @@ export function decodeImmutability(
     .flatMap((rule) => {
       const { id = 0, disabled } = rule;
       if (!hasOnlyPatterns(rule)) {
-        scope.note(`#${id}`, "left out: its selectors are not patterns for repositories and tags");
+        scope.leaveOut(`#${id}`, "its selectors are not patterns for repositories and tags");
         return [];
       }
       const { repositories, tags } = decodeRetentionRule(rule);

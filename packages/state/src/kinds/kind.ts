@@ -54,6 +54,8 @@ export interface Scope {
   cached<E extends Endpoint>(endpoint: E, ...parts: Parts<E>): Promise<ReplyOf<E>>;
   /** Reports what the document cannot express. */
   note(key: string, message: string): void;
+  /** Reports an object that the document cannot express at all. */
+  leaveOut(key: string, reason: string): void;
 }
 
 export interface Planning<T> {

@@ -104,7 +104,7 @@ export const member: Kind<Member> = {
           : groups.find((stored) => stored.id === each.entity_id)?.value;
       if (role !== undefined && found !== undefined)
         return { id, value: { group: found.dn || found.name, role, repositories } };
-      scope.note(name, "left out: its role or its type of group is not supported");
+      scope.leaveOut(name, "its role or its type of group is not supported");
       return [];
     });
   },

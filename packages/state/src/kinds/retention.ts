@@ -188,7 +188,7 @@ export const retentionPolicy: Kind<Retention> = {
     if ((policy.algorithm || "or").toLowerCase() !== "or")
       reasons.push(`its algorithm is ${policy.algorithm}`);
     if (reasons.length > 0) {
-      scope.note("", `left out: ${reasons.join("; ")}`);
+      scope.leaveOut("", reasons.join("; "));
       return [];
     }
     const schedule = policy.trigger?.settings?.cron || undefined;

@@ -148,7 +148,7 @@ export const robot: Kind<Robot> = {
       const name = each.name.startsWith(prefix) ? each.name.slice(prefix.length) : each.name;
       const reason = whyUnsupported(each);
       if (reason === null) return { id: each.id, value: decode(each, name, scope) };
-      scope.note(name, `left out: ${reason}`);
+      scope.leaveOut(name, reason);
       return [];
     });
   },

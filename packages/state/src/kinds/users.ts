@@ -185,7 +185,7 @@ export const group: Kind<Group> = {
         if (group_type === groupTypes.ldap)
           return { id, value: { name: name || (dn ?? ""), dn, ...tie } };
         if (group_type === groupTypes.oidc) return { id, value: { name, ...tie } };
-        scope.note(name, "left out: it is neither an LDAP group nor an OIDC group");
+        scope.leaveOut(name, "it is neither an LDAP group nor an OIDC group");
         return [];
       },
     );
