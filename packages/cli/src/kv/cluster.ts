@@ -98,7 +98,7 @@ export async function withClient<Value>(
   options: ClusterOptions,
   body: (client: KvClient) => Promise<Value>,
 ): Promise<Value> {
-  const { openClient } = await import("@sampan/kv/client");
+  const { isRefusal, openClient } = await import("@sampan/kv/client");
   const env = await createClientEnv(terminal);
   const { keyspace } = options;
   const endpoints = pdAddresses(terminal, options);
@@ -110,7 +110,7 @@ export async function withClient<Value>(
     const others =
       endpoints.length > 1 ? `; ${afterLoss}` : "; if PD has other members, list them too";
     const why = errorMessage(error);
-    if (/^keyspace .* does not exist$/.test(why)) throw new CommandFailure(why);
+    if (isRefusal(error, "no-keyspace")) throw new CommandFailure(why);
     throw new CommandFailure(`cannot reach the cluster at ${addresses} (--pd): ${why}${others}`, 3);
   });
   try {
@@ -120,18 +120,17 @@ export async function withClient<Value>(
     if (code === null) throw error;
     const why = errorMessage(error);
     if (code === "unavailable") {
-      const { unfinishedRestoreMessage } = await import("@sampan/kv/core");
-      if (why.includes(unfinishedRestoreMessage))
+      if (isRefusal(error, "unfinished-restore"))
         throw new CommandFailure(forSameCluster(why, options), 3);
       const way = forSameCluster("check the stores with `sampan kv cluster status`", options);
       throw new CommandFailure(`${why}; ${way}, and ${afterLoss}`, 3);
     }
-    if (/API version 2, but this cluster serves 0/.test(why)) {
+    if (isRefusal(error, "needs-api-v1")) {
       throw new CommandFailure(
         "cannot use --keyspace: the cluster was not started with --api-version v2",
       );
     }
-    const isUnnamed = /API version 0, but this cluster serves 2/.test(why);
+    const isUnnamed = isRefusal(error, "needs-api-v2");
     const way = "; select a keyspace, such as --keyspace DEFAULT";
     throw new CommandFailure(`${why}${isUnnamed ? way : ""}`);
   } finally {
@@ -214,7 +213,8 @@ export async function keyModeOf(
     await client.raw.get("?");
     return "raw";
   } catch (error) {
-    if (/keeps transactional data/.test(errorMessage(error))) return "transactional";
+    const { isRefusal } = await import("@sampan/kv/client");
+    if (isRefusal(error, "transactional-only")) return "transactional";
     throw error;
   }
 }

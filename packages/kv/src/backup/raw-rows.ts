@@ -1,9 +1,10 @@
 // Reads and writes raw keys with their column families and expiry times.
 
-import { errorCode, errorMessage } from "@sampan/env";
+import { errorCode } from "@sampan/env";
 import type { WireRange } from "../client/key-space.ts";
 import { keyAfter } from "../client/keys.ts";
 import { scanRawRegion } from "../client/raw/raw-scan.ts";
+import { isRefusal } from "../client/refusals.ts";
 import { formOfRow, timestampBytes } from "../core/index.ts";
 import type { KvPair } from "../proto/kvrpcpb.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
@@ -123,7 +124,7 @@ export async function findRawFamilies(
       const pairs = await readPage(access, { family, range, wanted: 1 }, signal);
       if (pairs.length > 0) found.push(family);
     } catch (error) {
-      if (/keeps transactional data/.test(errorMessage(error))) return "transactional";
+      if (isRefusal(error, "transactional-only")) return "transactional";
       throw error;
     }
   }
@@ -136,7 +137,7 @@ export async function supportsTtl(access: ClusterAccess, signal: AbortSignal): P
     await readTtl(access, { kind: "default", key: Buffer.of(0) }, signal);
     return true;
   } catch (error) {
-    if (errorCode(error) === "refused" && /ttl/i.test(errorMessage(error))) return false;
+    if (errorCode(error) === "refused" && isRefusal(error, "no-ttl")) return false;
     throw error;
   }
 }

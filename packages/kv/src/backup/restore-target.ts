@@ -1,6 +1,7 @@
 // Checks and prepares the cluster that a backup is restored into.
 
-import { type Env, errorMessage, IoError, withAnySignal } from "@sampan/env";
+import { type Env, IoError, withAnySignal } from "@sampan/env";
+import { isRefusal } from "../client/refusals.ts";
 import { readRestoreMarks } from "../client/restore-marks.ts";
 import { Backoffer } from "../client/routing/backoffer.ts";
 import { statusOf, unimplemented } from "../client/transport.ts";
@@ -89,7 +90,7 @@ export async function checkCompatible(
   try {
     await hasTransactionalRows(env, access, signal);
   } catch (error) {
-    throw /V1TTL/.test(errorMessage(error)) ? needs("v1") : error;
+    throw isRefusal(error, "raw-only-api") ? needs("v1") : error;
   }
 }
 

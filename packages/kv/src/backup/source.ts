@@ -4,6 +4,7 @@
 import type { BackupSession, BackupSource, Item, PackedBatch } from "@sampan/backup/source";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { type KeyKinds, readKeyKinds } from "../client/key-kinds.ts";
+import { isRefusal } from "../client/refusals.ts";
 import { readRestoreMarks } from "../client/restore-marks.ts";
 import { TransactionError } from "../client/txn/transaction-error.ts";
 import { readSafePoint } from "../client/txn-store/safe-point.ts";
@@ -219,7 +220,7 @@ async function findKinds(
 
 /** No transaction can scan past a raw key that is a region's boundary, or in `write` or `lock`. */
 function isBlockedByRawKey(error: unknown): boolean {
-  return /cannot decode the region boundary|malformed/.test(errorMessage(error));
+  return isRefusal(error, "undecodable");
 }
 
 function refuse(why: string): IoError {

@@ -35,6 +35,7 @@ export type {
   WriteOptions,
 } from "./raw/raw-client.ts";
 export type { CallerOptions } from "./raw/raw-requests.ts";
+export { isRefusal } from "./refusals.ts";
 export type { RegionClient, RegionInfo } from "./region-client.ts";
 export type { ReplicaRead } from "./routing/replica-selector.ts";
 export { createLockCleaner, type LockCleanerOptions } from "./stale/lock-cleaner.ts";

@@ -92,7 +92,7 @@ export class Admission {
 }
 
 /** Follows TiKV's check_api_version (src/storage/mod.rs), but a V2 store rejects TiDB's keys. */
-function versionError(
+export function versionError(
   apiVersion: ApiVersion,
   mode: KeyMode,
   context: VersionedContext,
@@ -108,7 +108,7 @@ function versionError(
   return null;
 }
 
-function mixedModeError(mode: KeyMode): string {
+export function mixedModeError(mode: KeyMode): string {
   const other = mode === "raw" ? "transactional" : "raw";
   return `this cluster keeps ${other} data: ${mode} keys need a cluster of their own, or API V2`;
 }

@@ -1,0 +1,20 @@
+// Names the refusals that callers act on. TiKV's protocol carries only their text.
+
+import { errorMessage } from "@sampan/env";
+import { unfinishedRestoreMessage } from "../core/index.ts";
+
+const messages = {
+  "no-keyspace": /^keyspace .* does not exist$/,
+  "needs-api-v1": /API version 2, but this cluster serves 0/,
+  "needs-api-v2": /API version 0, but this cluster serves 2/,
+  "transactional-only": /keeps transactional data/,
+  // These two overlap, so ask for one only after a request that can cause it.
+  "raw-only-api": /V1TTL/,
+  "no-ttl": /ttl/i,
+  "unfinished-restore": new RegExp(unfinishedRestoreMessage),
+  undecodable: /cannot decode the region boundary|malformed/,
+};
+
+export function isRefusal(error: unknown, code: keyof typeof messages): boolean {
+  return messages[code].test(errorMessage(error));
+}
