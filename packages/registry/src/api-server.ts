@@ -24,7 +24,7 @@ import { createAllowedMethods } from "./management/allowed-methods.ts";
 import { denyAnonymous } from "./management/anonymous-access.ts";
 import { authorize } from "./management/authorization.ts";
 import { headersFor, identifyCaller } from "./management/caller.ts";
-import { failed } from "./management/failure.ts";
+import { failed, withCode } from "./management/failure.ts";
 import { compileLazily } from "./management/lazy-validators.ts";
 import { openApiRoute } from "./management/openapi.ts";
 import { normalizePaging } from "./management/paging.ts";
@@ -115,7 +115,13 @@ export function createManagement(
   }
   app.addHook("onRequest", async (request, reply) =>
     isCrossSite(request.method, request.headers, context.originOf)
-      ? send(reply, failed("forbidden", "cross-site requests cannot modify the registry"))
+      ? send(
+          reply,
+          withCode(
+            "cross-site",
+            failed("forbidden", "cross-site requests cannot modify the registry"),
+          ),
+        )
       : undefined,
   );
   refuseOtherMethods(app, routes);

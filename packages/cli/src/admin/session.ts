@@ -1,7 +1,7 @@
 // `sampan login`, `logout` and `whoami`. Logins are saved in the files that Docker and podman use,
 // so one login works for all three.
 
-import { type ApiUser, type SecondFactorStep, secondFactorStepIn } from "@sampan/registry/schema";
+import { type ApiUser, type SecondFactorStep, secondFactorStepOf } from "@sampan/registry/schema";
 import { type Command, Option } from "commander";
 import { CommandFailure } from "../failure.ts";
 import { warnUnused } from "../ignored-flags.ts";
@@ -22,6 +22,7 @@ import {
   recoveryCodesText,
 } from "./client/second-factor.ts";
 import { createServerClient, serverUrl } from "./client/server-client.ts";
+import { codeOf } from "./client/server-errors.ts";
 import { createWarningPrinter } from "./client/server-warnings.ts";
 import { parseLifetime } from "./client/times.ts";
 import { addVerb, type Call, verb } from "./client/verb.ts";
@@ -95,7 +96,7 @@ async function logIn(
   const server = createServerClient(url, credentials, createWarningPrinter(terminal));
   // Every registry serves this path, and it accepts robot accounts and tokens too.
   const answer = await server.send("GET", "/v2/");
-  const step = answer.status === 401 ? secondFactorStepIn(answer.text) : null;
+  const step = secondFactorStepOf(codeOf(answer));
   const isAccepted = step !== null || answer.ok;
   if (isAccepted || answer.status === 401) await diagnose(terminal, url, isAccepted);
   if (!isAccepted) throw server.refused(answer);

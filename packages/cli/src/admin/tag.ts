@@ -1,12 +1,12 @@
 // `sampan tag`: tags and tag immutability rules.
 
+import { artifactRoute } from "@sampan/registry/api";
 import { type ApiArtifact, type ApiSelector, ruleMatchesQuery } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { warn } from "../ignored-flags.ts";
 import { artifactPages, listedWord } from "./client/artifacts.ts";
 import { printList, printRows } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
-import { artifactRoute } from "./client/paths.ts";
 import { markNotes, patternOf } from "./client/patterns.ts";
 import { printDone } from "./client/results.ts";
 import { countMatches, warnOfProjectPrefix } from "./client/rule-matches.ts";
@@ -194,7 +194,7 @@ ${markNotes}`,
       params: { project },
       body: rule,
     });
-    if (answer.status === 409 && answer.text.includes("already exists")) {
+    if (answer.status === 409) {
       warn(call.terminal, `${project} already has this rule`);
     } else if (answer.status >= 300) throw call.server.refused(answer);
     const query = ruleMatchesQuery({ repositories: [repositories], tags: [tags] });

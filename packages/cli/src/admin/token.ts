@@ -4,12 +4,13 @@ import {
   type ApiAccessToken,
   type ApiAccessTokenCreated,
   type ApiAccessTokenRequest,
-  secondFactorStepIn,
+  secondFactorStepOf,
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { findIn, printList } from "./client/lists.ts";
 import { printDone } from "./client/results.ts";
 import { type CodeOptions, codeOption, createTokenWithCode } from "./client/second-factor.ts";
+import { codeOf } from "./client/server-errors.ts";
 import { parseLifetime, wholeSeconds } from "./client/times.ts";
 import { append, type Call, type Noun, verb } from "./client/verb.ts";
 
@@ -52,7 +53,7 @@ const create = verb<Creation>({
     // Check for typos here: the server accepts projects that do not exist yet.
     for (const one of project ?? []) {
       const answer = await call.server.ask("GET /projects/:project", { params: { project: one } });
-      if (answer.status !== 200 && secondFactorStepIn(answer.text) === null)
+      if (answer.status !== 200 && secondFactorStepOf(codeOf(answer)) === null)
         throw call.server.refused(answer);
     }
     const days = expires === -1 ? null : expires;
@@ -75,7 +76,7 @@ async function createToken(
   const answer = await server.ask("POST /users/current/tokens", { body: request });
   if (answer.ok) return answer.body;
   const user = answer.status === 403 ? await server.ask("GET /users/current") : null;
-  if ((user?.ok && user.body?.second_factor) || secondFactorStepIn(answer.text) === "code")
+  if ((user?.ok && user.body?.second_factor) || codeOf(answer) === "second-factor-code")
     return createTokenWithCode(call, request);
   throw server.refused(answer);
 }

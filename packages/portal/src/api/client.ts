@@ -1,7 +1,14 @@
 // Sends requests to the management API with the browser's session cookie.
 
-import { type Endpoint, type ReplyOf, type RequestOf, requestLine } from "@sampan/registry/api";
-import type { ApiErrors } from "@sampan/registry/schema";
+import {
+  type AnyParts,
+  type Endpoint,
+  type ReplyOf,
+  type RequestOf,
+  type Rest,
+  requestLine,
+} from "@sampan/registry/api";
+import { type ApiErrors, type ErrorCode, errorCodeOf } from "@sampan/registry/schema";
 
 /** The parts of the route's request. Fields of the query that are empty, null or undefined are left out. */
 export type Parts<E extends Endpoint> = WithLooseQuery<RequestOf<E>>;
@@ -10,17 +17,6 @@ type WithLooseQuery<All> = {
 };
 /** A value can be any text, because many come from the page's URL. The registry checks them. */
 type Loose<Query> = { [Name in keyof Query]: Query[Name] | string | null };
-
-/** The arguments after the endpoint: one object, which can be omitted if it has no required field. */
-export type Rest<Options> =
-  Record<never, never> extends Options ? [options?: Options] : [options: Options];
-
-/** The parts of a request to any route. */
-export interface AnyParts {
-  readonly params?: object;
-  readonly query?: unknown;
-  readonly body?: unknown;
-}
 
 export interface SendOptions {
   /** The body is sent as a form instead of JSON. */
@@ -38,11 +34,15 @@ export class ApiError extends Error {
   readonly status: number;
   /** The response's JSON, or null. */
   readonly body: unknown;
+  readonly headers: Headers;
+  readonly code: ErrorCode | null;
 
-  constructor(status: number, message: string, body: unknown = null) {
+  constructor(status: number, message: string, body: unknown = null, headers = new Headers()) {
     super(message);
     this.status = status;
     this.body = body;
+    this.headers = headers;
+    this.code = errorCodeOf({ status, headers }, message);
   }
 }
 
@@ -107,6 +107,7 @@ export async function requestAny(
     response.status,
     failure?.errors?.[0]?.message ?? `HTTP ${response.status}`,
     failure,
+    response.headers,
   );
 }
 

@@ -3,7 +3,16 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { RepositoryName } from "@sampan/oci/model";
-import { challengeFor, denied, verifyFailure } from "./failure.ts";
+import { errorCodeOf } from "../schema/error-codes.ts";
+import {
+  challengeFor,
+  denied,
+  robotEnded,
+  secondFactorMissing,
+  userDisabled,
+  verifyFailure,
+  wrongPassword,
+} from "./failure.ts";
 import type { Identity } from "./identity.ts";
 import type { Need } from "./permissions/need.ts";
 
@@ -65,5 +74,22 @@ test("every pull with rejected credentials starts with Harbor's full text", () =
   ];
   for (const { message } of failures) {
     assert.ok(message.startsWith(harborText("team/app", "pull")), message);
+  }
+});
+
+test("a refused login has the code that its message alone would give", () => {
+  const causes = ["removed", "other-provider", "other-issuer"] as const;
+  for (const failure of [
+    wrongPassword,
+    robotEnded({ code: "robot-ended", robot: "ci", how: "disabled" }),
+    robotEnded({ code: "robot-ended", robot: "ci", how: "expired" }),
+    userDisabled({ code: "user-disabled", user: "ann" }),
+    ...causes.map((cause) => userDisabled({ code: "user-disabled", user: "ann", cause })),
+    secondFactorMissing({ user: "ann", step: "code" }),
+    secondFactorMissing({ user: "ann", step: "enrol" }),
+  ]) {
+    assert.ok(failure.code === "unauthorized");
+    const read = errorCodeOf({ status: 401, headers: new Headers() }, failure.message);
+    assert.equal(failure.errorCode, read, failure.message);
   }
 });

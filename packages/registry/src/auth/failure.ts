@@ -2,6 +2,7 @@
 
 import type { RepositoryName } from "@sampan/oci/model";
 import { projectOf } from "../core/project-name.ts";
+import type { ErrorCode } from "../schema/error-codes.ts";
 import { secondFactorPhrases } from "../schema/second-factor.ts";
 import type { BearerError } from "./challenge.ts";
 import { basicChallenge, bearerChallenge } from "./challenge.ts";
@@ -18,6 +19,7 @@ export type AuthFailure =
       readonly code: "unauthorized";
       readonly message: string;
       readonly challenge: string;
+      readonly errorCode?: ErrorCode;
       /** Anonymous access is off in the whole registry. */
       readonly isLoginRequired?: true;
     }
@@ -32,6 +34,7 @@ export const wrongPassword: AuthFailure = {
   code: "unauthorized",
   message: "wrong user name or password",
   challenge: basicChallenge,
+  errorCode: "wrong-password",
 };
 
 export function robotEnded({ robot, how }: RobotEnded): AuthFailure {
@@ -39,7 +42,7 @@ export function robotEnded({ robot, how }: RobotEnded): AuthFailure {
     how === "disabled"
       ? `the robot ${robot} is disabled; to enable it, run: sampan robot enable ${robot}`
       : `the robot ${robot} has expired; to renew it, run: sampan robot renew ${robot}`;
-  return { code: "unauthorized", message, challenge: basicChallenge };
+  return { code: "unauthorized", message, challenge: basicChallenge, errorCode: "login-refused" };
 }
 
 export function userDisabled({ user, cause }: UserDisabled): AuthFailure {
@@ -55,6 +58,7 @@ export function userDisabled({ user, cause }: UserDisabled): AuthFailure {
     code: "unauthorized",
     message: messages[cause ?? "disabled"],
     challenge: basicChallenge,
+    errorCode: (cause ?? "disabled") === "disabled" ? "user-disabled" : "login-refused",
   };
 }
 
@@ -65,7 +69,8 @@ export function secondFactorMissing({
   const message =
     `the user ${user} ${secondFactorPhrases[step]}, so the password alone is refused; ` +
     "use an access token in its place, or run: sampan login";
-  return { code: "unauthorized", message, challenge: basicChallenge };
+  const errorCode = `second-factor-${step}` as const;
+  return { code: "unauthorized", message, challenge: basicChallenge, errorCode };
 }
 
 export function accountRefused({ message }: AccountRefused): AuthFailure {

@@ -2,6 +2,7 @@
 
 import { loginRequiredHeader } from "@sampan/oci/model";
 import type { AuthFailure, Caller } from "../auth/auth.ts";
+import { errorCodeHeader } from "../schema/error-codes.ts";
 import type { DistributionContext } from "./context.ts";
 import { failureReply, type Reply, tryAgainReply } from "./reply.ts";
 import type { Call, DistributionRequest } from "./request.ts";
@@ -24,6 +25,7 @@ export function authFailure(failure: AuthFailure): Reply {
     case "unauthorized": {
       const headers = ["WWW-Authenticate", failure.challenge];
       if (failure.isLoginRequired) headers.push(loginRequiredHeader, "true");
+      if (failure.errorCode) headers.push(errorCodeHeader, failure.errorCode);
       return failureReply(code, { message, headers });
     }
     case "denied":

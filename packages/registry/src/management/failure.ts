@@ -4,7 +4,7 @@ import type { Tag } from "@sampan/oci/model";
 import type { AuthFailure } from "../auth/auth.ts";
 import { basicChallenge } from "../auth/challenge.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
-import type { ApiErrors } from "../schema/index.ts";
+import { type ApiErrors, type ErrorCode, errorCodeHeader } from "../schema/index.ts";
 import type { ApiReply } from "./route.ts";
 
 export const apiFailures = {
@@ -45,6 +45,10 @@ export function unauthorized(message: string, challenge = basicChallenge): ApiRe
   return { status, headers, body: errorsOf("unauthorized", message) };
 }
 
+export function withCode(code: ErrorCode | undefined, reply: ApiReply): ApiReply {
+  return code ? { ...reply, headers: { ...reply.headers, [errorCodeHeader]: code } } : reply;
+}
+
 /** An error whose body is prescribed by another specification, and is not in the usual format. */
 export function foreignError(status: number, body: object): ApiReply {
   const headers = { "Content-Type": "application/json; charset=utf-8" };
@@ -58,7 +62,7 @@ function errorsOf(failure: ApiFailure, message: string): ApiErrors {
 export function authFailed(failure: AuthFailure): ApiReply {
   switch (failure.code) {
     case "unauthorized":
-      return unauthorized(failure.message, failure.challenge);
+      return withCode(failure.errorCode, unauthorized(failure.message, failure.challenge));
     case "denied":
       return failed("forbidden", failure.message);
     case "too-many-requests":

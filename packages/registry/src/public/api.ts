@@ -3,6 +3,8 @@
 
 import { apiBase, type Sent } from "../schema/api.ts";
 
+export { type ErrorCode, errorCodeOf } from "../schema/error-codes.ts";
+
 /** The typed routes that a file exports: alone, in a list, or from a function. */
 type In<File> = RoutesOf<File[keyof File]>;
 type RoutesOf<Export> = Export extends (...args: never) => infer Made
@@ -123,6 +125,7 @@ type Shapes = {
 
 /** A method and a path, such as "GET /labels/:label". Paths under /api/v2.0 leave that out. */
 export type Endpoint = keyof Shapes;
+export type ReadEndpoint = Extract<Endpoint, `GET ${string}`>;
 
 type Part<E extends Endpoint, Name extends string> = E extends unknown
   ? Shapes[E] extends { readonly [Key in Name]: infer Value }
@@ -161,6 +164,17 @@ export type RequestOf<E extends Endpoint> = ([NamesIn<E>] extends [never]
       ? { readonly body?: BodyOf<E> }
       : { readonly body: BodyOf<E> });
 
+/** The parts of a request to any route. */
+export interface AnyParts {
+  readonly params?: object | undefined;
+  readonly query?: unknown;
+  readonly body?: unknown;
+}
+
+/** The arguments after the endpoint: one object, which can be omitted if it has no required field. */
+export type Rest<Options> =
+  Record<never, never> extends Options ? [options?: Options] : [options: Options];
+
 export interface RequestLine {
   readonly method: "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
   /** The whole path, with the query. */
@@ -176,10 +190,7 @@ const outsideBase = /^\/(?:api|c|service)\//;
  * Fills in the parameters, and appends the query's fields that are neither undefined nor null. `RequestOf`
  * gives the types of both.
  */
-export function requestLine(
-  endpoint: Endpoint,
-  request: { readonly params?: object | undefined; readonly query?: unknown } = {},
-): RequestLine {
+export function requestLine(endpoint: Endpoint, request: AnyParts = {}): RequestLine {
   const [method, pattern] = endpoint.split(" ") as [RequestLine["method"], string];
   const params = new Map<string, unknown>(Object.entries(request.params ?? {}));
   const path = pattern.replace(/:(\w+)/g, (_, name: string) => encodeParam(name, params.get(name)));
@@ -198,4 +209,34 @@ function encodeParam(name: string, value: unknown): string {
   const once = encodeURIComponent(text);
   // Harbor requires this, because its router decodes %2F before it splits the path.
   return name === "repository" ? encodeURIComponent(once) : once;
+}
+
+export const repositoryRoute = "/projects/:project/repositories/:repository";
+export const artifactRoute = `${repositoryRoute}/artifacts/:reference` as const;
+
+export interface RepositoryRef {
+  readonly project: string;
+  /** The name without the project; it may contain slashes. */
+  readonly repository: string;
+}
+
+export interface ArtifactRef extends RepositoryRef {
+  /** A tag or a digest. */
+  readonly reference: string;
+}
+
+/** `name` is the full name, with the project. */
+export function repositoryParams(name: string): RepositoryRef {
+  const [project = "", ...rest] = name.split("/");
+  return { project, repository: rest.join("/") };
+}
+
+export function artifactParams(repository: string, reference: string): ArtifactRef {
+  return { ...repositoryParams(repository), reference };
+}
+
+/** Selects between the routes of a project and the same routes of the system. */
+export function ownerOf(project: string | undefined) {
+  const route = project === undefined ? "/system" : "/projects/:project";
+  return { route, params: { project: project ?? "" } } as const;
 }

@@ -53,6 +53,18 @@ test("without credentials there is no header for them", async (context) => {
   equal(server.asked[0]?.headers.authorization, undefined);
 });
 
+test("a 401 shows the server's message unless the password was wrong", async (context) => {
+  const say = (message: string, headers = {}) => {
+    const body = JSON.stringify({ errors: [{ code: "UNAUTHORIZED", message }] });
+    return refusal(context, { status: 401, body, headers });
+  };
+  equal(await say("locked", { "x-sampan-error-code": "login-refused" }), "locked (at URL)");
+  const wrong = "wrong user or password for ann at URL";
+  equal(await say("the user is wrong", { "x-sampan-error-code": "wrong-password" }), wrong);
+  const removed = "the login provider no longer confirms the user ann";
+  equal(await say(removed), `${removed} (at URL)`);
+});
+
 test("an error response includes the server's message", async (context) => {
   const body = JSON.stringify({ errors: [{ code: "X", message: "the name is taken" }] });
   const say = (status: number) => refusal(context, { status, body });

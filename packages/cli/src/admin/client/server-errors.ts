@@ -1,6 +1,7 @@
 // Turns a failed request into a one-line message with the cause and the remedy.
 
 import { errorCode, errorMessage } from "@sampan/env";
+import { type ErrorCode, errorCodeOf } from "@sampan/registry/api";
 import { printable } from "../../output.ts";
 import type { ApiResponse } from "./transport.ts";
 
@@ -57,7 +58,8 @@ export function describeErrorResponse(
   switch (status) {
     case 401:
       // The password was correct, so the server's message has the cause.
-      if (/^the (?:robot|user|code) /.test(message)) return `${message} (at ${to.url})`;
+      if ((codeOf(answer) ?? "wrong-password") !== "wrong-password")
+        return `${message} (at ${to.url})`;
       return to.user === null
         ? `${to.url} requires authentication; log in with: sampan login ${to.url}`
         : `wrong user or password for ${to.user} at ${to.url}`;
@@ -72,6 +74,10 @@ export function describeErrorResponse(
   return message === ""
     ? `the request to ${to.url} failed (${status}${named})`
     : `${message} (${status} from ${to.url}${named})`;
+}
+
+export function codeOf(answer: ApiResponse): ErrorCode | null {
+  return errorCodeOf(answer, errorText(answer.body));
 }
 
 /** Reads the message from Harbor's error format: `{"errors":[{"code","message"}]}`. */

@@ -1,8 +1,8 @@
 // Starts a browser session.
 
-import type { Endpoint, ReplyOf } from "@sampan/registry/api";
-import { type SecondFactorStep, secondFactorStepIn } from "@sampan/registry/schema";
-import { ApiError, type Parts, type Rest, type SendOptions, send } from "../../api/client.ts";
+import type { Endpoint, ReplyOf, Rest } from "@sampan/registry/api";
+import { type SecondFactorStep, secondFactorStepOf } from "@sampan/registry/schema";
+import { ApiError, type Parts, type SendOptions, send } from "../../api/client.ts";
 import { queryClient, sessionKey } from "../../api/queries.ts";
 import { loadSession } from "../../api/session.ts";
 import { createFormats } from "../../i18n/format.ts";
@@ -28,7 +28,7 @@ export async function logIn(
   try {
     await postLogin("POST /c/login", { body: { principal, password, code }, isForm: true });
   } catch (error) {
-    const step = error instanceof ApiError ? secondFactorStepIn(error.message) : null;
+    const step = error instanceof ApiError ? secondFactorStepOf(error.code) : null;
     if (step === null) throw error;
     return step;
   }
@@ -42,17 +42,22 @@ export async function logIn(
 }
 
 function explain(error: ApiError): Error {
-  if (error.status === 429) {
-    const seconds = /(\d+) s$/.exec(error.message)?.[1];
-    return seconds === undefined ? error : new Error(text("lockedOut", { count: Number(seconds) }));
+  const count = Number(error.headers.get("Retry-After"));
+  if (error.status === 429 && count > 0) return new Error(text("lockedOut", { count }));
+  switch (error.code) {
+    case "cross-site":
+      return new Error(text("unknownAddress"));
+    case "wrong-password":
+      return new Error(text("wrongPassword"));
+    case "user-disabled":
+      return new Error(text("userDisabled"));
+    case "wrong-code": {
+      // The message ends with the registry's time. The Date header may come from a proxy's clock.
+      const time = new Date(error.message.split(" ").at(-1) ?? "");
+      const { dateTime } = createFormats(document.documentElement.lang);
+      return new Error(factorText("wrongCode", { time: dateTime(time) }));
+    }
+    default:
+      return error;
   }
-  if (error.message.startsWith("cross-site ")) return new Error(text("unknownAddress"));
-  const time = /^the code is wrong .* (\S+)$/.exec(error.message)?.[1];
-  if (time !== undefined) {
-    const { dateTime } = createFormats(document.documentElement.lang);
-    return new Error(factorText("wrongCode", { time: dateTime(new Date(time)) }));
-  }
-  if (error.status !== 401) return error;
-  if (error.message.startsWith("wrong ")) return new Error(text("wrongPassword"));
-  return /^the user .* is disabled/.test(error.message) ? new Error(text("userDisabled")) : error;
 }

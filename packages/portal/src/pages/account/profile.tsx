@@ -96,8 +96,7 @@ function PasswordForm({ user }: { readonly user: ApiUser }): ReactNode {
     const body = { old_password: current, new_password: password };
     await send("PUT /users/:user/password", { params: { user: user.user_id }, body }).catch(
       (error: unknown) => {
-        const isWrong =
-          error instanceof ApiError && error.message.includes("old password is wrong");
+        const isWrong = error instanceof ApiError && error.code === "wrong-old-password";
         throw isWrong ? new Error(t("wrongCurrentPassword")) : error;
       },
     );

@@ -4,7 +4,13 @@ import { type Env, err, ok, type Result } from "@sampan/env";
 import { secondFactorMissing, tooMany, wrongPassword } from "../../auth/failure.ts";
 import type { Identity } from "../../auth/identity.ts";
 import { userIdentity } from "../../auth/verification/revalidation.ts";
-import { authFailed, commitFailed, failed, unauthorized } from "../../management/failure.ts";
+import {
+  authFailed,
+  commitFailed,
+  failed,
+  unauthorized,
+  withCode,
+} from "../../management/failure.ts";
 import { type ApiReply, type ApiRequest, type Context, read } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { secretFingerprint } from "../../meta/secret-fingerprint.ts";
@@ -67,10 +73,13 @@ export function wrongCodeText({ clock }: Env): string {
 export function factorFailed({ env }: Context, failure: FactorFailure): ApiReply {
   switch (failure.code) {
     case "code-wrong":
-      return unauthorized(wrongCodeText(env));
+      return withCode("wrong-code", unauthorized(wrongCodeText(env)));
     case "key-unreadable":
-      return unauthorized(
-        "the code cannot be checked, because its key cannot be decrypted; use a recovery code",
+      return withCode(
+        "login-refused",
+        unauthorized(
+          "the code cannot be checked, because its key cannot be decrypted; use a recovery code",
+        ),
       );
     case "locked":
       return authFailed(tooMany(Math.ceil(failure.waitMs / 1000)));

@@ -15,6 +15,7 @@ import {
 import { runTransaction } from "../../meta/outcome.ts";
 import { decodeJson } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { errorCodeHeader, errorCodeOf } from "../../schema/error-codes.ts";
 import { userRecords } from "../users/tables.store.ts";
 import { findUser, putUser, type User } from "../users/users.store.ts";
 import { createLazyRuleMatcher } from "../workload-identity/index.ts";
@@ -223,3 +224,28 @@ check(
     equal(await isReported(), false);
   },
 );
+
+check("a refused login has the code that its message alone would give", async (api) => {
+  const expect = ({ status, headers, json }: Answer, code: string) => {
+    equal(headers.get(errorCodeHeader), code);
+    equal(errorCodeOf({ status, headers: new Headers() }, json.errors[0].message), code);
+  };
+  const ann = await api.addUser("ann");
+  expect(await post(api, "ann", "login", { password: "wrong" }), "wrong-password");
+  const id = (await api.call(me, ann)).json.user_id;
+  const body = { old_password: "wrong", new_password: "Another password 1" };
+  expect(
+    await api.call(`PUT /api/v2.0/users/${id}/password`, { ...ann, body }),
+    "wrong-old-password",
+  );
+  const headers = { "sec-fetch-site": "cross-site", origin: "https://other.test" };
+  expect(await api.call("POST /c/login", { authorization: null, headers, body: {} }), "cross-site");
+  const { firstCode, secret } = await enrolled(api, "ann");
+  expect(await post(api, "ann", "login"), "second-factor-code");
+  expect(await post(api, "ann", "login", { code: firstCode }), "wrong-code");
+  api.pass(3_600_000);
+  expect(
+    await post(api, "admin", "second-factor/enable", { secret, code: firstCode }),
+    "wrong-code",
+  );
+});

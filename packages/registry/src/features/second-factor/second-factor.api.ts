@@ -7,7 +7,7 @@ import { isAdmin } from "../../auth/permissions/permissions.ts";
 import { userIdentity } from "../../auth/verification/revalidation.ts";
 import { viaRoute } from "../../management/audit-state.ts";
 import { denyIfExpiring } from "../../management/delegation.ts";
-import { commitFailed, failed } from "../../management/failure.ts";
+import { commitFailed, failed, withCode } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
 import { reply, route } from "../../management/route.ts";
 import type {
@@ -176,7 +176,7 @@ async function enable(
   const recoveryCodes = makeRecoveryCodes(context.env);
   const enrolled = await enrol(context, user.value, { secret, code, recoveryCodes });
   if (!enrolled.ok && enrolled.error.code === "code-wrong")
-    return failed("bad-request", wrongCodeText(context.env));
+    return withCode("wrong-code", failed("bad-request", wrongCodeText(context.env)));
   if (!enrolled.ok) return factorFailed(context, enrolled.error);
   applyAtOnce(context);
 

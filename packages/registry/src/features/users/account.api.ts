@@ -10,7 +10,7 @@ import { systemCatalogue } from "../../core/robot-permissions.ts";
 import { viaRoute } from "../../management/audit-state.ts";
 import { findAsked } from "../../management/authorization.ts";
 import { denyIfExpiringToken, denyTakeover } from "../../management/delegation.ts";
-import { authFailed, commitFailed, failed } from "../../management/failure.ts";
+import { authFailed, commitFailed, failed, withCode } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, ListReply } from "../../management/route.ts";
 import { read, reply, route } from "../../management/route.ts";
 import type { ApiPasswordRequest, ApiPermission, ApiUser } from "../../schema/index.ts";
@@ -139,7 +139,7 @@ async function changePassword(
   if (changed.ok) return reply(200, null);
   switch (changed.error.code) {
     case "wrong":
-      return failed("forbidden", "the old password is wrong");
+      return withCode("wrong-old-password", failed("forbidden", "the old password is wrong"));
     case "password-weak":
       return failed("bad-request", changed.error.message);
     case "too-many":
