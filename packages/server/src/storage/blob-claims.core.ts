@@ -115,7 +115,7 @@ export function hasFailedOver(claimant: Claimant, current: CurrentClaim | null):
 /** Returns the cause, the usual remedy, and the condition under which a take-over is right. */
 function findRefusal(
   claimant: Claimant,
-  { ownership: { current }, listed, sample }: Findings,
+  { ownership: { current, isDamaged }, listed, sample }: Findings,
   hasForeign: boolean,
 ): string | null {
   const { place, name } = claimant;
@@ -130,6 +130,9 @@ function findRefusal(
     const where = isInFiles ? "a blobs directory" : current.place;
     const remedy = isInFiles ? "without --blobs" : `with --blobs ${current.place}`;
     return `the metadata store has its blobs in ${where}, not in ${name}; start ${remedy}. ${moved}`;
+  }
+  if (hasForeign && isDamaged) {
+    return `the record of this installation's claim on ${name} is damaged. If no other installation or copy uses these blobs`;
   }
   if (hasForeign) {
     return (

@@ -16,7 +16,7 @@ import { createFilesystemBlobs } from "@sampan/registry/blobs/filesystem";
 import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
 import { openS3Blobs } from "@sampan/registry/blobs/s3";
 import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
-import { commitBlob, install } from "@sampan/registry/meta";
+import { commitBlob, install, readBlobOwnership } from "@sampan/registry/meta";
 import { readEnvironment, resolveConfig } from "../config/config.ts";
 import { openDataDirectory } from "../data-directory/data-directory.ts";
 import { type ClaimOptions, claimBlobs } from "./blob-claims.ts";
@@ -525,4 +525,39 @@ test("a blob store that must be empty is refused before anything is written", as
   await addBlob(createFilesystemBlobs(world.env, { directory, pageCacheBytes: 1024 }));
   const start = world.start(records, { blobs: "filesystem", mustBeEmpty: true });
   await rejects(start, /already contains blobs/);
+});
+
+async function overwriteOwnership(store: Store, text: string): Promise<void> {
+  const { current } = await readBlobOwnership(store);
+  await store.transact(async (transaction) => {
+    const all = await transaction.scan({ start: Buffer.from("S"), end: null }, { limit: 1000 });
+    const record = all.find(({ value }) => Buffer.from(value).includes(`"id":"${current?.id}"`));
+    ok(record);
+    transaction.put(record.key, Buffer.from(text));
+  });
+}
+
+test("a damaged record of the claims deletes no shared blob until a take-over", async (t) => {
+  const world = await createWorld(t);
+  await world.copyStopped("original", "copy");
+  await world.start(await world.openDirectory("copy"));
+  const original = await world.openDirectory("original");
+  const running = await world.start(original);
+  await overwriteOwnership(original.store, "{");
+  equal(await deletes(running), false);
+  const said = await refusal(world.start(original));
+  match(said, /claim on s3:\S+ is damaged\. If no other installation/);
+  equal(await deletes(await world.start(original, { code: codeIn(said) })), true);
+  equal((await readBlobOwnership(original.store)).isDamaged, undefined);
+});
+
+test("a directory with its own blobs replaces a damaged record, but not a newer one", async (t) => {
+  const { openDirectory, start } = await createWorld(t);
+  const files = { blobs: "filesystem" };
+  const records = await openDirectory("data");
+  await start(records, files);
+  await overwriteOwnership(records.store, "{");
+  equal(await deletes(await start(records, files)), true);
+  await overwriteOwnership(records.store, '{"v":99}');
+  await rejects(start(records, files), /start a newer sampan/);
 });

@@ -1,7 +1,7 @@
 // The record of where an installation's blobs are, and of the claims that it has made on them. It
 // describes one installation, so its key is among those that backups leave out.
 
-import { err, ok, type Result } from "@sampan/env";
+import { err, errorCode, ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { BlobLocation } from "../../blobs/blobs.ts";
 import { checkBlobLocation } from "../../blobs/location.ts";
@@ -16,6 +16,8 @@ export interface BlobOwnership {
   readonly claims: readonly string[];
   /** Null until the first claim has been written. */
   readonly current: CurrentClaim | null;
+  /** Set if the record is damaged, which counts as knowing no claim. It is not stored. */
+  readonly isDamaged?: true;
 }
 
 export interface CurrentClaim {
@@ -56,7 +58,8 @@ export function changeBlobOwnership(
   return runTransaction(store, async (transaction) => {
     const found = await read(transaction);
     if ((found.current?.id ?? null) !== expected) return err({ code: "changed" } as const);
-    blobOwnership.put(transaction, null, change(found));
+    const { claims, current } = change(found);
+    blobOwnership.put(transaction, null, { claims, current });
     return ok(null);
   });
 }
@@ -72,6 +75,13 @@ export async function sampleLocations(store: Store, limit: number): Promise<Blob
   return rows.filter(({ value }) => value.type !== "upload").map(({ id }) => checkBlobLocation(id));
 }
 
+/** The start reads it before any repair is possible. A record of a newer release still throws. */
 async function read(reader: Reader): Promise<BlobOwnership> {
-  return (await blobOwnership.get(reader, null)) ?? { claims: [], current: null };
+  const none = { claims: [], current: null };
+  try {
+    return (await blobOwnership.get(reader, null)) ?? none;
+  } catch (error) {
+    if (errorCode(error) !== "corrupt") throw error;
+    return { ...none, isDamaged: true };
+  }
 }
