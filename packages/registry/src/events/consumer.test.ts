@@ -4,10 +4,16 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { type Store, type Transaction, transactionBytesMax } from "@sampan/kv/txn";
 import { strictStorm } from "@sampan/kv/txn/strict";
+import { text } from "../meta/key-formats.ts";
 import { runLoops } from "../meta/loop-runner.ts";
-import { setting } from "../meta/table.ts";
+import { json, setting, table } from "../meta/table.ts";
 import { type MetaWorld, nowMs, repository, withMeta } from "../meta/testing/meta-world.ts";
-import { createEventConsumers, type EventConsumer, type EventConsumersDeps } from "./consumer.ts";
+import {
+  consumersOfTable,
+  createEventConsumers,
+  type EventConsumer,
+  type EventConsumersDeps,
+} from "./consumer.ts";
 import { createCursor, cursors, readLag } from "./cursors.ts";
 import { createOutbox } from "./outbox.ts";
 import { purgeEventsBefore } from "./purge.ts";
@@ -213,5 +219,45 @@ test("unwanted events share a cursor write, and an idle consumer writes nothing"
     assert.ok(before <= 5, `${before} transactions`);
     await meta.env.clock.sleep(20_000);
     assert.equal(transactions, before);
+    await stop();
+  }));
+
+test("a damaged cursor stops only its own consumer, also at the start", () =>
+  withMeta({}, async (meta) => {
+    await meta.calm.transact(async (at) => at.put(cursors.key("damaged"), Buffer.from("{")));
+    const stop = await start(meta, [recorder("damaged"), recorder("healthy")]);
+    await emit(meta, "a", "skip");
+    await meta.env.clock.sleep(5_000);
+    assert.deepEqual(await recorded(meta, "damaged"), []);
+    assert.deepEqual(await recorded(meta, "healthy"), ["a"]);
+    await stop();
+  }));
+
+test("the member of a damaged record waits, and misses neither an event nor a purge", () =>
+  withMeta({}, async (meta) => {
+    const value = json<{ readonly name: string }>();
+    const members = table({
+      prefix: "Ssmember-",
+      key: text,
+      value,
+      name: "member",
+      repair: "delete",
+    });
+    await meta.calm.transact(async (transaction) => {
+      transaction.put(members.key("p"), Buffer.from("{"));
+      await createCursor(transaction, "p");
+    });
+    await emitUnconsumed(meta, "purged");
+    const purge = { dryRun: false, isMeant: () => true };
+    await purgeEventsBefore(meta.env, meta.calm, purge, new AbortController().signal);
+    const group = consumersOfTable(members, String, ({ name }) => recorder(name));
+    const stop = await start(meta, [group, recorder("healthy")]);
+    await meta.env.clock.sleep(5_000);
+    await emit(meta, "a");
+    await meta.env.clock.sleep(5_000);
+    assert.deepEqual(await recorded(meta, "healthy"), ["a"]);
+    await meta.calm.transact(async (transaction) => members.put(transaction, "p", { name: "p" }));
+    await meta.env.clock.sleep(60_000);
+    assert.deepEqual(await recorded(meta, "p"), ["resynchronised", "a"]);
     await stop();
   }));

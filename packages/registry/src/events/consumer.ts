@@ -7,11 +7,14 @@ import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
 import { forEachConcurrently } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
-import { type Reader, type Store, StoreError, type Transaction } from "@sampan/kv/txn";
+import { type Entry, type Reader, type Store, StoreError, type Transaction } from "@sampan/kv/txn";
 import { type Loop, loop, type Next } from "../meta/loop.ts";
 import { LoopRunner } from "../meta/loop-runner.ts";
-import { withSnapshot } from "../meta/snapshot.ts";
-import { createCursor, findCursor, putCursor } from "./cursors.ts";
+import { isUnreadable } from "../meta/record-bytes.ts";
+import { scanPages } from "../meta/scan-pages.ts";
+import { oneSnapshot, withSnapshot } from "../meta/snapshot.ts";
+import type { Table } from "../meta/table.ts";
+import { createCursor, cursors, findCursor, putCursor } from "./cursors.ts";
 import type { LogEvent } from "./event.ts";
 import { countLogged, readEvents, readHead } from "./log.ts";
 
@@ -40,11 +43,41 @@ export interface EventConsumer {
 
 /**
  * Consumers that come and go, such as one for each policy. The feature calls `createCursor` and
- * `deleteCursor` in the transactions that create and delete them.
+ * `cursors.delete` in the transactions that create and delete them.
  */
 export interface EventConsumerGroup {
   /** Returns the current members. It is called rarely while there are no new events. */
   list(reader: Reader): Promise<readonly EventConsumer[]>;
+}
+
+/** A group with a member for each record that needs one. A damaged record stops only its own member. */
+export function consumersOfTable<Id, Value>(
+  table: Table<Id, Value>,
+  cursorName: (id: Id) => string,
+  consumerOf: (record: Value) => EventConsumer | null,
+): EventConsumerGroup {
+  function memberOf({ key, value }: Entry): EventConsumer | [] {
+    try {
+      return consumerOf(table.decode(value)) ?? [];
+    } catch (error) {
+      return stalled(cursorName(table.idOf(key)), error);
+    }
+  }
+  return {
+    async list(reader) {
+      const members: EventConsumer[] = [];
+      for await (const page of scanPages(oneSnapshot(reader), table.range(), { limit: 1_000 })) {
+        members.push(...page.flatMap(memberOf));
+      }
+      return members;
+    },
+  };
+}
+
+/** Fails at every event, so that its cursor stays and the log and the health check name it. */
+function stalled(name: string, error: unknown): EventConsumer {
+  const fail = () => Promise.reject(error);
+  return { name, wants: () => true, handle: fail, resynchronise: fail };
 }
 
 export interface EventConsumersDeps {
@@ -153,7 +186,7 @@ class ConsumerLoop implements EventConsumers {
     const found = await withSnapshot(this.deps.store, async (snapshot) => {
       const { seq, untilMs } = this.settled;
       const mayBeIdle = this.env.clock.monotonic() < untilMs;
-      const [{ seq: head }, cursors] = await Promise.all([
+      const [{ seq: head }, read] = await Promise.all([
         readHead(snapshot),
         mayBeIdle ? null : readCursors(snapshot, this.deps.consumers),
       ]);
@@ -163,7 +196,7 @@ class ConsumerLoop implements EventConsumers {
         work: await this.readWork(
           snapshot,
           head,
-          cursors ?? (await readCursors(snapshot, this.deps.consumers)),
+          read ?? (await readCursors(snapshot, this.deps.consumers)),
         ),
       };
     });
@@ -186,11 +219,11 @@ class ConsumerLoop implements EventConsumers {
   }
 
   /** Reads the next events of each consumer. Consumers at the same position share one read. */
-  private async readWork(reader: Reader, head: number, cursors: readonly Cursor[]) {
+  private async readWork(reader: Reader, head: number, members: readonly Cursor[]) {
     const current = new Map<string, Progress>();
     const spans = new Map<number, Span>();
     const work: Work[] = [];
-    for (const { consumer, stored } of cursors) {
+    for (const { consumer, stored } of members) {
       if (stored === null) continue;
       const progress = this.progress.get(consumer.name) ?? progressAt(stored);
       if (stored >= progress.seq) {
@@ -267,10 +300,12 @@ class ConsumerLoop implements EventConsumers {
     while (behind.length > 0) {
       const page = behind.splice(0, flushedTogetherMax);
       const outcome = await this.deps.store.transact(async (transaction) => {
-        const cursors = await Promise.all(page.map(([name]) => findCursor(transaction, name)));
+        const found = await cursors.readable.getMany(
+          transaction,
+          page.map(([name]) => name),
+        );
         for (const [index, [name, { seq }]] of page.entries()) {
-          const stored = cursors[index] ?? null;
-          if (stored !== null && stored < seq) putCursor(transaction, name, seq);
+          if ((found[index]?.seq ?? seq) < seq) putCursor(transaction, name, seq);
         }
       });
       const flushAtMs = outcome.type === "committed" ? null : nowMs + backoff.firstMs;
@@ -287,10 +322,14 @@ export async function readCursors(
     consumers.map(async (each) => {
       const members = "name" in each ? [each] : await each.list(reader);
       return Promise.all(
-        members.map(async (consumer) => ({
-          consumer,
-          stored: await findCursor(reader, consumer.name),
-        })),
+        members.map(async (consumer) => {
+          try {
+            return { consumer, stored: await findCursor(reader, consumer.name) };
+          } catch (error) {
+            if (!isUnreadable(error)) throw error;
+            return { consumer: stalled(consumer.name, error), stored: 0 };
+          }
+        }),
       );
     }),
   );

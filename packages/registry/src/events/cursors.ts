@@ -39,7 +39,8 @@ export function putCursor(transaction: Transaction, name: string, seq: number): 
 
 /** Creates the cursor at the end of the log, unless it exists. */
 export async function createCursor(transaction: Transaction, name: string): Promise<void> {
-  if ((await findCursor(transaction, name)) !== null) return;
+  // A damaged cursor exists too, and must not keep the background work from starting.
+  if ((await transaction.get(cursors.key(name))) !== null) return;
   putCursor(transaction, name, (await readHead(transaction)).seq);
 }
 

@@ -21,7 +21,6 @@ import {
   changeLock,
   cursorName,
   findInstance,
-  findPolicy,
   listPolicies,
   type PreheatFailure,
   preheatPolicies,
@@ -108,7 +107,7 @@ async function armTrigger(transaction: Transaction, policy: Policy): Promise<voi
 export function deletePolicy(store: Store, policy: Policy, by: Actor): Promise<Outcome> {
   const { name, project } = policy;
   return runTransaction<null, PreheatFailure>(store, async (transaction) => {
-    if ((await findPolicy(transaction, policy)) === null) return ok(null);
+    if ((await preheatPolicies.get(transaction, policy)) === null) return ok(null);
     const executions = await listExecutions(transaction, vendorOf(policy));
     const running = executions.find(({ status }) => !isFinal(status));
     if (running !== undefined) {
@@ -124,7 +123,9 @@ export function deletePolicy(store: Store, policy: Policy, by: Actor): Promise<O
 /** Deletes the policies of deleted projects. Their running tasks end when they notice. */
 export function createProjectCleanup(env: Env): EventConsumer {
   async function removeOrphans(transaction: Transaction, isSuspect: (policy: Policy) => boolean) {
-    for (const policy of (await listPolicies(transaction, null)).filter(isSuspect)) {
+    // The repair of a damaged policy deletes it if its project is gone.
+    const policies = await listPolicies(transaction, null, { skipsDamaged: true });
+    for (const policy of policies.filter(isSuspect)) {
       // A new project may have taken the name since.
       const project = await findProjectById(transaction, policy.projectId);
       if (project === null) await removePolicy(transaction, policy, env.clock.now());

@@ -10,7 +10,7 @@ import { beginScheduled, listSchedules } from "../../jobs/schedules.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { attachCopy } from "../lazy-pull/testing/attach-copy.ts";
-import { listPolicies, preheatJob, scheduleJob } from "./records.store.ts";
+import { listPolicies, preheatJob, preheatPolicies, scheduleJob } from "./records.store.ts";
 import { instances, policies, startWorld } from "./testing/preheat-world.ts";
 
 test("an instance keeps its credential secret, and only for its own endpoint", async (t) => {
@@ -193,4 +193,18 @@ test("a policy whose filter matches only TAG-esgz preheats the copy when it is m
     JSON.stringify(provider.posts[0]?.json),
     new RegExp(`manifests/(?:v1-esgz|${copy.digest})`),
   );
+});
+
+test("a damaged policy delays only itself, and misses no push", async (t) => {
+  const { store, call, push, policy, provider, until } = await startWorld(t);
+  for (const name of ["damaged", "sound"]) {
+    await call(`POST ${policies}`, 201, policy(name, { trigger: "event_based" }));
+  }
+  const [first] = await withSnapshot(store, (reader) => listPolicies(reader, null));
+  ok(first);
+  await store.transact(async (at) => at.put(preheatPolicies.key(first), Buffer.from("{")));
+  await push("team/app", "v1");
+  await until(() => provider.posts.length === 1);
+  await store.transact(async (at) => preheatPolicies.put(at, first, first));
+  await until(() => provider.posts.length === 2);
 });

@@ -91,10 +91,6 @@ export async function listInstances(reader: Reader): Promise<Instance[]> {
   return [{ ...builtIn, isDefault: !stored.some(({ isDefault }) => isDefault) }, ...stored];
 }
 
-export function findPolicy(reader: Reader, policy: PolicyRef): Promise<Policy | null> {
-  return preheatPolicies.get(reader, policy);
-}
-
 /** Lists the policies of one project, or of all if `projectId` is null. */
 export function listPolicies(
   reader: Reader,

@@ -16,7 +16,7 @@ import {
 } from "./open-provider.ts";
 import type { Policy } from "./policy.core.ts";
 import type { PreheatProgress, ProviderJob } from "./provider.ts";
-import { findInstance, findPolicy, type PolicyRef, preheatJob } from "./records.store.ts";
+import { findInstance, type PolicyRef, preheatJob, preheatPolicies } from "./records.store.ts";
 import { type Image, refusalOf } from "./selection.ts";
 
 export type TaskParameters = {
@@ -86,7 +86,7 @@ async function prepare(
   reader: Snapshot,
   task: TaskParameters,
 ): Promise<Result<OpenedProvider & { readonly policy: Policy; readonly name: string }, string>> {
-  const policy = await findPolicy(reader, task.policy);
+  const policy = await preheatPolicies.get(reader, task.policy);
   const project = policy && (await findProjectById(reader, policy.projectId));
   const instance = policy && (await findInstance(reader, policy.instanceId));
   if (!policy || !project || !instance) throw new FinalJobError(policyDeleted);
@@ -114,7 +114,7 @@ async function waitFor(
       if (!(error instanceof IoError) || failures > pollRetriesMax) throw error;
     }
     await env.clock.sleep(backoffMs(pollBackoff, polls), signal);
-    const current = await withSnapshot(store, (reader) => findPolicy(reader, policy));
+    const current = await withSnapshot(store, (reader) => preheatPolicies.get(reader, policy));
     if (current === null) throw new FinalJobError(policyDeleted);
   }
   throw new IoError("timeout", `job ${job.id} did not finish in ${preheatMsMax / 60_000} minutes`);

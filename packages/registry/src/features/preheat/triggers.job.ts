@@ -6,7 +6,11 @@ import type { Snapshot } from "@sampan/kv/txn";
 import { copyChangeIn } from "../../content/manifests/copy-events.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
 import { findRuleProblem } from "../../content/tags/rule-matches.ts";
-import type { EventConsumer, EventConsumerGroup } from "../../events/consumer.ts";
+import {
+  consumersOfTable,
+  type EventConsumer,
+  type EventConsumerGroup,
+} from "../../events/consumer.ts";
 import type { LogEvent } from "../../events/event.ts";
 import {
   addExecution,
@@ -28,11 +32,10 @@ import { followsEvents, type Policy, selectorsOf } from "./policy.core.ts";
 import {
   cursorName,
   findInstance,
-  findPolicy,
-  listPolicies,
   type PolicyRef,
   type PreheatFailure,
   preheatJob,
+  preheatPolicies,
   scheduleJob,
   vendorOf,
 } from "./records.store.ts";
@@ -126,7 +129,9 @@ export function createScheduleJob(deps: PreheatDeps): JobKind {
     kept: 10,
     async run({ log }, parameters) {
       const reference = parameters as PolicyRef;
-      const policy = await withSnapshot(deps.store, (reader) => findPolicy(reader, reference));
+      const policy = await withSnapshot(deps.store, (reader) =>
+        preheatPolicies.get(reader, reference),
+      );
       if (policy === null) return;
       const started = await runPolicy(deps, policy, null);
       if (started.ok) log.info(`started preheat execution ${started.value.id}`);
@@ -137,12 +142,9 @@ export function createScheduleJob(deps: PreheatDeps): JobKind {
 }
 
 export function createPreheatConsumers(deps: PreheatDeps): EventConsumerGroup {
-  return {
-    async list(reader) {
-      const policies = await listPolicies(reader, null);
-      return policies.filter(followsEvents).map((policy) => consumerOf(deps, policy));
-    },
-  };
+  return consumersOfTable(preheatPolicies, cursorName, (policy) =>
+    followsEvents(policy) ? consumerOf(deps, policy) : null,
+  );
 }
 
 /** The task asks the pull policies, because a new image may not have its scan or signature yet. */

@@ -16,7 +16,7 @@ import { listPolicies } from "./policies/policies.store.ts";
 import { hasEvents, type Policy } from "./policies/policy.core.ts";
 import { nameOf } from "./transfer/item.core.ts";
 import { listLocalRepositories } from "./transfer/local-source.store.ts";
-import { type Change, changeQueues, findComparison, type Queue } from "./workers/changes.store.ts";
+import { type Change, changeQueues, comparisons, type Queue } from "./workers/changes.store.ts";
 import { findLease } from "./workers/lease.ts";
 import { isQueuePaused } from "./workers/queue.ts";
 
@@ -127,7 +127,8 @@ function checkPolicies(
 ): Promise<Problem[]> {
   return withSnapshot(store, async (reader) => {
     const problems: Problem[] = [];
-    await forEachConcurrently(await listPolicies(reader), checkedTogetherMax, async (policy) => {
+    const policies = await listPolicies(reader, { skipsDamaged: true });
+    await forEachConcurrently(policies, checkedTogetherMax, async (policy) => {
       const fault = policy.enabled ? await check(reader, policy) : null;
       if (fault === null) return;
       const message = withoutSecrets(fault.message);
@@ -145,7 +146,7 @@ async function findBlockage(
 ): Promise<Fault | null> {
   const [oldest, comparison] = await Promise.all([
     findOldest(reader, policy, "pending"),
-    findComparison(reader, policy.id),
+    comparisons.get(reader, { policy: policy.id }),
   ]);
   const sinceMs = Math.min(...[oldest, comparison].flatMap((each) => each?.sinceMs ?? []));
   if (!Number.isFinite(sinceMs) || isRecent(sinceMs, nowMs) || (await isQueuePaused(reader)))

@@ -17,7 +17,6 @@ import {
   type ChangeFailure,
   type Comparison,
   comparisons,
-  findComparison,
   type NewChange,
   queueChanges,
   retryWaitMsMax,
@@ -215,7 +214,7 @@ export async function runComparison(
   }
   await flush();
   await lease.write(async (transaction) => {
-    const found = await findComparison(transaction, id);
+    const found = await comparisons.get(transaction, { policy: id });
     if (found?.stamp === comparison.stamp) comparisons.delete(transaction, { policy: id });
   });
 }

@@ -10,7 +10,7 @@ import { withSnapshot } from "../../../meta/snapshot.ts";
 import { scanValues } from "../../../meta/table-scans.ts";
 import { listExecutions } from "../executions/executions.store.ts";
 import type { FailingReference, PolicyStatus } from "../replication.ts";
-import { changeQueues, findComparison } from "../workers/changes.store.ts";
+import { changeQueues, comparisons } from "../workers/changes.store.ts";
 import { wantsEvent } from "../workers/consumer.ts";
 import { findLease } from "../workers/lease.ts";
 import { isQueuePaused } from "../workers/queue.ts";
@@ -29,7 +29,7 @@ export async function readStatus(
   nowMs: number,
 ): Promise<PolicyStatus> {
   const { id } = policy;
-  const comparison = await findComparison(reader, id);
+  const comparison = await comparisons.get(reader, { policy: id });
   const unread = await readUnread(reader, policy);
   let sinceMs = Math.min(comparison?.sinceMs ?? nowMs, unread.firstMs ?? nowMs);
   let pending = 0;
@@ -70,7 +70,7 @@ export async function readStatus(
 export async function readBacklog(reader: Snapshot, nowMs: number): Promise<Backlog> {
   let count = 0;
   let latencyMs = 0;
-  for (const policy of await listPolicies(reader)) {
+  for (const policy of await listPolicies(reader, { skipsDamaged: true })) {
     if (!policy.enabled) continue;
     const { pending, failing, lagMs, isPaused } = await readStatus(reader, policy, nowMs);
     count += pending - failing;
@@ -143,7 +143,7 @@ export function createLagMetrics(env: Env, store: Store): Loop {
   let published: readonly string[] = [];
 
   async function publish(reader: Snapshot): Promise<void> {
-    const policies = (await listPolicies(reader)).filter(followsEvents);
+    const policies = (await listPolicies(reader, { skipsDamaged: true })).filter(followsEvents);
     const names = policies.map(({ name }) => name);
     for (const policy of published.filter((name) => !names.includes(name))) {
       for (const { gauge } of gauges) gauge.set(0, { policy });

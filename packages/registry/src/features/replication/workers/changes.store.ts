@@ -3,7 +3,7 @@
 // reference, and deletes the record afterwards unless a newer change has touched it.
 
 import { isDueAt } from "@sampan/env";
-import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { type KeyFormat, repository, text, u8, u32 } from "../../../meta/key-formats.ts";
 import { json, type Repair, table } from "../../../meta/table.ts";
@@ -180,7 +180,7 @@ export async function queueComparison(
     onlyAdds = false,
   }: Pick<Comparison, "withDeletions" | "onlyAdds"> & { readonly nowMs: number },
 ): Promise<void> {
-  const before = await findComparison(transaction, policyId);
+  const before = await comparisons.get(transaction, { policy: policyId });
   const comparison: Comparison = {
     sinceMs: before?.sinceMs ?? nowMs,
     withDeletions: withDeletions || before?.withDeletions === true,
@@ -189,10 +189,6 @@ export async function queueComparison(
   };
   comparisons.put(transaction, { policy: policyId }, comparison);
   signalWork(transaction, policyId);
-}
-
-export function findComparison(reader: Reader, policyId: number): Promise<Comparison | null> {
-  return comparisons.get(reader, { policy: policyId });
 }
 
 /** Exists while a policy has work. These records are all that an idle process polls. */

@@ -6,7 +6,11 @@ import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import { copyChangeIn } from "../../../content/manifests/copy-events.ts";
 import { resolveLazyTag } from "../../../content/tags/lazy-tags.ts";
 import { listTagsOf } from "../../../content/tags/tags.ts";
-import type { EventConsumer, EventConsumerGroup } from "../../../events/consumer.ts";
+import {
+  consumersOfTable,
+  type EventConsumer,
+  type EventConsumerGroup,
+} from "../../../events/consumer.ts";
 import type { LogEvent } from "../../../events/event.ts";
 import { proxyCacheActor } from "../../proxy-cache/names.core.ts";
 import { policyCopies } from "../deletion/copies.store.ts";
@@ -17,7 +21,7 @@ import {
   type Filters,
   subjectOfTag,
 } from "../policies/filters.core.ts";
-import { cursorName, listPolicies } from "../policies/policies.store.ts";
+import { cursorName, replicationPolicies } from "../policies/policies.store.ts";
 import { followsEvents, type Policy } from "../policies/policy.core.ts";
 import { type NewChange, queueChanges, queueComparison } from "./changes.store.ts";
 
@@ -25,12 +29,9 @@ import { type NewChange, queueChanges, queueComparison } from "./changes.store.t
 const labelledTagsMax = 100;
 
 export function createPolicyConsumers(env: Env, onQueued: () => void): EventConsumerGroup {
-  return {
-    async list(reader) {
-      const policies = (await listPolicies(reader)).filter(followsEvents);
-      return policies.map((policy) => consumerOf(env, policy, onQueued));
-    },
-  };
+  return consumersOfTable(replicationPolicies, cursorName, (policy) =>
+    followsEvents(policy) ? consumerOf(env, policy, onQueued) : null,
+  );
 }
 
 function consumerOf(env: Env, policy: Policy, onQueued: () => void): EventConsumer {

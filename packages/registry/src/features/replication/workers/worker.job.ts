@@ -21,7 +21,7 @@ import {
   type Change,
   type Comparison,
   changeQueues,
-  findComparison,
+  comparisons,
   isRetryDueAt,
   policyActivities,
   type Queue,
@@ -142,7 +142,9 @@ export class PolicyWorker {
       this.#retryAtMs = Number.POSITIVE_INFINITY;
       return true;
     }
-    const comparison = this.#has("comparison") ? null : await findComparison(reader, this.#id);
+    const comparison = this.#has("comparison")
+      ? null
+      : await comparisons.get(reader, { policy: this.#id });
     if (comparison !== null) this.#compare(comparison);
     const stop = await queueStops.get(reader, { policy: this.#id });
     if (stop !== null) this.#stopChanges(stop);
