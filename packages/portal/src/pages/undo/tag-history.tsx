@@ -1,4 +1,4 @@
-// The timeline of a tag, with rollback. The tag and its repository need not exist any more.
+// The history of a tag, with rollback. The tag and its repository need not exist any more.
 
 import { Anchor, Badge, Button, Group, Paper, Text, Timeline } from "@mantine/core";
 import { ArrowRight, Plus, Tag, X } from "lucide-react";

@@ -17,7 +17,9 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { fields, project, repository, tag, u32 } from "../../meta/key-formats.ts";
 import { RecordReader, RecordWriter, readable } from "../../meta/record-bytes.ts";
+import { oneSnapshot } from "../../meta/snapshot.ts";
 import { setting, table } from "../../meta/table.ts";
+import { deletePage } from "../../meta/table-scans.ts";
 import { tagRecords } from "../manifests/manifest-records.ts";
 
 const tombstoneVersion = 1;
@@ -152,41 +154,44 @@ export async function putTombstones(
     const { project, bucket } = id;
     tombstones.put(transaction, id, tombstone);
     ranges.set(`${project} ${bucket}`, tombstones.range({ project, bucket }));
-    added.add(Buffer.from(tombstones.key(id)).toString("latin1"));
+    added.add(`${id.repository}:${id.tag}`);
   }
-  // Concurrent deletions can overfill a bucket, and the next one trims it.
+  // Concurrent deletions can overfill a bucket, and the next one trims it. A damaged tombstone does not count.
   const limit = 2 * bucketTombstonesMax;
-  const scans = [...ranges.values()].map((range) => transaction.scan(range, { limit }));
-  for (const entries of await Promise.all(scans)) {
-    if (entries.length <= bucketTombstonesMax) continue;
-    const oldest = entries
-      .filter(({ key }) => !added.has(Buffer.from(key).toString("latin1")))
-      .sort((a, b) => decodeTombstone(a.value).deletedMs - decodeTombstone(b.value).deletedMs)
-      .slice(0, entries.length - bucketTombstonesMax);
-    for (const { key } of oldest) transaction.delete(key);
+  const scans = [...ranges.values()].map((range) =>
+    tombstones.readable.scan(transaction, range, { limit }),
+  );
+  for (const rows of await Promise.all(scans)) {
+    if (rows.length <= bucketTombstonesMax) continue;
+    const oldest = rows
+      .filter(({ id }) => !added.has(`${id.repository}:${id.tag}`))
+      .sort((a, b) => a.value.deletedMs - b.value.deletedMs)
+      .slice(0, rows.length - bucketTombstonesMax);
+    for (const { id } of oldest) tombstones.delete(transaction, id);
   }
 }
 
-/** Lists up to `limit` tombstones of the project in a fixed order, continuing after `after`. */
+/** Lists up to `limit` readable tombstones of the project in a fixed order, continuing after `after`. */
 export async function listTombstones(
   reader: Reader,
   project: ProjectName,
   { after, limit }: { readonly after: TagName | null; readonly limit: number },
 ): Promise<Tombstone[]> {
   const range = tombstones.range({ project }, after && tombstoneId(after));
-  const rows = await tombstones.scan(reader, range, { limit });
-  return rows.map(({ id: { repository, tag }, value }) => ({ repository, tag, ...value }));
+  const found: Tombstone[] = [];
+  for await (const rows of tombstones.readable.pages(oneSnapshot(reader), range, { limit })) {
+    found.push(
+      ...rows.map(({ id: { repository, tag }, value }) => ({ repository, tag, ...value })),
+    );
+    if (found.length >= limit) break;
+  }
+  return found.slice(0, limit);
 }
 
-const removedPage = 1_000;
-
 /** Deletes a page of the project's tombstones. Returns true if more may remain. */
-export async function removeProjectTombstones(
+export function removeProjectTombstones(
   transaction: Transaction,
   project: ProjectName,
 ): Promise<boolean> {
-  const range = tombstones.range({ project });
-  const entries = await transaction.scan(range, { limit: removedPage, keysOnly: true });
-  for (const { key } of entries) transaction.delete(key);
-  return entries.length === removedPage;
+  return deletePage(transaction, tombstones.range({ project }));
 }

@@ -13,7 +13,7 @@ import { FinalJobError, type JobKind, JobPostponed } from "../../jobs/job-kind.t
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
-import { recentStates } from "../tag-history/timeline.store.ts";
+import { recentStates } from "../tag-history/past-states.store.ts";
 import { tagCleanupJobName } from "./lazy-pull.core.ts";
 import { isOutdated } from "./outdated-tags.core.ts";
 import { readOnlyWaitMs } from "./run.ts";

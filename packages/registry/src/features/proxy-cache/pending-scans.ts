@@ -9,7 +9,7 @@ import { createManifestKinds } from "../../content/manifests/manifest-kinds.ts";
 import { statManifest } from "../../content/manifests/manifests.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isUnfinished, readImageRecords } from "../scanning/scans/scan-status.ts";
-import { recentStates } from "../tag-history/timeline.store.ts";
+import { recentStates } from "../tag-history/past-states.store.ts";
 import { runnableImagesOf } from "../vulnerability-policy/pull-check.ts";
 import { keyOf } from "./manifest-fills.ts";
 import type { CacheDeps, CachedRepository } from "./upstream.ts";

@@ -7,13 +7,13 @@ import { trashPeriodMsMax } from "../../core/trash-period.ts";
 import { Ages } from "../../meta/ages/ages.ts";
 import { type Loop, loop } from "../../meta/loop.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { millisecondsOf } from "../backup/origin.store.ts";
 import { isReadOnly } from "../configuration/configuration.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { readTrashPeriod } from "../trash/period/period.store.ts";
 import {
-  decodeChange,
   deleteChange,
   type StoredChange,
   tagChanges,
@@ -85,11 +85,19 @@ async function expirePage(
     deleteChange(transaction, start);
     await raiseHorizon(transaction, start.projectId, start.atMs);
   };
-  for (const change of entries.map(decodeChange)) {
-    if (tagSegments(change) !== tag) {
+  for (const { key, value } of entries) {
+    const id = tagChanges.idOf(key);
+    if (tagSegments(id) !== tag) {
       await finishTag();
-      [tag, kept, start] = [tagSegments(change), 0, null];
+      [tag, kept, start] = [tagSegments(id), 0, null];
     }
+    const record = readable(value, tagChanges.decode);
+    // An unreadable change stays until it is repaired, and so does the last change of its tag.
+    if (record === null) {
+      kept += 1;
+      continue;
+    }
+    const change = { ...id, ...record };
     if (start !== null) {
       deleteChange(transaction, change);
       truncateAt(transaction, start);

@@ -32,11 +32,11 @@ import { completeSinceMs } from "./horizon.store.ts";
 import {
   changesRange,
   type PastState,
+  type PastStates,
   readChanges,
   stateAt,
-  type Timeline,
-  timelineOf,
-} from "./timeline.store.ts";
+  statesOf,
+} from "./past-states.store.ts";
 
 export const historyParams = {
   type: "object",
@@ -96,7 +96,7 @@ export interface History extends ProjectTag {
   readonly name: string;
   readonly current: Digest | null;
   readonly newest: PastState;
-  timeline(): Timeline;
+  pastStates(): PastStates;
 }
 
 /** Returns the history of the tag in the path, or an error response. */
@@ -112,10 +112,10 @@ export async function historyAt(
   const value = await reader.get(tagRecords.key({ repository, tag: tag.value }));
   const record = readable(value, tagRecords.decode);
   const of = { projectId: project.id, path: pathOf(repository), tag: tag.value };
-  const timeline = () => timelineOf(record, readChanges(reader, of));
+  const pastStates = () => statesOf(record, readChanges(reader, of));
   const name = `${repository}:${tag.value}`;
-  for await (const newest of timeline()) {
-    return ok({ ...of, repository, name, current: record?.digest ?? null, newest, timeline });
+  for await (const newest of pastStates()) {
+    return ok({ ...of, repository, name, current: record?.digest ?? null, newest, pastStates });
   }
   return err(failed("not-found", `tag ${name} not found, and it has no history`));
 }
@@ -123,13 +123,13 @@ export async function historyAt(
 /** Returns the state that was in force at the time, or an error response. */
 export async function stateAtTime(
   reader: Reader,
-  { projectId, name, timeline }: History,
+  { projectId, name, pastStates }: History,
   time: string,
 ): Promise<Result<PastState, ApiReply>> {
   const atMs = parsePrintedDate(time);
   if (!atMs.ok) return err(failed("bad-request", `the time ${JSON.stringify(time)} ${atMs.error}`));
   const horizonMs = await completeSinceMs(reader, projectId);
-  const found = await stateAt(timeline(), { atMs: atMs.value, horizonMs });
+  const found = await stateAt(pastStates(), { atMs: atMs.value, horizonMs });
   if (found.type === "known") return ok(found.state);
   const at = isoTime(atMs.value);
   const message =
@@ -156,7 +156,7 @@ async function readPage(reader: Snapshot, history: History, { page, page_size }:
   const end = page * page_size;
   const states: PastState[] = [];
   let total = 0;
-  for await (const state of history.timeline()) {
+  for await (const state of history.pastStates()) {
     if (total >= end - page_size && total < end) states.push(state);
     total += 1;
     if (total < end + statesCountedMax) continue;

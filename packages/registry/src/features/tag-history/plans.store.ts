@@ -19,7 +19,7 @@ import {
   tagSegments,
 } from "./changes.store.ts";
 import { completeSinceMs } from "./horizon.store.ts";
-import { readChanges, stateAt, timelineOf } from "./timeline.store.ts";
+import { readChanges, stateAt, statesOf } from "./past-states.store.ts";
 
 export interface PageRequest {
   /** The `next` of the previous page. */
@@ -84,7 +84,7 @@ export async function listTagsAt(
     const record =
       value && (readable(value, tagRecords.decode) ?? (await findAnyTag(reader, name)));
     const changes = group === cut ? readChanges(reader, first) : group.toReversed();
-    const found = await stateAt(timelineOf(record, changes), { atMs, horizonMs });
+    const found = await stateAt(statesOf(record, changes), { atMs, horizonMs });
     const { digest = null, pushedMs = null } = found.type === "known" ? found.state : {};
     const past = found.type === "unknown" ? "unknown" : digest;
     const current = record?.digest ?? null;

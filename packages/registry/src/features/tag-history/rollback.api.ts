@@ -114,26 +114,26 @@ async function selectTarget(reader: Reader, history: History, request: TagRollba
 }
 
 async function findPrevious(
-  { name, current, newest, timeline }: History,
+  { name, current, newest, pastStates }: History,
   expected?: string,
 ): Target {
   const { cause, previous } = newest.change ?? {};
   const isRepeated = cause?.type === "rollback" && (previous?.digest ?? "") === expected;
   if (isRepeated && current !== null) return ok(current);
-  for await (const { digest } of timeline()) {
+  for await (const { digest } of pastStates()) {
     if (digest !== null && digest !== current) return ok(digest);
   }
   return err(failed("not-found", `cannot roll back ${name}: its history has no earlier digest`));
 }
 
-async function findDigest({ name, timeline }: History, text: string): Target {
+async function findDigest({ name, pastStates }: History, text: string): Target {
   const start = text.trim().toLowerCase();
   if (!/^(?:sha(?:256|512):)?[\da-f]{6,}$/.test(start)) {
     const message = `${JSON.stringify(text)} is not a digest, or at least its first 6 digits`;
     return err(failed("bad-request", message));
   }
   let found: Digest | null = null;
-  for await (const { digest } of timeline()) {
+  for await (const { digest } of pastStates()) {
     if (digest === null || digest === found) continue;
     if (!digest.startsWith(start) && !digestHex(digest).startsWith(start)) continue;
     if (found !== null)

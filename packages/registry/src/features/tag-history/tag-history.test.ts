@@ -231,6 +231,19 @@ check("changes expire by count and by age, but not within the bin's period", asy
   assert.equal(await withSnapshot(store, (reader) => completeSinceMs(reader, project.id)), 5);
 });
 
+check("expiry passes a damaged change, and deletes no more because of it", async (api) => {
+  const { store, env } = api;
+  await play(api, "back=a@1 back=@2 back=b@3 prod=a@1 prod=b@2");
+  const before = await rowsOf(store, tagChanges.prefix);
+  await store.transact(async (at) => at.put(before[2]?.key ?? assert.fail(), Buffer.of(1)));
+  const clock = { ...env.clock, now: () => env.clock.now() + 1_000 * dayMs };
+  await expireHistory(store, { ...historyLimits, clock }, new AbortController().signal);
+  assert.deepEqual(
+    (await rowsOf(store, tagChanges.prefix)).map(({ key }) => key),
+    [1, 2, 4].map((index) => before[index]?.key),
+  );
+});
+
 test("replication names its execution in both directions, and copies a rollback", async (t) => {
   const [source, replica] = [await openSite(t), await openSite(t)];
   const newest = async () => {

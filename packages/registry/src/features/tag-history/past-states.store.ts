@@ -20,7 +20,7 @@ export interface PastState {
   readonly change: StoredChange | null;
 }
 
-export type Timeline = AsyncIterable<PastState>;
+export type PastStates = AsyncIterable<PastState>;
 
 const changesPerScan = 256;
 
@@ -39,10 +39,10 @@ export async function* readChanges(
 }
 
 /** A state that no change explains is taken from the tag's record, or from the change that ended it. */
-export async function* timelineOf(
+export async function* statesOf(
   current: StoredChange["previous"],
   newestFirst: AsyncIterable<StoredChange> | Iterable<StoredChange>,
-): Timeline {
+): PastStates {
   let record = current;
   for await (const change of newestFirst) {
     const { digest, atMs: sinceMs } = change;
@@ -55,7 +55,7 @@ export async function* timelineOf(
   if (record !== null) yield unrecorded(record);
 }
 
-/** Returns the first `limit` states of a tag's timeline. */
+/** Returns the first `limit` states of a tag. */
 export async function recentStates(
   reader: Reader,
   {
@@ -71,7 +71,7 @@ export async function recentStates(
     reader.scan(range, { limit, reverse: true }),
   ]);
   const states: PastState[] = [];
-  for await (const state of timelineOf(record, changes.map(decodeChange))) states.push(state);
+  for await (const state of statesOf(record, changes.map(decodeChange))) states.push(state);
   return states.slice(0, limit);
 }
 
@@ -92,11 +92,11 @@ export type StateAt =
 
 /** If clocks disagreed, the last change that is dated `atMs` or earlier counts. */
 export async function stateAt(
-  timeline: Timeline,
+  pastStates: PastStates,
   { atMs, horizonMs }: { readonly atMs: number; readonly horizonMs: number },
 ): Promise<StateAt> {
   let knownSinceMs = horizonMs;
-  for await (const state of timeline) {
+  for await (const state of pastStates) {
     if (state.sinceMs <= atMs) return { type: "known", state };
     knownSinceMs = state.action === "created" ? Math.min(state.sinceMs, horizonMs) : state.sinceMs;
   }
