@@ -7,6 +7,7 @@ import { findingsOf } from "../../management/testing/findings.ts";
 import { under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { builtIn } from "./registration.core.ts";
+import { registrations } from "./registrations.store.ts";
 import { adapterMetadata, startAdapter, type TestAdapter } from "./testing/adapter-server.ts";
 
 const base = "/api/v2.0/scanners";
@@ -150,4 +151,17 @@ checkWithAdapter("a failing scanner is a finding only while it is in use", async
   assert.match(await found(), /returned 500\. .*scanner update example --address/);
   await api.call(`PUT ${path}`, { body: { name: "example", url: (await startAdapter(test)).url } });
   assert.equal(await found(), "");
+});
+
+checkWithAdapter("a repaired scanner has no metadata until it is updated", async (api, { url }) => {
+  const { path, uuid } = await register(api, { url });
+  const key = Buffer.from(registrations.key(uuid));
+  await api.store.transact(async (transaction) => transaction.put(key, Buffer.from("{")));
+  const body = { key: key.toString("base64url") };
+  await api.call("POST /api/v2.0/system/store/repair-record", { body });
+  const refused = await api.call(`GET ${path}/metadata`);
+  assert.equal(refused.status, 404);
+  assert.match(refused.text, /update or delete the scanner/);
+  await api.call(`PUT ${path}`, { body: { name: "example", url } });
+  assert.equal((await api.call(`GET ${path}/metadata`)).status, 200);
 });

@@ -186,6 +186,11 @@ export const scannerRoutes = [
     async handle(context, request) {
       const found = await find(context, request.params);
       if (!found.ok) return found.error;
+      if (found.value.url === "") {
+        const message =
+          "the scanner's record was damaged and has no url; update or delete the scanner";
+        return failed("not-found", message);
+      }
       const metadata = await metadataOf(context, found.value);
       return metadata.ok ? reply(200, metadata.value) : failed("unknown", metadata.error);
     },
