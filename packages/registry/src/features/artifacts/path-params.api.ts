@@ -14,6 +14,7 @@ import { findByLazyTag } from "../../content/tags/lazy-tags.ts";
 import { failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest } from "../../management/route.ts";
 import { projectIn, projectParams } from "../../management/route.ts";
+import { pathParams } from "../../schema/api.ts";
 import { whyNoCopy } from "../lazy-pull/explanations.ts";
 import type { Project } from "../projects/projects.store.ts";
 import { storesNothing } from "../routing/virtual.core.ts";
@@ -25,11 +26,7 @@ export const artifactsPath = `${repositoryPath}/artifacts`;
 export const artifactPath = `${artifactsPath}/:reference`;
 
 const text = { type: "string", maxLength: 1024 } as const;
-export const repositoryParams = {
-  type: "object",
-  required: ["project", "repository"],
-  properties: { ...projectParams.properties, repository: text },
-} as const;
+export const repositoryParams = pathParams({ ...projectParams.properties, repository: text });
 export type RepositoryParams = XStatic<typeof repositoryParams>;
 
 export const artifactParams = {

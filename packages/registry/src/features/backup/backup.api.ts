@@ -9,6 +9,7 @@ import { commitFailed, failed } from "../../management/failure.ts";
 import type { ApiReply, ApiRequest, Context, Route } from "../../management/route.ts";
 import { reply, route } from "../../management/route.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { ApiBackupHold } from "../../schema/index.ts";
 import { backupHoldSchema, backupOriginHeader, backupsPath } from "../../schema/index.ts";
 import {
@@ -39,11 +40,7 @@ const access = { system: "configuration:update" } as const;
 
 const backup = { type: "string", maxLength: 64, pattern: "^[0-9A-Za-z-]+$" } as const;
 const holdParams = { type: "object", required: ["backup"], properties: { backup } } as const;
-const blobParams = {
-  type: "object",
-  required: ["backup", "digest"],
-  properties: { backup, digest: { type: "string", maxLength: 135 } },
-} as const;
+const blobParams = pathParams({ backup, digest: { type: "string", maxLength: 135 } });
 const blobQuery = {
   type: "object",
   required: ["location", "bytes"],

@@ -22,6 +22,7 @@ import type { ApiReply, ApiRequest, Context } from "../../management/route.ts";
 import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import {
   type ApiScanExport,
   scanExportDataType,
@@ -40,11 +41,9 @@ const unfinishedMax = 3;
 /** Robots are numbered separately from users, so their histories need their own vendor type. */
 const robotVendorType = `${scanDataExport}_ROBOT`;
 
-const executionParams = {
-  type: "object",
-  required: ["execution"],
-  properties: { execution: { type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER } },
-} as const;
+const executionParams = pathParams({
+  execution: { type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER },
+});
 type ExecutionParams = XStatic<typeof executionParams>;
 
 const downloadQuery = {

@@ -4,7 +4,6 @@
 // them needs the permission to list members, which a public project does not give to everyone.
 
 import { createHash, createPublicKey } from "node:crypto";
-
 import type { XStatic } from "typebox/schema";
 import { actorOf } from "../../auth/auth.ts";
 import { viaRoute } from "../../management/audit-state.ts";
@@ -14,6 +13,7 @@ import type { ApiReply, ApiRequest, Audit, Context, ListReply } from "../../mana
 import { projectIn, projectParams, read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
+import { pathParams } from "../../schema/api.ts";
 import type { ApiSigner, ApiSignerRequest, ApiWithdrawnTrust } from "../../schema/index.ts";
 import {
   arrayOf,
@@ -39,11 +39,7 @@ import { parseSignerRequest, signerRequestOf } from "./signers-request.api.ts";
 const projectPath = "/api/v2.0/projects/:project/signers";
 const systemPath = "/api/v2.0/system/signers";
 
-const signerParams = {
-  type: "object",
-  required: ["signer"],
-  properties: { signer: { type: "string" } },
-} as const;
+const signerParams = pathParams({ signer: { type: "string" } });
 
 const projectSignerParams = {
   type: "object",

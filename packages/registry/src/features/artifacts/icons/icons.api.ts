@@ -3,13 +3,10 @@
 import { crc32, deflateSync } from "node:zlib";
 import { failed } from "../../../management/failure.ts";
 import { reply, route } from "../../../management/route.ts";
+import { pathParams } from "../../../schema/api.ts";
 import { findIcon, type Icon } from "./icons.core.ts";
 
-const iconParams = {
-  type: "object",
-  required: ["digest"],
-  properties: { digest: { type: "string", maxLength: 255 } },
-} as const;
+const iconParams = pathParams({ digest: { type: "string", maxLength: 255 } });
 
 const iconSchema = {
   type: "object",

@@ -20,7 +20,7 @@ import {
 import { isoTime } from "../../../management/time.ts";
 import { Ages } from "../../../meta/ages/ages.ts";
 import { readable } from "../../../meta/record-bytes.ts";
-import { arrayOf } from "../../../schema/api.ts";
+import { arrayOf, pathParams } from "../../../schema/api.ts";
 import { changeCauseOf } from "../../../schema/tag-history.ts";
 import {
   type ApiTrashEntry,
@@ -47,11 +47,10 @@ import { completeDigest, type EntryFilter, entriesOf, readEntries } from "./sear
 const trashPath = "/api/v2.0/projects/:project/trash";
 const entryPath = `${trashPath}/entries/:id`;
 
-const entryParams = {
-  type: "object",
-  required: ["project", "id"],
-  properties: { ...projectParams.properties, id: { type: "string", maxLength: 255 } },
-} as const;
+const entryParams = pathParams({
+  ...projectParams.properties,
+  id: { type: "string", maxLength: 255 },
+});
 type EntryRequest = ApiRequest<XStatic<typeof entryParams>>;
 
 const filters = trashFilterSchema.properties;

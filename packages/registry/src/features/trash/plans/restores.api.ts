@@ -11,6 +11,7 @@ import { projectParams, read, reply, route } from "../../../management/route.ts"
 import { requestActor } from "../../../management/system-job.ts";
 import { isoTime } from "../../../management/time.ts";
 import { isSequenceNumber } from "../../../meta/settings.ts";
+import { pathParams } from "../../../schema/api.ts";
 import {
   type ApiRestoreJob,
   arrayOf,
@@ -23,11 +24,7 @@ import { access, authorizeRestore, type RestoreRequest, selectionOf } from "./se
 
 const all = "/api/v2.0/restores";
 
-const params = {
-  type: "object",
-  required: ["restore"],
-  properties: { restore: { type: "integer" } },
-} as const;
+const params = pathParams({ restore: { type: "integer" } });
 type JobRequest = ApiRequest<XStatic<typeof params>>;
 
 const query = {

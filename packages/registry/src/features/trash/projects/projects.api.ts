@@ -8,6 +8,7 @@ import type { ApiReply, ApiRequest, Context, ListReply } from "../../../manageme
 import { read, reply, route } from "../../../management/route.ts";
 import { requestActor } from "../../../management/system-job.ts";
 import { isoTime } from "../../../management/time.ts";
+import { pathParams } from "../../../schema/api.ts";
 import {
   type ApiDeletedProject,
   type ApiProjectRestore,
@@ -30,11 +31,7 @@ const all = "/api/v2.0/trash/projects";
 /** Only administrators have this permission. */
 const access = { system: "configuration:update" } as const;
 
-const params = {
-  type: "object",
-  required: ["id"],
-  properties: { id: { type: "integer" } },
-} as const;
+const params = pathParams({ id: { type: "integer" } });
 type Params = XStatic<typeof params>;
 
 const query = {
