@@ -5,10 +5,12 @@
 
 import { forEachConcurrently } from "@sampan/env/async";
 import {
+  type AnyParts,
   type Endpoint,
   type ItemOf,
   type ReplyOf,
   type RequestOf,
+  type Rest,
   requestLine,
 } from "@sampan/registry/api";
 import { apiBase } from "@sampan/registry/schema";
@@ -52,15 +54,7 @@ export class ApiError extends Error {
   }
 }
 
-/** The arguments after the endpoint: one object, which can be omitted if it has no required field. */
-export type Parts<E extends Endpoint> =
-  Record<never, never> extends RequestOf<E> ? [request?: RequestOf<E>] : [request: RequestOf<E>];
-
-interface AnyParts {
-  readonly params?: object | undefined;
-  readonly query?: unknown;
-  readonly body?: unknown;
-}
+export type Parts<E extends Endpoint> = Rest<RequestOf<E>>;
 
 type ResponseWith<Body> = Omit<ApiResponse, "body"> & { readonly body: Body };
 

@@ -1,5 +1,6 @@
 // `sampan allowlist`: edits the CVE allowlist of the system or of a project.
 
+import { ownerOf } from "@sampan/registry/api";
 import {
   type AllowlistEntry,
   type ApiCveAllowlist,
@@ -17,7 +18,6 @@ import { printable } from "../output.ts";
 import type { Terminal } from "../terminal.ts";
 import { readTime } from "../time-input.ts";
 import { readAllowlistFile } from "./allowlist-file.ts";
-import { ownerOf } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Call, type Noun, verb } from "./client/verb.ts";
 

@@ -1,11 +1,11 @@
 // `sampan artifact list|show|convert|delete`: the images, charts, models and other artifacts in a repository.
 
+import { artifactRoute } from "@sampan/registry/api";
 import { type ApiArtifact, modelType } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { artifactPages, listedWord, withoutZeroTimes } from "./client/artifacts.ts";
 import { printRows } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
-import { artifactRoute } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";

@@ -1,11 +1,11 @@
 // `sampan label`: creates labels and attaches them to artifacts.
 
+import { artifactRoute } from "@sampan/registry/api";
 import type { ApiLabel } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { warn } from "../ignored-flags.ts";
 import { findIn, printList } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
-import { artifactRoute } from "./client/paths.ts";
 import { projectId } from "./client/project-id.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -147,17 +147,9 @@ export const labelNoun: Noun = {
   verbs: [create, list, update, remove, add, take],
 };
 
-interface LabelScope {
-  readonly scope: "g" | "p";
-  readonly project_id?: number;
-}
-
 async function scopeOf(server: ServerClient, project: string | undefined) {
-  const scope: LabelScope =
-    project === undefined
-      ? { scope: "g" }
-      : { scope: "p", project_id: await projectId(server, project) };
-  return { ...scope };
+  if (project === undefined) return { scope: "g" } as const;
+  return { scope: "p", project_id: await projectId(server, project) } as const;
 }
 
 async function findLabel(

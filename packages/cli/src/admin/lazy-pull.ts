@@ -1,9 +1,14 @@
 // `sampan artifact convert`: makes and removes the eStargz copies of images that the registry already has.
 
+import {
+  type ArtifactRef,
+  artifactParams,
+  artifactRoute,
+  repositoryRoute,
+} from "@sampan/registry/api";
 import type { ApiLazyPull, ApiLazyPullBatch } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
-import { type ArtifactRef, parseProject, parseRepositoryOrArtifact } from "./client/names.ts";
-import { artifactRoute, repositoryRoute } from "./client/paths.ts";
+import { parseProject, parseRepositoryOrArtifact } from "./client/names.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";
@@ -133,9 +138,8 @@ async function convert(call: Call<Options>, name: string, scope: Scope): Promise
 }
 
 async function readState(server: ServerClient, item: Item): Promise<ApiLazyPull> {
-  const [project = "", ...rest] = item.repository.split("/");
   const answer = await server.ask(`GET ${artifactRoute}/lazy-pull`, {
-    params: { project, repository: rest.join("/"), reference: item.digest },
+    params: artifactParams(item.repository, item.digest),
   });
   if (answer.status === 404) return { status: "None" };
   if (!answer.ok) throw server.refused(answer);

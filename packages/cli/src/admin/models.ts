@@ -1,11 +1,11 @@
 // `sampan artifact card|license|files`, and what `sampan artifact show` prints about an AI model.
 
+import { artifactRoute } from "@sampan/registry/api";
 import { type ApiArtifact, modelFilePaths, modelType, pullCommands } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printableLines, printJson } from "../output.ts";
 import { printRows } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
-import { artifactRoute } from "./client/paths.ts";
 import { binarySize } from "./client/sizes.ts";
 import { type Call, type Verb, verb } from "./client/verb.ts";
 import { allowsAnonymousPulls } from "./projects/visibility.ts";

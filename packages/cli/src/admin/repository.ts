@@ -1,13 +1,14 @@
 // `sampan repository`: lists, shows and deletes repositories.
 
+import { type RepositoryRef, repositoryRoute } from "@sampan/registry/api";
 import {
   type ApiRepository,
   type ApiRepositorySize,
   sumRepositorySize,
 } from "@sampan/registry/schema";
 import { pagesOf, printRows } from "./client/lists.ts";
-import { parseRepository, parseRepositoryOrArtifact, type RepositoryRef } from "./client/names.ts";
-import { conditions, fuzzy, repositoryRoute } from "./client/paths.ts";
+import { parseRepository, parseRepositoryOrArtifact } from "./client/names.ts";
+import { conditions, fuzzy } from "./client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { binarySize } from "./client/sizes.ts";

@@ -1,6 +1,7 @@
 // `sampan role`: the built-in and custom roles of project members.
 
 import {
+  type ApiPermission,
   type ApiRole,
   builtInRoleNamed,
   builtInRoles,
@@ -9,16 +10,16 @@ import {
 } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printList } from "./client/lists.ts";
-import { appendPermissions, byResource, type Permission } from "./client/permissions.ts";
+import { appendPermissions, byResource } from "./client/permissions.ts";
 import { confirm, printDone, printObject, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
 import { type Call, type Noun, type VerbOption, verb } from "./client/verb.ts";
 
 interface RoleOptions {
   readonly from?: string;
-  readonly allow?: readonly Permission[];
-  readonly add?: readonly Permission[];
-  readonly remove?: readonly Permission[];
+  readonly allow?: readonly ApiPermission[];
+  readonly add?: readonly ApiPermission[];
+  readonly remove?: readonly ApiPermission[];
   readonly description?: string;
   readonly name?: string;
 }
@@ -171,7 +172,7 @@ async function permissionsAfter(
   { server, options }: Call<RoleOptions>,
   current: readonly string[],
 ): Promise<string[]> {
-  const namesOf = (given: readonly Permission[] = []) =>
+  const namesOf = (given: readonly ApiPermission[] = []) =>
     given.map(({ resource, action }) => `${resource}:${action}`.toLowerCase());
   const copied = options.from === undefined ? undefined : await findRole(server, options.from, 2);
   const start = copied?.permissions ?? (options.allow ? [] : current);

@@ -1,11 +1,11 @@
 // `sampan sbom`: generates and prints software bills of materials.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { type ArtifactRef, artifactRoute } from "@sampan/registry/api";
 import { sbomFormats } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { printJson } from "../output.ts";
-import { type ArtifactRef, parseImage } from "./client/names.ts";
-import { artifactRoute } from "./client/paths.ts";
+import { parseImage } from "./client/names.ts";
 import { matchesPlatform, platformText } from "./client/platforms.ts";
 import { printDone } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";

@@ -1,6 +1,6 @@
 // `sampan tag history` and `sampan tag rollback`.
 
-import type { ItemOf, RequestOf } from "@sampan/registry/api";
+import { type ItemOf, type RequestOf, repositoryRoute } from "@sampan/registry/api";
 import type { TagRollbackRequest } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
 import { warn } from "../ignored-flags.ts";
@@ -8,7 +8,6 @@ import type { Terminal } from "../terminal.ts";
 import { timeOption } from "../time-input.ts";
 import { printList } from "./client/lists.ts";
 import { parseArtifact } from "./client/names.ts";
-import { repositoryRoute } from "./client/paths.ts";
 import { printDone } from "./client/results.ts";
 import { type Call, verb } from "./client/verb.ts";
 

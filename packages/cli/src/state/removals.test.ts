@@ -3,7 +3,7 @@
 import { equal } from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
-import { artifactRoute } from "../admin/client/paths.ts";
+import { artifactRoute } from "@sampan/registry/api";
 import { createServerClient } from "../admin/client/server-client.ts";
 import { pushImage, startAdminSession } from "../testing/admin-session.ts";
 import { startEndpoint } from "../testing/endpoint.ts";

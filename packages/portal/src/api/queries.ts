@@ -1,7 +1,15 @@
 // React hooks for reading from the API and for changing things through it.
 
 import { notifications } from "@mantine/notifications";
-import type { Endpoint, ItemOf, ParamsOf, ReplyOf } from "@sampan/registry/api";
+import type {
+  AnyParts,
+  Endpoint,
+  ItemOf,
+  ParamsOf,
+  ReadEndpoint,
+  ReplyOf,
+  Rest,
+} from "@sampan/registry/api";
 import {
   MutationCache,
   QueryCache,
@@ -13,15 +21,7 @@ import {
 } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { commonText } from "../i18n/shared-messages.ts";
-import {
-  type AnyParts,
-  ApiError,
-  isRejected,
-  noSessionRenewal,
-  type Parts,
-  type Rest,
-  requestAny,
-} from "./client.ts";
+import { ApiError, isRejected, noSessionRenewal, type Parts, requestAny } from "./client.ts";
 
 export const sessionKey = ["session"];
 const pollMs = 1_500;
@@ -65,8 +65,6 @@ export interface Page<Row> {
   readonly rows: readonly Row[];
   readonly total: number;
 }
-
-export type ReadEndpoint = Extract<Endpoint, `GET ${string}`>;
 
 /**
  * Returns the first element of the keys under which the hooks cache an endpoint's replies. It is a path,

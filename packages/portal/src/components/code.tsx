@@ -2,10 +2,10 @@
 
 import { ActionIcon, Group, Tooltip } from "@mantine/core";
 import { useTimeout } from "@mantine/hooks";
-import type { ParamsOf } from "@sampan/registry/api";
+import type { ParamsOf, ReadEndpoint } from "@sampan/registry/api";
 import { Check, Copy } from "lucide-react";
 import { type ComponentProps, type ReactNode, useLayoutEffect, useRef, useState } from "react";
-import { type ReadEndpoint, usePlainText } from "../api/queries.ts";
+import { usePlainText } from "../api/queries.ts";
 import { useCommonText } from "../i18n/shared-messages.ts";
 import { Loaded } from "./states.tsx";
 

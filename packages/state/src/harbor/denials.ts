@@ -3,15 +3,20 @@
 
 import { IoError } from "@sampan/env";
 import { parseDigest, parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
+import {
+  artifactParams,
+  artifactRoute,
+  repositoryParams,
+  repositoryRoute,
+} from "@sampan/registry/api";
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { items, orNull, send } from "../api.ts";
 import type { Document } from "../document/document.ts";
-import { repositoryParams, subjectOf } from "./content/listing.ts";
+import { subjectOf } from "./content/listing.ts";
 import { type ContentOptions, type ContentSides, Run } from "./content/run.ts";
 import type { Finding } from "./finding.ts";
 import { hasPullPolicy } from "./pull-policies.ts";
 
-const artifactsPath = "/projects/:project/repositories/:repository/artifacts";
 const artifactsAtOnce = 100;
 const tagsShownMax = 5;
 
@@ -46,7 +51,9 @@ async function checkRepository(run: Run, repository: RepositoryName): Promise<vo
   const batch: ApiArtifact[] = [];
   const check = () => run.each(batch.splice(0), (each) => checkArtifact(run, repository, each));
   const params = repositoryParams(repository);
-  for await (const artifact of items(run.sampan.api, `GET ${artifactsPath}`, { params })) {
+  for await (const artifact of items(run.sampan.api, `GET ${repositoryRoute}/artifacts`, {
+    params,
+  })) {
     if (batch.push(artifact) === artifactsAtOnce) await check();
   }
   await check();
@@ -57,9 +64,9 @@ async function checkArtifact(run: Run, repository: RepositoryName, artifact: Api
   const digest = parseDigest(artifact.digest);
   run.count("artifacts");
   await run.attempt(subject, async () => {
-    const params = { ...repositoryParams(repository), reference: artifact.digest };
+    const params = artifactParams(repository, artifact.digest);
     const violations = await orNull(
-      send(run.sampan.api, `GET ${artifactsPath}/:reference/policy-violations`, { params }),
+      send(run.sampan.api, `GET ${artifactRoute}/policy-violations`, { params }),
     );
     const reasons = violations?.filter((each) => each.enforced).map((each) => each.reason) ?? [];
     if (reasons.length === 0 || !digest.ok) return;

@@ -2,8 +2,9 @@
 
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
+import { artifactRoute } from "@sampan/registry/api";
 import { parseArtifact, parseRepository } from "./names.ts";
-import { artifactRoute, conditions, fuzzy, lineOf } from "./paths.ts";
+import { conditions, fuzzy, lineOf } from "./paths.ts";
 import { binarySize, limitSize, parseLimit } from "./sizes.ts";
 import { parseLifetime, wholeSeconds } from "./times.ts";
 

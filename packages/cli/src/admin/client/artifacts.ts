@@ -1,10 +1,14 @@
 // Reads the artifacts that a list command names.
 
-import type { QueryOf } from "@sampan/registry/api";
+import {
+  artifactRoute,
+  type QueryOf,
+  type RepositoryRef,
+  repositoryRoute,
+} from "@sampan/registry/api";
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { pagesOf } from "./lists.ts";
-import { parseRepositoryOrArtifact, type RepositoryRef } from "./names.ts";
-import { artifactRoute, repositoryRoute } from "./paths.ts";
+import { parseRepositoryOrArtifact } from "./names.ts";
 import type { ServerClient } from "./server-client.ts";
 
 export const listedWord = {

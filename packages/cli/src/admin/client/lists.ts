@@ -1,20 +1,18 @@
 // Reads Harbor's paginated lists, searches them, and prints each page as it arrives: as table rows,
 // as JSON or as names.
 
-import type { Endpoint, ItemOf, ReplyOf } from "@sampan/registry/api";
+import type { ItemOf, ReadEndpoint, ReplyOf, Rest } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 import { jsonText, openTable, printable } from "../../output.ts";
 import type { Terminal } from "../../terminal.ts";
 import { lineOf } from "./paths.ts";
-import type { RequestArgument, RouteRequest, ServerClient } from "./server-client.ts";
+import type { RouteRequest, ServerClient } from "./server-client.ts";
 import type { Call } from "./verb.ts";
 
 /** The largest page size that Harbor accepts. */
 const pageSize = 100;
 /** Stops the loop if a broken server returns pages forever. */
 const pagesMax = 100_000;
-
-type Readable = Extract<Endpoint, `GET ${string}`>;
 
 export interface Rows<Row> {
   /** Maps each column header to its cell. Other servers may omit fields, so rows are partial. */
@@ -30,7 +28,7 @@ export interface Rows<Row> {
 }
 
 /** Prints every page of a list. */
-export function printList<E extends Readable>(
+export function printList<E extends ReadEndpoint>(
   call: Call,
   endpoint: E,
   list: RouteRequest<E, NoInfer<Rows<ItemOf<E>>>>,
@@ -107,7 +105,7 @@ export function textOf(cell: unknown): string {
 }
 
 /** Returns the first matching element, or null. */
-export async function findIn<E extends Readable>(
+export async function findIn<E extends ReadEndpoint>(
   server: ServerClient,
   endpoint: E,
   request: RouteRequest<E>,
@@ -121,10 +119,10 @@ export async function findIn<E extends Readable>(
 }
 
 /** Returns every element of a list that is known to be short. */
-export async function readAll<E extends Readable>(
+export async function readAll<E extends ReadEndpoint>(
   server: ServerClient,
   endpoint: E,
-  ...request: RequestArgument<E>
+  ...request: Rest<RouteRequest<E>>
 ): Promise<ItemOf<E>[]> {
   const items: ItemOf<E>[] = [];
   for await (const page of pagesOf(server, endpoint, ...request)) items.push(...page);
@@ -132,16 +130,16 @@ export async function readAll<E extends Readable>(
 }
 
 /** Yields the pages of a list, following the `Link` header. */
-export function pagesOf<E extends Readable>(
+export function pagesOf<E extends ReadEndpoint>(
   server: ServerClient,
   endpoint: E,
-  ...[request]: RequestArgument<E>
+  ...[request]: Rest<RouteRequest<E>>
 ): AsyncGenerator<readonly ItemOf<E>[]> {
   return pagesAt(server, lineOf(endpoint, request).path);
 }
 
 /** Yields the body of each page, for a route whose pages are not arrays. */
-export function responsesOf<E extends Readable>(
+export function responsesOf<E extends ReadEndpoint>(
   server: ServerClient,
   endpoint: E,
   request: RouteRequest<E>,

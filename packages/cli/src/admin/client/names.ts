@@ -1,17 +1,7 @@
 // Splits PROJECT/REPOSITORY[:TAG|@DIGEST] into its parts. The server validates the names.
 
+import { type ArtifactRef, type RepositoryRef, repositoryParams } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
-
-export interface RepositoryRef {
-  readonly project: string;
-  /** The name without the project; it may contain slashes. */
-  readonly repository: string;
-}
-
-export interface ArtifactRef extends RepositoryRef {
-  /** A tag or a digest. */
-  readonly reference: string;
-}
 
 /** Accepts `HOST/PROJECT` and a trailing slash, as in the start of an image's name. */
 export function parseProject(text: string, url: string): string {
@@ -33,8 +23,7 @@ export function parseRepository(text: string, url: string): RepositoryRef {
 }
 
 function splitRepository(name: string, text: string): RepositoryRef {
-  const [project = "", ...rest] = name.split("/");
-  const repository = rest.join("/");
+  const { project, repository } = repositoryParams(name);
   if (project !== "" && repository !== "" && !/[:@]/.test(repository))
     return { project, repository };
   throw new CommandFailure(

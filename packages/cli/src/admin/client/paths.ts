@@ -1,6 +1,7 @@
 // The parts of a request to the management API that several commands share.
 
 import {
+  type AnyParts,
   type Endpoint,
   InvalidNameError,
   type RequestLine,
@@ -8,20 +9,8 @@ import {
 } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 
-export const repositoryRoute = "/projects/:project/repositories/:repository";
-export const artifactRoute = `${repositoryRoute}/artifacts/:reference` as const;
-
-/** Selects between the routes of a project and the same routes of the system. */
-export function ownerOf(project: string | undefined) {
-  const route = project === undefined ? "/system" : "/projects/:project";
-  return { route, params: { project: project ?? "" } } as const;
-}
-
 /** Returns the method and the path of a request. An invalid name is a usage error. */
-export function lineOf(
-  endpoint: Endpoint,
-  { params = {}, query }: { readonly params?: object | undefined; readonly query?: unknown } = {},
-): RequestLine {
+export function lineOf(endpoint: Endpoint, { params = {}, query }: AnyParts = {}): RequestLine {
   // Harbor's router decodes %2F before it splits the path, so a name with a slash is encoded twice.
   // `requestLine` does that for a repository, and the server reports a slash in a tag or digest.
   const escaped = Object.entries(params).map(([name, value]) => {

@@ -1,15 +1,15 @@
 // Permissions as options take them: RESOURCE:ACTIONS.
 
+import type { ApiPermission } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { warn } from "../../ignored-flags.ts";
 import type { Terminal } from "../../terminal.ts";
 
-export interface Permission {
-  readonly resource: string;
-  readonly action: string;
-}
-
-export function appendPermissions(text: string, before: unknown, terminal: Terminal): Permission[] {
+export function appendPermissions(
+  text: string,
+  before: unknown,
+  terminal: Terminal,
+): ApiPermission[] {
   const [resource = "", actions = "", ...rest] = text.split(":").map((part) => part.trim());
   if (resource === "" || actions === "") {
     throw new InvalidArgumentError("expected RESOURCE:ACTIONS, such as repository:push,pull");
@@ -18,10 +18,10 @@ export function appendPermissions(text: string, before: unknown, terminal: Termi
     warn(terminal, `":${rest.join(":")}" in ${text} is ignored; separate actions with commas`);
   }
   const added = actions.split(/\s*,\s*/).map((action) => ({ resource, action }));
-  return [...((before as Permission[] | undefined) ?? []), ...added];
+  return [...((before as ApiPermission[] | undefined) ?? []), ...added];
 }
 
-export function byResource(rights: readonly Partial<Permission>[]): Map<string, string> {
+export function byResource(rights: readonly Partial<ApiPermission>[]): Map<string, string> {
   const found = new Map<string, string>();
   for (const { resource = "", action = "" } of rights) {
     const before = found.get(resource);

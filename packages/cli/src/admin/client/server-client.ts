@@ -2,7 +2,7 @@
 
 import { tryParseJson } from "@sampan/env/parse";
 import type { HttpResponse } from "@sampan/oci/remote";
-import type { Endpoint, ReplyOf, RequestOf } from "@sampan/registry/api";
+import type { AnyParts, Endpoint, ReplyOf, RequestOf, Rest } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 import type { Terminal } from "../../terminal.ts";
 import { type CredentialOptions, type Credentials, findCredentials } from "./credentials.ts";
@@ -39,16 +39,12 @@ export interface RequestOptions {
   readonly timeoutMs?: number;
   /** Precedes the response's warnings, in a command that changes several things. */
   readonly subject?: string | undefined;
+  /** The body for a route that takes none in Sampan, but requires one in Harbor. */
+  readonly harborBody?: object;
 }
 
 /** The parts that the route has, and further options. */
 export type RouteRequest<E extends Endpoint, Options = unknown> = NoInfer<RequestOf<E>> & Options;
-
-/** The request may be left out if the route requires none of its parts. */
-export type RequestArgument<E extends Endpoint, Options = unknown> =
-  Record<never, never> extends RequestOf<E>
-    ? [request?: RouteRequest<E, Options>]
-    : [request: RouteRequest<E, Options>];
 
 /**
  * The body has this release's type, but is not validated. Harbor and older releases lack the newer
@@ -75,12 +71,12 @@ export interface ServerClient {
   /** Returns the response whatever its status. Throws if no response arrives. */
   ask<E extends Endpoint>(
     endpoint: E,
-    ...request: RequestArgument<E, RequestOptions>
+    ...request: Rest<RouteRequest<E, RequestOptions>>
   ): Promise<Answer<ReplyOf<E>>>;
   /** Throws unless the status is 2xx. */
   demand<E extends Endpoint>(
     endpoint: E,
-    ...request: RequestArgument<E, RequestOptions>
+    ...request: Rest<RouteRequest<E, RequestOptions>>
   ): Promise<Success<ReplyOf<E>>>;
   /** Like `ask`, for a path that is not a route's, such as /v2/, or that was built elsewhere. */
   send(
@@ -110,12 +106,7 @@ export async function connect(terminal: Terminal, options: ServerOptions): Promi
   return createServerClient(url, credentials, createWarningPrinter(terminal));
 }
 
-/** What any route's request may have. */
-interface Parts extends RequestOptions {
-  readonly params?: object | undefined;
-  readonly query?: unknown;
-  readonly body?: unknown;
-}
+type Parts = AnyParts & RequestOptions;
 
 export function createServerClient(
   url: string,
@@ -155,10 +146,10 @@ export function createServerClient(
   const ask = async <Body>(endpoint: Endpoint, parts: Parts = {}) => {
     const { method, path } = lineOf(endpoint, parts);
     // The compiler has compared the route's handler with the type of its reply.
-    return (await send(method, path, parts.body, parts)) as Answer<Body>;
+    return (await send(method, path, parts.body ?? parts.harborBody, parts)) as Answer<Body>;
   };
   const streaming = createTransport(streamStallMs);
-  const download = async (endpoint: Endpoint, { body, signal, ...parts }: Parts & Abortable) => {
+  const download = async (endpoint: Endpoint, { body, signal, ...parts }: AnyParts & Abortable) => {
     const { method, path } = lineOf(endpoint, parts);
     return reached(url, () => request(streaming, path, { method, body, headers: {}, signal }));
   };
@@ -174,7 +165,7 @@ export function createServerClient(
       if (answer.ok) return answer;
       throw refused(answer);
     },
-    async stream(endpoint: Endpoint, parts: Parts & Abortable) {
+    async stream(endpoint: Endpoint, parts: AnyParts & Abortable) {
       const response = await download(endpoint, parts);
       if (response.status < 200 || response.status >= 300)
         throw refused(await readResponse(response));

@@ -7,7 +7,6 @@ import { rejectUnused } from "../../input.ts";
 import { printable, printJson } from "../../output.ts";
 import { stateOf, warnIfPaused } from "../client/executions.ts";
 import { findIn, pagesOf, printList } from "../client/lists.ts";
-import { lineOf } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Verb, verb } from "../client/verb.ts";
@@ -53,10 +52,8 @@ const run = verb<WaitOptions & { wait?: boolean }>({
     const { wait, timeout } = call.options;
     if (wait === false) rejectUnused({ "--timeout": timeout }, "with --no-wait");
     const policy = { project, policy: name };
-    // The route takes no body, but Harbor requires one.
-    const { method, path } = lineOf(`POST ${preheatRoute}`, { params: policy });
-    const started = await call.server.send(method, path, { name });
-    if (!started.ok) throw call.server.refused(started);
+    const request = { params: policy, harborBody: { name } };
+    const started = await call.server.demand(`POST ${preheatRoute}`, request);
     const id = started.headers.get("location")?.split("/").at(-1) ?? "";
     await warnIfPaused(call, "p2p_preheat");
     if (wait === false) {

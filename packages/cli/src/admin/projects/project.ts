@@ -1,5 +1,6 @@
 // `sampan project`: creates, lists, shows, updates and deletes projects.
 
+import { repositoryRoute } from "@sampan/registry/api";
 import {
   type ApiProject,
   type ApiProjectRequest,
@@ -12,7 +13,7 @@ import {
 import { CommandFailure } from "../../failure.ts";
 import { programName } from "../../program-name.ts";
 import { pagesOf, printList } from "../client/lists.ts";
-import { conditions, fuzzy, repositoryRoute } from "../client/paths.ts";
+import { conditions, fuzzy } from "../client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import { limitSize, parseLimit } from "../client/sizes.ts";

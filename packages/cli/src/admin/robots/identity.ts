@@ -1,12 +1,10 @@
 // `sampan robot identity`: the rules by which CI jobs and pods log in as a robot.
 
 import { errorMessage } from "@sampan/env";
-import type { ApiWorkloadRuleRequest } from "@sampan/registry/schema";
 import { InvalidArgumentError } from "commander";
 import { CommandFailure } from "../../failure.ts";
 import { parseJsonObject, readSmallFile } from "../../input.ts";
 import { printRows } from "../client/lists.ts";
-import { lineOf } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { findRobot, robotWord } from "../client/robots.ts";
 import { type Noun, verb } from "../client/verb.ts";
@@ -48,19 +46,12 @@ to allow several values. One claim must name your account at the issuer.`,
   ],
   async run(call, robot, rule) {
     const { issuer, audience, claim, jwks: file } = call.options;
-    const jwks = file === undefined ? null : await readKeySet(file);
+    const jwks = file === undefined ? undefined : await readKeySet(file);
     const { id = 0, name = robot } = await findRobot(call.server, robot);
-    const request: ApiWorkloadRuleRequest = {
-      issuer,
-      audience,
-      claims: Object.fromEntries(claim),
-      jwks,
-    };
-    // The schema accepts null for `jwks`, but the type that the route derives from it does not.
-    const params = { robot: id, rule };
-    const { method, path } = lineOf("PUT /robots/:robot/workload-identities/:rule", { params });
-    const saved = await call.server.send(method, path, request);
-    if (!saved.ok) throw call.server.refused(saved);
+    const saved = await call.server.demand("PUT /robots/:robot/workload-identities/:rule", {
+      params: { robot: id, rule },
+      body: { issuer, audience, claims: Object.fromEntries(claim), jwks },
+    });
     const text = `saved the rule ${rule}; log in as ${name} with the OIDC token as the password`;
     printDone(call, { text, json: saved.body });
   },

@@ -1,13 +1,13 @@
 // `sampan robot`: robot accounts and their permissions.
 
 import type { BodyOf } from "@sampan/registry/api";
-import type { ApiRobot, ApiRobotPermission } from "@sampan/registry/schema";
+import type { ApiPermission, ApiRobot, ApiRobotPermission } from "@sampan/registry/schema";
 import { pullSecretYaml } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warnUnused } from "../../ignored-flags.ts";
 import { printable, printJson } from "../../output.ts";
 import { printList } from "../client/lists.ts";
-import { appendPermissions, byResource, type Permission } from "../client/permissions.ts";
+import { appendPermissions, byResource } from "../client/permissions.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { findRobot, robotsQuery, robotWord } from "../client/robots.ts";
 import { parseLifetime, wholeSeconds } from "../client/times.ts";
@@ -17,8 +17,8 @@ import { type PullSecretOptions, pullSecretHost, pullSecretOption } from "./pull
 
 interface UpdateOptions {
   readonly project?: readonly string[];
-  readonly allow?: readonly Permission[];
-  readonly allowSystem?: readonly Permission[];
+  readonly allow?: readonly ApiPermission[];
+  readonly allowSystem?: readonly ApiPermission[];
   readonly repository?: readonly string[];
   readonly allRepositories?: boolean;
   readonly description?: string;
@@ -261,7 +261,7 @@ const permissions = verb({
   async run(call) {
     const { body: catalog } = await call.server.demand("GET /permissions");
     if (call.options.json === true) return printJson(call.terminal, catalog);
-    const rows = (flag: string, rights: readonly Permission[] = []) =>
+    const rows = (flag: string, rights: readonly ApiPermission[] = []) =>
       [...byResource(rights)].map(([resource, actions]) => [`${flag} ${resource}:${actions}`]);
     const all = [...rows("--allow", catalog.project), ...rows("--allow-system", catalog.system)];
     call.terminal.out(`${all.map((row) => printable(row.join(""))).join("\n")}\n`);
@@ -379,7 +379,7 @@ function permissionsAfter(
   return [...projects, { kind: "system", namespace: "/", access: [...system] }];
 }
 
-const pushAndPull: readonly Permission[] = [
+const pushAndPull: readonly ApiPermission[] = [
   { resource: "repository", action: "pull" },
   { resource: "repository", action: "push" },
 ];

@@ -1,5 +1,6 @@
 // Reads the vulnerability report of each platform of an artifact, prints them and applies --fail-on.
 
+import { type ArtifactRef, artifactRoute } from "@sampan/registry/api";
 import type {
   ApiArtifact,
   ApiReport,
@@ -10,8 +11,6 @@ import { reportCsv } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { printable, printJson, printTable } from "../../output.ts";
 import { textOf } from "../client/lists.ts";
-import type { ArtifactRef } from "../client/names.ts";
-import { artifactRoute } from "../client/paths.ts";
 import { matchesPlatform, platformText } from "../client/platforms.ts";
 import type { ServerClient } from "../client/server-client.ts";
 import type { Call } from "../client/verb.ts";

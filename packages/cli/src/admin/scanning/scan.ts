@@ -1,11 +1,11 @@
 // `sampan scan`: scans images for vulnerabilities and shows the reports.
 
+import { type ArtifactRef, artifactRoute } from "@sampan/registry/api";
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { printable, printJson } from "../../output.ts";
-import { type ArtifactRef, parseImage } from "../client/names.ts";
-import { artifactRoute } from "../client/paths.ts";
+import { parseImage } from "../client/names.ts";
 import { printDone } from "../client/results.ts";
 import { type Call, type Noun, type VerbOption, verb } from "../client/verb.ts";
 import { parseSetting } from "../projects/setting-options.ts";

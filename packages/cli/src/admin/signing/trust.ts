@@ -1,8 +1,8 @@
 // `sampan trust add|list|remove|reset`: manages the trusted signers of a project or of the whole system.
 
+import { ownerOf } from "@sampan/registry/api";
 import type { ApiProject, ApiSigner } from "@sampan/registry/schema";
 import { pagesOf, printList } from "../client/lists.ts";
-import { ownerOf } from "../client/paths.ts";
 import { printDone } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, type Noun, verb } from "../client/verb.ts";

@@ -1,6 +1,7 @@
 // What other commands print about the recycle bin, and `--permanent`.
 
 import { parseBoolean, parseDuration } from "@sampan/env/parse";
+import { ownerOf } from "@sampan/registry/api";
 import {
   type ApiPurged,
   type ApiTrashPeriod,
@@ -11,7 +12,6 @@ import {
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { programName } from "../../program-name.ts";
-import { ownerOf } from "../client/paths.ts";
 import { confirm } from "../client/results.ts";
 import type { ApiResponse } from "../client/server-client.ts";
 import { binarySize } from "../client/sizes.ts";

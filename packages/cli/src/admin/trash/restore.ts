@@ -1,5 +1,6 @@
 // `sampan trash restore`: one entry at once; anything larger with a plan and a job.
 
+import { artifactRoute, repositoryRoute } from "@sampan/registry/api";
 import type {
   ApiDeletedProject,
   ApiRestoreCounts,
@@ -16,7 +17,6 @@ import { timeOption } from "../../time-input.ts";
 import { stateOf, warnIfPaused } from "../client/executions.ts";
 import { findIn } from "../client/lists.ts";
 import { parseArtifact, parseRepository } from "../client/names.ts";
-import { artifactRoute, repositoryRoute } from "../client/paths.ts";
 import { confirm, printDone, yesOption } from "../client/results.ts";
 import { wholeSeconds } from "../client/times.ts";
 import { type Call, verb } from "../client/verb.ts";

@@ -1,11 +1,11 @@
 // `sampan trash`: lists, restores and purges what is in the recycle bin.
 
+import { ownerOf } from "@sampan/registry/api";
 import type { ApiDeletedProject, ApiTrashEntry } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { rejectUnused } from "../../input.ts";
 import { parseId, stateOf } from "../client/executions.ts";
 import { printList, printRows, type Rows } from "../client/lists.ts";
-import { ownerOf } from "../client/paths.ts";
 import { confirm, printDone, printObject, yesOption } from "../client/results.ts";
 import { binarySize } from "../client/sizes.ts";
 import { wholeSeconds } from "../client/times.ts";

@@ -1,8 +1,8 @@
 // Finds a project's webhook by name. Harbor's API addresses it by ID.
 
+import { ownerOf } from "@sampan/registry/api";
 import { CommandFailure } from "../../failure.ts";
 import { findIn } from "../client/lists.ts";
-import { ownerOf } from "../client/paths.ts";
 import type { Call } from "../client/verb.ts";
 
 export const webhookWords = {

@@ -1,11 +1,11 @@
 // The signatures, SBOMs and other artifacts that are attached to an artifact.
 
 import { Anchor } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import type { ApiAccessory } from "@sampan/registry/schema";
 import { Paperclip } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { DataTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -21,7 +21,7 @@ export function AccessoriesTab({ repository, artifact }: ArtifactProps): ReactNo
   const common = useCommonText();
   const { bytes } = useFormats();
   const list = useListState({ defaultSort: "-creation_time" });
-  const query = usePage(`GET ${artifactPath}/accessories`, {
+  const query = usePage(`GET ${artifactRoute}/accessories`, {
     params: artifactParams(repository, artifact.digest),
     query: list.query,
   });

@@ -2,12 +2,12 @@
 // stays open while the rows reload.
 
 import { Menu } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
 import { Bookmark, CopyPlus, History, ScanSearch, Tag, Trash2, X } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { send } from "../../api/client.ts";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { batchOf } from "../../components/selection.ts";
@@ -57,7 +57,7 @@ export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenu
   const t = useText();
   const allowed = useAllowedActions(artifact);
   const params = artifactParams(repository, artifact.digest);
-  const scan = useAction(() => send(`POST ${artifactPath}/scan`, { params }), {
+  const scan = useAction(() => send(`POST ${artifactRoute}/scan`, { params }), {
     success: t("scanStarted", { count: 1 }),
   });
   if (!tag && !Object.values(allowed).includes(true)) return null;

@@ -1,6 +1,7 @@
 // The two lists of a repository: one row per tag, and one row per digest.
 
 import { Anchor, Box, Checkbox, Group, NativeSelect, Select, Text } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import {
   type ApiArtifact,
   type ApiRepositoryTag,
@@ -10,7 +11,6 @@ import {
 import { Package, SearchX, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyButton, CopyLine } from "../../components/code.tsx";
@@ -55,7 +55,7 @@ export function TagList({ repository }: Props): ReactNode {
   const list = useListState({ defaultSort: "-push_time" });
   const label = labelOf(list);
   const q = allOf(contains("name", list.search), label && `label_id=${label}`);
-  const query = usePage(`GET ${repositoryPath}/tags`, {
+  const query = usePage(`GET ${repositoryRoute}/tags`, {
     params: repositoryParams(repository),
     query: { ...list.query, ...artifactDetails, q },
     pollWhile: ({ rows }) => rows.some(({ artifact }) => isBeingScanned(artifact)),
@@ -125,7 +125,7 @@ export function DigestList({ repository }: Props): ReactNode {
     type && `type=${type}`,
     isUntagged ? "tags=nil" : "",
   );
-  const query = usePage(`GET ${repositoryPath}/artifacts`, {
+  const query = usePage(`GET ${repositoryRoute}/artifacts`, {
     params: repositoryParams(repository),
     query: { ...list.query, ...artifactDetails, q },
     pollWhile: ({ rows }) => rows.some(isBeingScanned),

@@ -1,13 +1,13 @@
 // An artifact: how to pull it, whether a policy blocks it, and a tab for each kind of detail.
 
 import { Badge, Button, Group, Stack } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import type { ApiArtifact } from "@sampan/registry/schema";
 import { Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
 import { Navigate, useParams, useSearchParams } from "react-router";
 import { ApiError } from "../../api/client.ts";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useJson } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { PageHeader } from "../../components/page.tsx";
@@ -76,7 +76,7 @@ export function ArtifactPage(): ReactNode {
   const [isDeleted, setDeleted] = useState(false);
   // The tabs must be gone before the deletion reloads all queries, or they would get 404.
   const onDeleted = (): void => flushSync(() => setDeleted(true));
-  const query = useJson(`GET ${artifactPath}`, {
+  const query = useJson(`GET ${artifactRoute}`, {
     params: artifactParams(repository, digest),
     query: { ...artifactDetails, with_sbom_overview: true, with_lazy_pull: true },
     enabled: isValid && !isDeleted,

@@ -1,18 +1,19 @@
 // The queries that the repository and artifact pages share.
 
 import {
+  type ArtifactRef,
+  artifactParams,
+  artifactRoute,
+  repositoryParams,
+  repositoryRoute,
+} from "@sampan/registry/api";
+import {
   type ApiArtifact,
   type ApiLabel,
   type ApiModelFile,
   pullCommands,
 } from "@sampan/registry/schema";
 import type { UseQueryResult } from "@tanstack/react-query";
-import {
-  artifactParams,
-  artifactPath,
-  repositoryParams,
-  repositoryPath,
-} from "../../api/params.ts";
 import { usePage, usePlainText, useRead } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { useAllowsAnonymousPulls } from "../../api/visibility.ts";
@@ -23,6 +24,10 @@ export interface ArtifactProps {
   /** The full name, with the project. */
   readonly repository: string;
   readonly artifact: ApiArtifact;
+}
+
+export function paramsOf({ repository, artifact }: ArtifactProps): ArtifactRef {
+  return artifactParams(repository, artifact.digest);
 }
 
 export const artifactDetails = {
@@ -36,7 +41,7 @@ export function nameInProject(repository: string): string {
   return repository.slice(repository.indexOf("/") + 1);
 }
 
-const additionEndpoint = `GET ${artifactPath}/additions/:addition` as const;
+const additionEndpoint = `GET ${artifactRoute}/additions/:addition` as const;
 
 /** The route has no schema for its reply, which depends on the addition. */
 interface JsonAdditions {
@@ -46,21 +51,21 @@ interface JsonAdditions {
 }
 
 export function useJsonAddition<Name extends keyof JsonAdditions>(
-  { repository, artifact }: ArtifactProps,
+  props: ArtifactProps,
   addition: Name,
   enabled?: boolean,
 ): UseQueryResult<JsonAdditions[Name]> {
-  const params = { ...artifactParams(repository, artifact.digest), addition };
+  const params = { ...paramsOf(props), addition };
   const parse = (response: Response) => response.json();
   return useRead(additionEndpoint, { params, enabled }, { kind: "json", parse });
 }
 
 export function useTextAddition(
-  { repository, artifact }: ArtifactProps,
+  props: ArtifactProps,
   addition: string,
   enabled?: boolean,
 ): UseQueryResult<string> {
-  const params = { ...artifactParams(repository, artifact.digest), addition };
+  const params = { ...paramsOf(props), addition };
   return usePlainText(additionEndpoint, { params, enabled });
 }
 
@@ -79,9 +84,9 @@ export function usePullCommands(
 export function useHasImages(repository: string, enabled: boolean): boolean {
   const params = repositoryParams(repository);
   const query = { page_size: 1, with_tag: false, with_accessory: false };
-  const newest = usePage(`GET ${repositoryPath}/artifacts`, { params, query, enabled }).data
+  const newest = usePage(`GET ${repositoryRoute}/artifacts`, { params, query, enabled }).data
     ?.rows[0];
-  const images = usePage(`GET ${repositoryPath}/artifacts`, {
+  const images = usePage(`GET ${repositoryRoute}/artifacts`, {
     params,
     query: { ...query, q: "type=IMAGE" },
     enabled: newest !== undefined && !isImage(newest),

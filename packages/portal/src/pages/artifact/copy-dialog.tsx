@@ -3,9 +3,9 @@
 import { Autocomplete, Text, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
 import { useDebouncedValue } from "@mantine/hooks";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { notify, usePage } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -50,7 +50,7 @@ export function CopyDialog({ repository, batch, onClose }: BatchDialogProps): Re
   const submit = async (): Promise<void> => {
     const copied = await batch.run(
       ({ digest }) =>
-        send(`POST ${repositoryPath}/artifacts`, {
+        send(`POST ${repositoryRoute}/artifacts`, {
           params: repositoryParams(target),
           query: { from: `${repository}@${digest}` },
         }),

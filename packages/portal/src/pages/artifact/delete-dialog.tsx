@@ -1,12 +1,12 @@
 // Asks before deleting artifacts, and lists what is deleted with them.
 
 import { Button, Group, List, Stack, Text } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import type { ApiArtifact, ApiHeldBlob } from "@sampan/registry/schema";
 import { useQueries } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { flushSync } from "react-dom";
 import { ApiError, send } from "../../api/client.ts";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { describeError, keyOf, queryClient, usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Dialog } from "../../components/dialogs.tsx";
@@ -30,7 +30,7 @@ function useDeletion(repository: string) {
   const { project } = useProject();
   return {
     remove: ({ digest }: ApiArtifact, query: { readonly permanent?: true }) =>
-      send(`DELETE ${artifactPath}`, { params: artifactParams(repository, digest), query }),
+      send(`DELETE ${artifactRoute}`, { params: artifactParams(repository, digest), query }),
     includes: ({ digest }: ApiArtifact, blob: ApiHeldBlob) =>
       blob.repository === repository && blob.manifest === digest,
     success: (count: number) => t("artifactDeleted", { count }),
@@ -53,11 +53,15 @@ export function DeleteDialog(props: DeleteDialogProps): ReactNode {
   const params = artifactParams(repository, artifact.digest);
   const [isDeleted, setDeleted] = useState(false);
   // A row of the tag list does not know the artifact's other tags.
-  const tags = usePage(`GET ${artifactPath}/tags`, { params, query: allTags, enabled: !isDeleted });
+  const tags = usePage(`GET ${artifactRoute}/tags`, {
+    params,
+    query: allTags,
+    enabled: !isDeleted,
+  });
   const forget = (): void => {
     flushSync(() => setDeleted(true));
     onDeleted?.();
-    const key = keyOf(`GET ${artifactPath}`, params);
+    const key = keyOf(`GET ${artifactRoute}`, params);
     // Reloading these would fail with 404.
     queryClient.removeQueries({ predicate: ({ queryKey }) => `${queryKey[0]}`.startsWith(key) });
   };
@@ -130,9 +134,9 @@ export function DeleteManyDialog({ repository, batch, onClose }: BatchDialogProp
     queries: batch.rows
       .map(({ digest }) => artifactParams(repository, digest))
       .map((params) => ({
-        queryKey: [keyOf(`GET ${artifactPath}`, params), "tags"],
+        queryKey: [keyOf(`GET ${artifactRoute}`, params), "tags"],
         queryFn: async () =>
-          (await send(`GET ${artifactPath}/tags`, { params, query: allTags })) ?? [],
+          (await send(`GET ${artifactRoute}/tags`, { params, query: allTags })) ?? [],
         gcTime: 0,
       })),
   });

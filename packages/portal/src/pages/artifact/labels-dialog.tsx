@@ -1,9 +1,9 @@
 // Chooses the labels of artifacts. A label that the user leaves alone stays as it is on each of them.
 
 import { Checkbox, Group, Stack, Text } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import { type ReactNode, useState } from "react";
 import { ApiError, send } from "../../api/client.ts";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { LabelBadge } from "../../components/label-badge.tsx";
 import { ErrorAlert, LoadingState } from "../../components/states.tsx";
@@ -26,8 +26,8 @@ export function LabelsDialog({ repository, batch, onClose }: BatchDialogProps): 
       for (const [id, isWanted] of [...changes].sort(([, a], [, b]) => Number(a) - Number(b))) {
         if (isWanted === Boolean(own?.some((label) => label.id === id))) continue;
         const sent = isWanted
-          ? send(`POST ${artifactPath}/labels`, { params, body: { id } })
-          : send(`DELETE ${artifactPath}/labels/:label`, { params: { ...params, label: id } });
+          ? send(`POST ${artifactRoute}/labels`, { params, body: { id } })
+          : send(`DELETE ${artifactRoute}/labels/:label`, { params: { ...params, label: id } });
         // An earlier attempt or another user may have made the change.
         await sent.catch((error: unknown) => {
           if (!(error instanceof ApiError && error.status === (isWanted ? 409 : 404))) throw error;

@@ -1,9 +1,9 @@
 // The layers of an artifact with their sizes. For an image, each has the build step that made it.
 
 import { Group, Progress, Text } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import { Layers } from "lucide-react";
 import type { ReactNode } from "react";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useJson } from "../../api/queries.ts";
 import { LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -18,7 +18,7 @@ import { useText } from "./messages.ts";
 export function LayersTab({ repository, artifact }: ArtifactProps): ReactNode {
   const params = artifactParams(repository, artifact.digest);
   const hasHistory = artifact.addition_links?.["build_history"] !== undefined;
-  const layers = useJson(`GET ${artifactPath}/layers`, { params });
+  const layers = useJson(`GET ${artifactRoute}/layers`, { params });
   const history = useJsonAddition({ repository, artifact }, "build_history", hasHistory);
   if (history.isLoading) return <LoadingState />;
   return (

@@ -1,11 +1,11 @@
 // The manifests that an index lists, each with its size and scan result.
 
 import { Anchor, Skeleton } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import type { ApiArtifact, ApiArtifactReference } from "@sampan/registry/schema";
 import { Cpu } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { describeError, usePage } from "../../api/queries.ts";
 import { LocalTable } from "../../components/data-table.tsx";
 import { useListState } from "../../components/list-state.ts";
@@ -81,7 +81,7 @@ interface ChildProps {
 
 /** The cells of a row share one request. */
 function Child({ repository, digest, show }: ChildProps): ReactNode {
-  const { data, error } = usePage(`GET ${repositoryPath}/artifacts`, {
+  const { data, error } = usePage(`GET ${repositoryRoute}/artifacts`, {
     params: repositoryParams(repository),
     query: { q: `digest=${digest},base=*`, with_scan_overview: true },
     pollWhile: ({ rows }) => rows.some(isBeingScanned),

@@ -1,9 +1,9 @@
 // Says which of the project's pull policies block an artifact, and why.
 
 import { Alert, Box } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import { ShieldAlert, ShieldBan } from "lucide-react";
 import { type ReactNode, useEffect, useRef } from "react";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { useJson } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { ScanControls } from "../security/scan-controls.tsx";
@@ -14,7 +14,7 @@ import { useText } from "./messages.ts";
 export function PolicyAlerts({ repository, artifact }: ArtifactProps): ReactNode {
   const t = useText();
   const params = artifactParams(repository, artifact.digest);
-  const { data, error, refetch } = useJson(`GET ${artifactPath}/policy-violations`, { params });
+  const { data, error, refetch } = useJson(`GET ${artifactRoute}/policy-violations`, { params });
   // The end of a scan may change the verdict.
   const isScanning = isBeingScanned(artifact);
   const wasScanning = useRef(isScanning);

@@ -1,11 +1,11 @@
 // The Markdown description of a repository, and its editor.
 
 import { Button, Group, Paper, SegmentedControl, Text, Textarea } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import type { ApiRepository } from "@sampan/registry/schema";
 import { FileText, Pencil } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { useProject } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
 import { Markdown } from "../../components/markdown.tsx";
@@ -65,7 +65,7 @@ function Editor({ repository, onClose }: Props & { readonly onClose: () => void 
       submitLabel={common("save")}
       success={common("saved")}
       submit={() =>
-        send(`PUT ${repositoryPath}`, {
+        send(`PUT ${repositoryRoute}`, {
           params: repositoryParams(repository.name),
           body: { description },
         })

@@ -1,10 +1,10 @@
 // A repository: its tags, its artifacts by digest, and its description.
 
 import { Group } from "@mantine/core";
+import { repositoryParams } from "@sampan/registry/api";
 import type { ApiRepository } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useParams, useSearchParams } from "react-router";
-import { repositoryParams } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { PageHeader } from "../../components/page.tsx";

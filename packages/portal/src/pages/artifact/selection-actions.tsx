@@ -1,10 +1,10 @@
 // Selects rows in the lists of tags and artifacts, and offers the actions on them.
 
 import { Button } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { notify, type Page, useAction } from "../../api/queries.ts";
 import { useSelection } from "../../components/selection.ts";
 import { useAllowedActions } from "./artifact-actions.tsx";
@@ -41,7 +41,7 @@ export function useArtifactSelection<Row extends ArtifactRow>(
     async () => {
       const started = await artifacts.run(async (artifact) => {
         if (!isBeingScanned(artifact))
-          await send(`POST ${artifactPath}/scan`, {
+          await send(`POST ${artifactRoute}/scan`, {
             params: artifactParams(repository, artifact.digest),
           });
       });

@@ -1,9 +1,9 @@
 // Adds tags to an artifact, and removes tags.
 
 import { TextInput } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import { type ReactNode, useRef, useState } from "react";
 import { send } from "../../api/client.ts";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
@@ -32,7 +32,7 @@ export function AddTagDialog({ repository, artifact, onClose }: ArtifactDialogPr
   const submit = async (): Promise<void> => {
     for (const name of tags.filter((tag) => !added.current.has(tag))) {
       const params = artifactParams(repository, artifact.digest);
-      await send(`POST ${artifactPath}/tags`, { params, body: { name } });
+      await send(`POST ${artifactRoute}/tags`, { params, body: { name } });
       added.current.add(name);
     }
   };
@@ -82,7 +82,7 @@ export function RemoveTagDialog({
   const namesOf = (rows: readonly TagRow[]): string => rows.map(({ name }) => name).join(", ");
   const submit = async (): Promise<void> => {
     const removed = await batch.run(({ name, artifact }) =>
-      send(`DELETE ${artifactPath}/tags/:tag`, {
+      send(`DELETE ${artifactRoute}/tags/:tag`, {
         params: { ...artifactParams(repository, artifact.digest), tag: name },
       }),
     );

@@ -1,11 +1,11 @@
 // All tags of one artifact.
 
 import { ActionIcon, Button, Group } from "@mantine/core";
+import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import type { ApiTag } from "@sampan/registry/schema";
 import { History, Tag } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link } from "react-router";
-import { artifactParams, artifactPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { CopyButton } from "../../components/code.tsx";
@@ -28,7 +28,7 @@ export function TagsTab(props: ArtifactProps): ReactNode {
   const { can } = useProject();
   const commandsOf = usePullCommands(repository);
   const list = useListState({ defaultSort: "name" });
-  const query = usePage(`GET ${artifactPath}/tags`, {
+  const query = usePage(`GET ${artifactRoute}/tags`, {
     params: artifactParams(repository, artifact.digest),
     query: { ...list.query, with_immutable_status: true },
   });

@@ -1,11 +1,11 @@
 // Asks before deleting repositories, and states what that frees.
 
 import { List } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import type { ApiRepository } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { flushSync } from "react-dom";
 import { send } from "../../api/client.ts";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { keyOf, queryClient } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import type { Batch } from "../../components/selection.ts";
@@ -30,7 +30,7 @@ export function DeleteRepositoriesDialog({
     flushSync(onClose);
     for (const { name } of deleted)
       queryClient.removeQueries({
-        queryKey: [keyOf(`GET ${repositoryPath}/size`, repositoryParams(name))],
+        queryKey: [keyOf(`GET ${repositoryRoute}/size`, repositoryParams(name))],
       });
   };
   return (
@@ -38,7 +38,7 @@ export function DeleteRepositoriesDialog({
       title={t("deleteRepository", { count })}
       batch={batch}
       remove={({ name }, query) =>
-        send(`DELETE ${repositoryPath}`, { params: repositoryParams(name), query })
+        send(`DELETE ${repositoryRoute}`, { params: repositoryParams(name), query })
       }
       includes={({ name }, blob) => blob.repository === name}
       undoOf={({ name, artifact_count }) =>

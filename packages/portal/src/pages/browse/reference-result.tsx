@@ -1,11 +1,11 @@
 // Opens the artifact or repository that an image reference names, or says which part is missing.
 
 import { Alert } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Navigate } from "react-router";
 import { send } from "../../api/client.ts";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { Loaded } from "../../components/states.tsx";
 import { artifactLink, repositoryLink } from "../../links.ts";
 import { NameResults } from "./name-results.tsx";
@@ -57,7 +57,7 @@ async function resolve({ repositories, tag, digest }: ReferenceQuery): Promise<R
     }
     if (digest !== null) return { type: "found", link: artifactLink(name, digest) };
     if (tag === null) return { type: "found", link: repositoryLink(name) };
-    const [artifact] = await send(`GET ${repositoryPath}/artifacts`, {
+    const [artifact] = await send(`GET ${repositoryRoute}/artifacts`, {
       params: repositoryParams(name),
       // On its own, the value "nil" would select the untagged artifacts.
       query: { q: tag === "nil" ? "tags={nil}" : `tags=${tag}`, page_size: 1 },

@@ -1,11 +1,11 @@
 // The size of a repository, and what deleting it would free. Sizes load after the list that shows them.
 
 import { Skeleton, Text } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import { sumRepositorySize } from "@sampan/registry/schema";
 import { queryOptions, useQueries, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { describeError, keyOf } from "../../api/queries.ts";
 import { useFormats } from "../../components/values.tsx";
 import { useText } from "./messages.ts";
@@ -19,11 +19,11 @@ let lastRequest: Promise<unknown> = Promise.resolve();
 function sizeQuery(repository: string, partsMax?: number) {
   const params = repositoryParams(repository);
   return queryOptions({
-    queryKey: [keyOf(`GET ${repositoryPath}/size`, params), partsMax],
+    queryKey: [keyOf(`GET ${repositoryRoute}/size`, params), partsMax],
     queryFn: ({ signal }) =>
       sumRepositorySize((cursor) => {
         const part = lastRequest.then(() =>
-          send(`GET ${repositoryPath}/size`, { params, query: { cursor }, signal }),
+          send(`GET ${repositoryRoute}/size`, { params, query: { cursor }, signal }),
         );
         lastRequest = part.catch(() => null);
         return part;

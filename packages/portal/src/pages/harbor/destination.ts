@@ -53,7 +53,7 @@ export function destinationOf(pathname: string): Destination {
   if (area !== "projects" || !/^\d{1,10}$/.test(projectId)) {
     return { projectId: null, path: lookUp(systemPages, segments) ?? "/projects" };
   }
-  return { projectId, path: repositoryPath(rest) ?? lookUp(projectPages, rest) ?? "" };
+  return { projectId, path: repositoryRoute(rest) ?? lookUp(projectPages, rest) ?? "" };
 }
 
 function lookUp(pages: Pages, segments: readonly string[]): string | undefined {
@@ -62,7 +62,7 @@ function lookUp(pages: Pages, segments: readonly string[]): string | undefined {
 }
 
 /** In a path through an index, the last digest is that of the artifact shown. */
-function repositoryPath([tab, encoded = "", ...rest]: readonly string[]): string | null {
+function repositoryRoute([tab, encoded = "", ...rest]: readonly string[]): string | null {
   const name = encoded.replace(/%(?:25)?2F/gi, "/");
   if (tab !== "repositories" || !name.split("/").every((part) => /^\w[\w.-]*$/.test(part)))
     return null;

@@ -1,22 +1,22 @@
 // The buttons that convert the images of a project, a repository or an artifact, and remove the copies.
 
 import { Button, Text } from "@mantine/core";
+import {
+  type ArtifactRef,
+  artifactRoute,
+  type RepositoryRef,
+  repositoryRoute,
+} from "@sampan/registry/api";
 import type { ApiLazyPullBatch } from "@sampan/registry/schema";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
-import {
-  type ArtifactParams,
-  artifactPath,
-  type RepositoryParams,
-  repositoryPath,
-} from "../../api/params.ts";
 import { notify } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { ConfirmDialog, FormDialog } from "../../components/dialogs.tsx";
 import { useText } from "./messages.ts";
 
 /** A project, a repository or an artifact. */
-type Scope = Pick<ArtifactParams, "project"> | RepositoryParams | ArtifactParams;
+type Scope = Pick<ArtifactRef, "project"> | RepositoryRef | ArtifactRef;
 
 interface ScopeProps {
   readonly name: string;
@@ -28,9 +28,9 @@ type Items = ApiLazyPullBatch["artifacts"];
 
 function sendOne(method: "POST" | "DELETE", params: Scope, after: string | undefined) {
   const query = { after };
-  if ("reference" in params) return send(`${method} ${artifactPath}/lazy-pull`, { params });
+  if ("reference" in params) return send(`${method} ${artifactRoute}/lazy-pull`, { params });
   if ("repository" in params)
-    return send(`${method} ${repositoryPath}/lazy-pull`, { params, query });
+    return send(`${method} ${repositoryRoute}/lazy-pull`, { params, query });
   return send(`${method} /projects/:project/lazy-pull`, { params, query });
 }
 

@@ -1,11 +1,11 @@
 // The sections about lazy pulls in a project's settings and in an image's overview.
 
 import { Alert, Anchor, Button, Group, Stack, Switch, Text } from "@mantine/core";
+import { artifactParams } from "@sampan/registry/api";
 import { type ApiArtifact, projectSetting } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { send } from "../../api/client.ts";
-import { artifactParams } from "../../api/params.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject, useSession } from "../../api/session.ts";
 import { CopyLine } from "../../components/code.tsx";

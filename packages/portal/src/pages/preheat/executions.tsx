@@ -20,6 +20,8 @@ import { useCommonText } from "../../i18n/shared-messages.ts";
 import { projectLink } from "../../links.ts";
 import { useText } from "./messages.ts";
 
+const policyRoute = "/projects/:project/preheat/policies/:policy";
+
 export function PreheatExecutionsPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
@@ -29,15 +31,12 @@ export function PreheatExecutionsPage(): ReactNode {
   const list = useListState({ defaultSort: "-id" });
   // A push or a schedule can start an execution at any time.
   const options = { params, query: list.query, isLive: true };
-  const executions = usePage("GET /projects/:project/preheat/policies/:policy/executions", options);
+  const executions = usePage(`GET ${policyRoute}/executions`, options);
   const [openId, setOpenId] = useState<number | null>(null);
-  const run = useAction(
-    () => send("POST /projects/:project/preheat/policies/:policy", { params }),
-    { success: t("started") },
-  );
+  const run = useAction(() => send(`POST ${policyRoute}`, { params }), { success: t("started") });
   const stop = useAction(
     (id: number) =>
-      send("PATCH /projects/:project/preheat/policies/:policy/executions/:execution", {
+      send(`PATCH ${policyRoute}/executions/:execution`, {
         params: { ...params, execution: id },
         body: { status: "Stopped" },
       }),
@@ -127,7 +126,7 @@ function Noted({ note, children }: { note: string; children: ReactNode }): React
   );
 }
 
-const tasksEndpoint = "GET /projects/:project/preheat/policies/:policy/executions/:execution/tasks";
+const tasksEndpoint = `GET ${policyRoute}/executions/:execution/tasks` as const;
 
 function Tasks({ params }: { readonly params: ParamsOf<typeof tasksEndpoint> }): ReactNode {
   const t = useText();

@@ -1,10 +1,10 @@
 // The buttons that start and stop a scan or the generation of an SBOM, and show its log.
 
 import { Button, Group } from "@mantine/core";
+import { type ArtifactRef, artifactRoute } from "@sampan/registry/api";
 import { Play, ScrollText, Square } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
-import { type ArtifactParams, artifactPath } from "../../api/params.ts";
 import { useAction } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { LogView } from "../../components/code.tsx";
@@ -13,7 +13,7 @@ import { isUnfinished } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 
 export interface ScanControlsProps {
-  readonly params: ArtifactParams;
+  readonly params: ArtifactRef;
   readonly type: "vulnerability" | "sbom";
   readonly latest: { readonly report_id: string; readonly scan_status: string } | undefined;
   readonly startLabel: string;
@@ -24,8 +24,8 @@ export function ScanControls({ params, type, latest, startLabel }: ScanControlsP
   const { can } = useProject();
   const [isLogOpen, setLogOpen] = useState(false);
   const body = { scan_type: type };
-  const start = useAction(() => send(`POST ${artifactPath}/scan`, { params, body }));
-  const stop = useAction(() => send(`POST ${artifactPath}/scan/stop`, { params, body }));
+  const start = useAction(() => send(`POST ${artifactRoute}/scan`, { params, body }));
+  const stop = useAction(() => send(`POST ${artifactRoute}/scan/stop`, { params, body }));
   const resource = type === "sbom" ? "sbom" : "scan";
   const isRunning = isUnfinished(latest?.scan_status);
   return (
@@ -62,7 +62,7 @@ export function ScanControls({ params, type, latest, startLabel }: ScanControlsP
       {isLogOpen && latest && (
         <Dialog title={common("log")} size="xl" onClose={() => setLogOpen(false)}>
           <LogView
-            endpoint={`GET ${artifactPath}/scan/:report/log`}
+            endpoint={`GET ${artifactRoute}/scan/:report/log`}
             params={{ ...params, report: latest.report_id }}
             isLive={isRunning}
           />

@@ -1,18 +1,17 @@
 // Names an artifact that may no longer exist, and the cause of a change.
 
 import { Anchor, Group, Text } from "@mantine/core";
-import type { ItemOf } from "@sampan/registry/api";
+import type { ItemOf, repositoryRoute } from "@sampan/registry/api";
 import type { ChangeCause } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import type { repositoryPath } from "../../api/params.ts";
 import { ShortDigest } from "../../components/values.tsx";
 import { tagHistoryLink } from "../../links.ts";
 import { text, useText } from "./messages.ts";
 
 const tagsShownMax = 3;
 
-export type HistoryEntry = ItemOf<`GET ${typeof repositoryPath}/tags/:tag/history`>;
+export type HistoryEntry = ItemOf<`GET ${typeof repositoryRoute}/tags/:tag/history`>;
 
 export function causeText({
   type,

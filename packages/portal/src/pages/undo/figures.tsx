@@ -15,8 +15,8 @@ export function BinFigures(): ReactNode {
   const t = useText();
   const common = useCommonText();
   const { number, bytes, period } = useFormats();
-  const { base, params } = useBin();
-  const status = useJson(`GET ${base}/trash/status`, {
+  const { route, params } = useBin();
+  const status = useJson(`GET ${route}/trash/status`, {
     params,
     pollWhile: ({ complete }) => !complete,
   });

@@ -1,6 +1,7 @@
 // Sends restores and purges, and reports in a notification what they did and what they left.
 
 import { List, Text } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import type {
   ApiEntryRestore,
   ApiHeldBlob,
@@ -10,7 +11,6 @@ import type {
   TagRollbackRequest,
 } from "@sampan/registry/schema";
 import { noSessionRenewal, send } from "../../api/client.ts";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { describeError, notify } from "../../api/queries.ts";
 import { isUnfinished } from "../../components/values.tsx";
 import { shortDigest } from "../artifact/artifact-facts.ts";
@@ -87,7 +87,7 @@ export async function rollBack(
   report = showOutcome,
 ): Promise<void> {
   const params = { ...repositoryParams(repository), tag };
-  const { digest, warnings = [] } = await send(`POST ${repositoryPath}/tags/:tag/rollback`, {
+  const { digest, warnings = [] } = await send(`POST ${repositoryRoute}/tags/:tag/rollback`, {
     params,
     body: to,
   });

@@ -2,11 +2,11 @@
 
 import { Alert, Button, Radio, Stack, Text, TextInput } from "@mantine/core";
 import { useLocalStorage } from "@mantine/hooks";
+import { ownerOf } from "@sampan/registry/api";
 import type { ApiTrashPeriod } from "@sampan/registry/schema";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, use, useState } from "react";
 import { send } from "../../api/client.ts";
-import { type Owner, ownerOf } from "../../api/params.ts";
 import { useAction, useJson } from "../../api/queries.ts";
 import { ProjectContext, useSession } from "../../api/session.ts";
 import { FormDialog } from "../../components/dialogs.tsx";
@@ -18,7 +18,7 @@ import { useText } from "./messages.ts";
 
 const suggestedPeriod = "7d";
 
-export interface Bin extends Owner {
+export interface Bin extends ReturnType<typeof ownerOf> {
   readonly level: "project" | "system";
   readonly canChange: boolean;
   savePeriod(period: string): Promise<unknown>;
@@ -36,10 +36,10 @@ export function useBin(): Bin {
       savePeriod: (period) => send("PUT /configurations", { body: { trash_retention: period } }),
     };
   }
-  const { base, params } = ownerOf(scope.project.name);
+  const { route, params } = ownerOf(scope.project.name);
   return {
     level: "project",
-    base,
+    route,
     params,
     canChange: scope.can("project:update") && !scope.project.registry_id,
     savePeriod: (period) =>
@@ -48,8 +48,8 @@ export function useBin(): Bin {
 }
 
 export function usePeriod(): UseQueryResult<ApiTrashPeriod> {
-  const { base, params } = useBin();
-  return useJson(`GET ${base}/trash/period`, { params });
+  const { route, params } = useBin();
+  return useJson(`GET ${route}/trash/period`, { params });
 }
 
 function keptMessage(seconds: number, guaranteedSeconds: number) {

@@ -21,7 +21,7 @@ import { EventName, useWebhookScope } from "./webhook-parts.tsx";
 /** `policy` is the webhook's ID. */
 export function Deliveries({ policy }: { readonly policy: string }): ReactNode {
   const scope = useWebhookScope();
-  const path = `${scope.base}/webhook/policies/:policy/executions` as const;
+  const path = `${scope.route}/webhook/policies/:policy/executions` as const;
   const params = { ...scope.params, policy };
   const t = useText();
   const common = useCommonText();

@@ -22,7 +22,7 @@ export interface WebhookDialogProps {
 export function WebhookDialog({ webhook, onClose }: WebhookDialogProps): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { base, params, eventTypes } = useWebhookScope();
+  const { route, params, eventTypes } = useWebhookScope();
   const isNew = webhook.id === undefined;
   const form = useForm({
     initialValues: {
@@ -58,8 +58,8 @@ export function WebhookDialog({ webhook, onClose }: WebhookDialogProps): ReactNo
       validate={validate}
       submit={() =>
         webhook.id === undefined
-          ? send(`POST ${base}/webhook/policies`, { params, body })
-          : send(`PUT ${base}/webhook/policies/:policy`, {
+          ? send(`POST ${route}/webhook/policies`, { params, body })
+          : send(`PUT ${route}/webhook/policies/:policy`, {
               params: { ...params, policy: webhook.id },
               body,
             })

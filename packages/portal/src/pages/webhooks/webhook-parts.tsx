@@ -1,13 +1,13 @@
 // The values that the list of webhooks and the page of one webhook both show.
 
 import { Badge, Group } from "@mantine/core";
+import { ownerOf } from "@sampan/registry/api";
 import {
   type ApiWebhookTarget,
   systemWebhookEventTypes,
   webhookEventTypes,
 } from "@sampan/registry/schema";
 import { type ReactNode, use } from "react";
-import { ownerOf } from "../../api/params.ts";
 import { ProjectContext } from "../../api/session.ts";
 import { projectLink } from "../../links.ts";
 import { useText } from "./messages.ts";

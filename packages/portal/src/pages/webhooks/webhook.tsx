@@ -19,10 +19,10 @@ import { WebhookDialog } from "./webhook-dialog.tsx";
 import { DeliveryState, EventBadges, useWebhookScope } from "./webhook-parts.tsx";
 
 export function WebhookPage(): ReactNode {
-  const { base, params } = useWebhookScope();
+  const { route, params } = useWebhookScope();
   const policy = useParams()["webhook"] ?? "";
   // An event can arrive at any time.
-  const query = useJson(`GET ${base}/webhook/policies/:policy`, {
+  const query = useJson(`GET ${route}/webhook/policies/:policy`, {
     params: { ...params, policy },
     isLive: true,
   });

@@ -32,9 +32,9 @@ export function SystemWebhooksLayout(): ReactNode {
 export function WebhooksPage(): ReactNode {
   const t = useText();
   const common = useCommonText();
-  const { base, params, can, isSystem } = useWebhookScope();
+  const { route, params, can, isSystem } = useWebhookScope();
   const list = useListState({ defaultSort: "name" });
-  const webhooks = usePage(`GET ${base}/webhook/policies`, {
+  const webhooks = usePage(`GET ${route}/webhook/policies`, {
     params,
     query: list.query,
     pollWhile: ({ rows }) => rows.some(({ targets }) => targets.some(({ backlog }) => backlog > 0)),
@@ -43,7 +43,7 @@ export function WebhooksPage(): ReactNode {
   const [deleting, setDeleting] = useState<ApiWebhookPolicy | null>(null);
   const toggle = useAction(
     (row: ApiWebhookPolicy) =>
-      send(`PUT ${base}/webhook/policies/:policy`, {
+      send(`PUT ${route}/webhook/policies/:policy`, {
         params: { ...params, policy: row.id },
         body: { ...row, enabled: !row.enabled },
       }),
@@ -123,7 +123,7 @@ export function WebhooksPage(): ReactNode {
           title={t("deleteWebhook")}
           submitLabel={t("deleteWebhook")}
           submit={() =>
-            send(`DELETE ${base}/webhook/policies/:policy`, {
+            send(`DELETE ${route}/webhook/policies/:policy`, {
               params: { ...params, policy: deleting.id },
             })
           }

@@ -10,6 +10,7 @@ import {
   type RepositoryName,
   type Tag,
 } from "@sampan/oci/model";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import { type Api, callPath, itemsIn, lineOf, orNull } from "../../api.ts";
 import type { Run } from "./run.ts";
 
@@ -74,15 +75,8 @@ export function millisecondsOf(time: string | undefined): number {
   return Math.max(0, Date.parse(time ?? "") || 0);
 }
 
-export function repositoryParams(name: string) {
-  const [project = "", ...rest] = name.split("/");
-  return { project, repository: rest.join("/") };
-}
-
 export function repositoryPath(name: string): string {
-  return lineOf("GET /projects/:project/repositories/:repository", {
-    params: repositoryParams(name),
-  }).path;
+  return lineOf(`GET ${repositoryRoute}`, { params: repositoryParams(name) }).path;
 }
 
 /** Returns the subject of a finding about a tag or a digest. */

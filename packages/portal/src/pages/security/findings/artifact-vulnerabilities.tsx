@@ -1,26 +1,26 @@
 // The vulnerabilities tab of an artifact: the state of its scan, and the report.
 
 import { Alert, List, Loader, Paper, Stack, Text } from "@mantine/core";
+import { artifactRoute } from "@sampan/registry/api";
 import type { ApiReport, ApiScanSummary } from "@sampan/registry/schema";
 import { CircleAlert, ScanSearch, ShieldQuestion } from "lucide-react";
 import type { ReactNode } from "react";
-import { artifactPath } from "../../../api/params.ts";
 import { useJson } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { Section } from "../../../components/page.tsx";
 import { EmptyState, Loaded } from "../../../components/states.tsx";
 import { isUnfinished, useFormats } from "../../../components/values.tsx";
+import { type ArtifactProps, paramsOf } from "../../artifact/artifact-queries.ts";
 import { useArtifactText } from "../artifact-messages.ts";
-import { type ArtifactTabProps, paramsOf } from "../artifact-tab.ts";
 import { ScanControls } from "../scan-controls.tsx";
 import { scanOf } from "./findings.ts";
 import { FindingsTable } from "./findings-table.tsx";
 import { ReportExport } from "./report-export.tsx";
 import { SeverityBadges } from "./severity.tsx";
 
-export function ArtifactVulnerabilities(props: ArtifactTabProps): ReactNode {
+export function ArtifactVulnerabilities(props: ArtifactProps): ReactNode {
   const params = paramsOf(props);
-  const current = useJson(`GET ${artifactPath}`, {
+  const current = useJson(`GET ${artifactRoute}`, {
     params,
     query: { with_scan_overview: true, with_tag: false, with_accessory: false },
     pollWhile: (artifact) => isUnfinished(scanOf(artifact)?.scan_status),
@@ -34,7 +34,7 @@ function Scan({
   image,
   scan,
 }: {
-  image: ArtifactTabProps;
+  image: ArtifactProps;
   scan: ApiScanSummary | undefined;
 }): ReactNode {
   const t = useArtifactText();
@@ -122,9 +122,9 @@ function ScanStatus({ scan }: { scan: ApiScanSummary }): ReactNode {
   );
 }
 
-function Report(image: ArtifactTabProps): ReactNode {
+function Report(image: ArtifactProps): ReactNode {
   const t = useArtifactText();
-  const reports = useJson(`GET ${artifactPath}/additions/vulnerabilities`, {
+  const reports = useJson(`GET ${artifactRoute}/additions/vulnerabilities`, {
     params: paramsOf(image),
   });
   return (

@@ -12,6 +12,7 @@ import {
   Switch,
   Text,
 } from "@mantine/core";
+import { ownerOf } from "@sampan/registry/api";
 import {
   type ApiSystemPolicy,
   initialPolicySettings,
@@ -25,7 +26,6 @@ import {
 import { TriangleAlert } from "lucide-react";
 import { type ReactNode, use, useState } from "react";
 import { send } from "../../../api/client.ts";
-import { ownerOf } from "../../../api/params.ts";
 import { keyOf, queryClient, useAction, usePage } from "../../../api/queries.ts";
 import { ProjectContext } from "../../../api/session.ts";
 import { NumberField } from "../../../components/number-field.tsx";
@@ -52,7 +52,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
   const t = usePolicyText();
   const common = useCommonText();
   const { project, can = () => true } = use(ProjectContext) ?? {};
-  const { base, params } = ownerOf(project?.name);
+  const { route, params } = ownerOf(project?.name);
   const path =
     project || !system ? "/projects/:project" : (`/system/policies/${system.name}` as const);
   const isReadOnly = !can("project:update");
@@ -98,7 +98,7 @@ export function PolicyForm({ system }: PolicyFormProps): ReactNode {
   const isMinimum = system?.name === "minimums";
   const scansOnPush = isOn("auto_scan") || isEnforced(project?.minimums, "auto_scan");
   const needsSignature = isOn("enable_content_trust_cosign") || isOn("enable_content_trust");
-  const signers = usePage(`GET ${base}/signers`, {
+  const signers = usePage(`GET ${route}/signers`, {
     params,
     query: { page_size: 1 },
     enabled: needsSignature && can("member:list"),

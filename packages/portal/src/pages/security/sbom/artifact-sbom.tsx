@@ -1,12 +1,12 @@
 // The SBOM tab of an artifact: generates the SBOM, lists its packages and downloads it.
 
 import { Alert, Badge, Button, Group, Loader, Paper, Stack, Text } from "@mantine/core";
+import { artifactRoute } from "@sampan/registry/api";
 import type { SbomFormat } from "@sampan/registry/schema";
 import { CircleAlert, Download, Layers, PackageSearch } from "lucide-react";
 import { type ReactNode, useMemo } from "react";
 import { Link, useLocation } from "react-router";
 import { request } from "../../../api/client.ts";
-import { artifactPath } from "../../../api/params.ts";
 import { useAction, useJson } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { type Column, LocalTable } from "../../../components/data-table.tsx";
@@ -17,16 +17,16 @@ import { Toolbar } from "../../../components/toolbar.tsx";
 import { isUnfinished, ShortDigest } from "../../../components/values.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { artifactLink } from "../../../links.ts";
+import { type ArtifactProps, paramsOf } from "../../artifact/artifact-queries.ts";
 import { useArtifactText } from "../artifact-messages.ts";
-import { type ArtifactTabProps, paramsOf } from "../artifact-tab.ts";
 import { download } from "../download.ts";
 import { compareText } from "../findings/findings.ts";
 import { ScanControls } from "../scan-controls.tsx";
 import { useSbomText } from "./sbom-messages.ts";
 import { commentOf, packagesOf, type SbomPackage } from "./spdx.ts";
 
-export function ArtifactSbom(props: ArtifactTabProps): ReactNode {
-  const current = useJson(`GET ${artifactPath}`, {
+export function ArtifactSbom(props: ArtifactProps): ReactNode {
+  const current = useJson(`GET ${artifactRoute}`, {
     params: paramsOf(props),
     query: { with_sbom_overview: true, with_tag: false },
     pollWhile: (artifact) => isUnfinished(artifact.sbom_overview?.scan_status),
@@ -38,7 +38,7 @@ export function ArtifactSbom(props: ArtifactTabProps): ReactNode {
   );
 }
 
-function Sbom(props: ArtifactTabProps): ReactNode {
+function Sbom(props: ArtifactProps): ReactNode {
   const t = useArtifactText();
   const { can } = useProject();
   const { sbom_overview: latest, accessories = [], references = [] } = props.artifact;
@@ -98,7 +98,7 @@ function Sbom(props: ArtifactTabProps): ReactNode {
   );
 }
 
-function PlatformLinks({ repository, artifact }: ArtifactTabProps): ReactNode {
+function PlatformLinks({ repository, artifact }: ArtifactProps): ReactNode {
   // The query selects this tab on the platform's page.
   const { search } = useLocation();
   // BuildKit lists its attestations under the platform unknown/unknown.
@@ -121,12 +121,12 @@ function PlatformLinks({ repository, artifact }: ArtifactTabProps): ReactNode {
   );
 }
 
-function Packages(props: ArtifactTabProps & { readonly controls: ReactNode }): ReactNode {
+function Packages(props: ArtifactProps & { readonly controls: ReactNode }): ReactNode {
   const t = useArtifactText();
   const sbomText = useSbomText();
   const common = useCommonText();
   const list = useListState({ defaultSort: "name" });
-  const sbom = useJson(`GET ${artifactPath}/sbom`, { params: paramsOf(props) });
+  const sbom = useJson(`GET ${artifactRoute}/sbom`, { params: paramsOf(props) });
   const all = useMemo(() => packagesOf(sbom.data), [sbom.data]);
   const comment = commentOf(sbom.data);
   const wanted = list.search.trim().toLowerCase();
@@ -209,13 +209,13 @@ const formats = {
   cyclonedx: { name: "CycloneDX", extension: "cdx.json" },
 } as const;
 
-function Downloads(props: ArtifactTabProps): ReactNode {
+function Downloads(props: ArtifactProps): ReactNode {
   const t = useArtifactText();
   const { repository, artifact } = props;
   const stem = `${repository.replaceAll("/", "-")}-${artifact.digest.split(":")[1]?.slice(0, 12)}`;
   const save = useAction((format: SbomFormat) =>
     download(
-      request(`GET ${artifactPath}/sbom`, { params: paramsOf(props), query: { format } }),
+      request(`GET ${artifactRoute}/sbom`, { params: paramsOf(props), query: { format } }),
       `${stem}.${formats[format].extension}`,
     ),
   );

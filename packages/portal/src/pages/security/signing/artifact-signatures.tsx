@@ -1,11 +1,11 @@
 // The signatures tab of an artifact: who signed it or an index that lists it, and each verdict.
 
 import { Anchor, Badge, Text } from "@mantine/core";
+import { artifactRoute } from "@sampan/registry/api";
 import type { ApiArtifactSignature } from "@sampan/registry/schema";
 import { BadgeCheck, Signature } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
-import { artifactPath } from "../../../api/params.ts";
 import { useJson } from "../../../api/queries.ts";
 import { useProject, useSession } from "../../../api/session.ts";
 import { CopyLine } from "../../../components/code.tsx";
@@ -13,15 +13,15 @@ import { type Column, LocalTable } from "../../../components/data-table.tsx";
 import { EmptyState, Loaded } from "../../../components/states.tsx";
 import { ShortDigest } from "../../../components/values.tsx";
 import { artifactLink } from "../../../links.ts";
+import { type ArtifactProps, paramsOf } from "../../artifact/artifact-queries.ts";
 import { useArtifactText } from "../artifact-messages.ts";
-import { type ArtifactTabProps, paramsOf } from "../artifact-tab.ts";
 
-export function ArtifactSignatures(props: ArtifactTabProps): ReactNode {
+export function ArtifactSignatures(props: ArtifactProps): ReactNode {
   const t = useArtifactText();
   const { repository, artifact } = props;
   const { registryHost } = useSession();
   const canSign = useProject().can("repository:push");
-  const current = useJson(`GET ${artifactPath}`, {
+  const current = useJson(`GET ${artifactRoute}`, {
     params: paramsOf(props),
     query: {
       with_signature: true,

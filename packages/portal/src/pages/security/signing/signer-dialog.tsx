@@ -2,9 +2,9 @@
 
 import { Group, Radio, TextInput } from "@mantine/core";
 import { useForm } from "@mantine/form";
+import { ownerOf } from "@sampan/registry/api";
 import type { ReactNode } from "react";
 import { send } from "../../../api/client.ts";
-import { ownerOf } from "../../../api/params.ts";
 import { FormDialog } from "../../../components/dialogs.tsx";
 import { useCommonText } from "../../../i18n/shared-messages.ts";
 import { FileTextarea } from "../file-textarea.tsx";
@@ -39,7 +39,7 @@ export interface SignerDialogProps {
 }
 
 export function SignerDialog({ project, onClose }: SignerDialogProps): ReactNode {
-  const { base, params } = ownerOf(project);
+  const { route, params } = ownerOf(project);
   const t = usePolicyText();
   const common = useCommonText();
   const form = useForm({
@@ -62,7 +62,7 @@ export function SignerDialog({ project, onClose }: SignerDialogProps): ReactNode
       submitLabel={common("add")}
       success={t("signerAdded")}
       validate={() => !form.validate().hasErrors}
-      submit={() => send(`POST ${base}/signers`, { params, body: signerRequestOf(form.values) })}
+      submit={() => send(`POST ${route}/signers`, { params, body: signerRequestOf(form.values) })}
       onClose={onClose}
     >
       <TextInput

@@ -1,11 +1,11 @@
 // The trusted signers of a project or of the system.
 
 import { Badge, Button, Group, Text } from "@mantine/core";
+import { ownerOf } from "@sampan/registry/api";
 import type { ApiSigner } from "@sampan/registry/schema";
 import { Plus, Signature } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../../api/client.ts";
-import { ownerOf } from "../../../api/params.ts";
 import { usePage } from "../../../api/queries.ts";
 import { useProject } from "../../../api/session.ts";
 import { CopyButton } from "../../../components/code.tsx";
@@ -40,8 +40,8 @@ function Signers({ scope, project, canUpdate }: SignersProps): ReactNode {
   const common = useCommonText();
   const [isAdding, setAdding] = useState(false);
   const list = useListState();
-  const { base, params } = ownerOf(project);
-  const signers = usePage(`GET ${base}/signers`, { params, query: list.query });
+  const { route, params } = ownerOf(project);
+  const signers = usePage(`GET ${route}/signers`, { params, query: list.query });
   const withdrawnHint = useWithdrawnHint(project, signers.data?.total === 0);
   const isSystem = scope === "system";
   const columns: (Column<ApiSigner> | false)[] = [
@@ -69,7 +69,7 @@ function Signers({ scope, project, canUpdate }: SignersProps): ReactNode {
             name={row.name}
             title={t("removeSigner")}
             remove={() =>
-              send(`DELETE ${base}/signers/:signer`, { params: { ...params, signer: row.name } })
+              send(`DELETE ${route}/signers/:signer`, { params: { ...params, signer: row.name } })
             }
           >
             {t("removeSignerHint", { name: row.name })}
