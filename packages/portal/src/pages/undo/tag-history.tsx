@@ -1,11 +1,11 @@
 // The history of a tag, with rollback. The tag and its repository need not exist any more.
 
 import { Anchor, Badge, Button, Group, Paper, Text, Timeline } from "@mantine/core";
+import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
 import { ArrowRight, Plus, Tag, X } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { Link, useParams } from "react-router";
 import { ApiError } from "../../api/client.ts";
-import { repositoryParams, repositoryPath } from "../../api/params.ts";
 import { usePage } from "../../api/queries.ts";
 import { useProject } from "../../api/session.ts";
 import { Pages } from "../../components/data-table.tsx";
@@ -36,7 +36,7 @@ export function TagHistoryPage(): ReactNode {
   const enabled = isRepositoryName(repository) && /^\w/.test(tag);
   const params = { ...repositoryParams(repository), tag };
   const list = useListState();
-  const endpoint = `GET ${repositoryPath}/tags/:tag/history` as const;
+  const endpoint = `GET ${repositoryRoute}/tags/:tag/history` as const;
   const history = usePage(endpoint, { params, query: list.query, enabled });
   const newest = usePage(endpoint, { params, query: { ...list.query, page: 1 }, enabled }).data
     ?.rows[0];
