@@ -14,7 +14,7 @@ import {
   type EventConsumer,
   type EventConsumersDeps,
 } from "./consumer.ts";
-import { createCursor, cursors, readLag } from "./cursors.ts";
+import { createCursor, cursors, lowestCursor, readLag } from "./cursors.ts";
 import { createOutbox } from "./outbox.ts";
 import { purgeEventsBefore } from "./purge.ts";
 import { createSequencer } from "./sequencer.ts";
@@ -231,6 +231,14 @@ test("a damaged cursor stops only its own consumer, also at the start", () =>
     assert.deepEqual(await recorded(meta, "damaged"), []);
     assert.deepEqual(await recorded(meta, "healthy"), ["a"]);
     await stop();
+  }));
+
+test("a consumer with a damaged cursor counts as having read no event", () =>
+  withMeta({}, async (meta) => {
+    await meta.calm.transact(async (at) => cursors.put(at, "healthy", { seq: 7 }));
+    assert.equal(await meta.read(lowestCursor), 7);
+    await meta.calm.transact(async (at) => at.put(cursors.key("damaged"), Buffer.from("{")));
+    assert.equal(await meta.read(lowestCursor), 0);
   }));
 
 test("the member of a damaged record waits, and misses neither an event nor a purge", () =>

@@ -2,8 +2,9 @@
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { text } from "../meta/key-formats.ts";
+import { ignoreUnreadable } from "../meta/record-bytes.ts";
 import { json, table } from "../meta/table.ts";
-import { scanValues } from "../meta/table-scans.ts";
+import { listValues } from "../meta/table-scans.ts";
 import { countLogged, readHead } from "./log.ts";
 import { skipEvents } from "./tables.ts";
 
@@ -26,11 +27,13 @@ export async function findCursor(reader: Reader, name: string): Promise<number |
   return (await cursors.get(reader, name))?.seq ?? null;
 }
 
-/** Returns the last event that every consumer has passed, or infinity if there are no consumers. */
+/**
+ * Returns the last event that every consumer has passed, or infinity if there are no consumers. A
+ * consumer whose cursor is unreadable may have passed none.
+ */
 export async function lowestCursor(reader: Reader): Promise<number> {
-  let lowest = Number.POSITIVE_INFINITY;
-  for await (const { seq } of scanValues(reader, cursors)) lowest = Math.min(lowest, seq);
-  return lowest;
+  const all = await listValues(reader, cursors).catch(ignoreUnreadable);
+  return all?.reduce((lowest, { seq }) => Math.min(lowest, seq), Number.POSITIVE_INFINITY) ?? 0;
 }
 
 export function putCursor(transaction: Transaction, name: string, seq: number): void {

@@ -6,6 +6,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import { findRepository } from "../../content/repositories/repositories.ts";
 import { listTagsOf } from "../../content/tags/tags.ts";
 import type { LogEvent } from "../../events/event.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { reportMediaTypes } from "../../schema/index.ts";
 import type { WebhookEventType } from "../../schema/webhook.ts";
 import type { Project } from "../projects/projects.store.ts";
@@ -169,16 +170,17 @@ async function scanData(reader: Reader, event: EventOf<"scan.finished">, context
 
 const triggerTypes = { manual: "MANUAL", scheduled: "SCHEDULE", event_based: "EVENT" } as const;
 
-/** The fields of a policy, registry or execution that has been deleted since are left out. */
+/** The fields of a policy, registry or execution that is deleted or unreadable are left out. */
 async function replicationOf(
   reader: Reader,
   event: EventOf<"replication.finished">,
   context: PayloadContext,
 ) {
   const { status, resourceType: type, references, remoteRepository } = event;
-  const policy = await findPolicy(reader, event.policyId);
-  const registry = policy && (await findRemoteRegistry(reader, policy.registryId));
-  const execution = await findExecution(reader, event.executionId);
+  const policy = await findPolicy(reader, event.policyId).catch(ignoreUnreadable);
+  const registry =
+    policy && (await findRemoteRegistry(reader, policy.registryId).catch(ignoreUnreadable));
+  const execution = await findExecution(reader, event.executionId).catch(ignoreUnreadable);
   const { origin, project } = context;
   const local = { registry_type: "harbor", endpoint: origin, namespace: project?.name };
   const remote = {

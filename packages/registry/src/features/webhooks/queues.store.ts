@@ -43,13 +43,15 @@ export const queueTails = table({
   key: u32,
   value: json<Tail>(),
   name: "the end of the queue of webhook target",
-  async repair({ transaction }, targetId): Promise<Tail> {
-    const last = await endPosition(transaction, targetId, { reverse: true });
-    // The sender may have passed positions that were lost.
-    const progress = await queueProgress.readable.get(transaction, targetId);
-    return { last: Math.max(last ?? 0, progress?.done ?? 0), dropped: 0, triggeredMs: {} };
-  },
+  repair: ({ transaction }, targetId) => foundTail(transaction, targetId),
 });
+
+async function foundTail(reader: Reader, targetId: number): Promise<Tail> {
+  const last = await endPosition(reader, targetId, { reverse: true });
+  // The sender may have passed positions that were lost.
+  const progress = await queueProgress.readable.get(reader, targetId);
+  return { last: Math.max(last ?? 0, progress?.done ?? 0), dropped: 0, triggeredMs: {} };
+}
 
 /** The sender's progress is a separate record, so that the two rarely conflict. */
 export const queueProgress = table({
@@ -168,6 +170,29 @@ export async function readQueue(reader: Reader, targetId: number) {
   return { tail, progress, backlog: tail.last - progress.done };
 }
 
+/** Repairs a damaged end or progress, because one transaction adds to the queues of all targets. */
+async function readOrRepairQueue(transaction: Transaction, targetId: number) {
+  try {
+    return await readQueue(transaction, targetId);
+  } catch (error) {
+    if (errorCode(error) !== "corrupt") throw error;
+  }
+  const tail = await queueTails.get(transaction, targetId).catch((error: unknown) => {
+    if (errorCode(error) !== "corrupt") throw error;
+    return foundTail(transaction, targetId);
+  });
+  if (tail !== null) queueTails.put(transaction, targetId, tail);
+  queueProgress.put(transaction, targetId, await progressOrRestart(transaction, targetId));
+  return await readQueue(transaction, targetId);
+}
+
+function progressOrRestart(reader: Reader, targetId: number): Promise<Progress> {
+  return readProgress(reader, targetId).catch((error: unknown) => {
+    if (errorCode(error) !== "corrupt") throw error;
+    return restartedProgress(reader, targetId);
+  });
+}
+
 /**
  * Asks for a sender. Every transaction that adds to a queue, changes its target or declares it idle
  * writes this key, so they conflict with each other.
@@ -179,10 +204,7 @@ function activate(transaction: Transaction, { policy, targetId }: QueueRef): voi
 
 /** Ends the queue's backoff. It replaces a damaged progress, which would stop the sender. */
 export async function retryNow(transaction: Transaction, queue: QueueRef): Promise<void> {
-  const progress = await readProgress(transaction, queue.targetId).catch((error: unknown) => {
-    if (errorCode(error) !== "corrupt") throw error;
-    return restartedProgress(transaction, queue.targetId);
-  });
+  const progress = await progressOrRestart(transaction, queue.targetId);
   const fresh = { ...progress, dueMs: 0, failures: 0, isRejecting: false };
   queueProgress.put(transaction, queue.targetId, fresh);
   activate(transaction, queue);
@@ -215,7 +237,7 @@ export async function enqueue(
 ): Promise<number | null> {
   const { id: targetId, address, format } = target;
   const eventType = message.payload.type;
-  const { tail, backlog, progress } = await readQueue(transaction, targetId);
+  const { tail, backlog, progress } = await readOrRepairQueue(transaction, targetId);
   const isFull =
     backlog >= burstMax ||
     (backlog >= backlogMax && (await isDown(transaction, { policy, targetId }, progress, nowMs)));

@@ -17,6 +17,7 @@ import type { IsWithin } from "../../http/networks.ts";
 import { takeoverMs } from "../../jobs/jobs.core.ts";
 import { LeaseWatch } from "../../meta/leases.ts";
 import { type Fail, loop, type Next } from "../../meta/loop.ts";
+import { ignoreUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { listValues } from "../../meta/table-scans.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
@@ -171,13 +172,17 @@ export class Sender {
   }
 }
 
+/** Leaves out the queues that have a damaged record, so that they delay no others. */
 async function readActiveQueues(reader: Reader) {
-  const active = await listValues(reader, activeQueues);
+  const active = await listValues(reader, activeQueues, activeQueues.range(), {
+    skipsDamaged: true,
+  });
   const isOn = active.length === 0 || (await readConfiguration(reader)).notification_enable;
   const read = async (queue: QueueRef) => {
     // The records of a deleted policy are removed even while webhooks are turned off.
     const isPaused = !isOn && (await findPolicy(reader, queue.policy)) !== null;
     return { queue, isPaused, ...(await readQueue(reader, queue.targetId)) };
   };
-  return await Promise.all(active.map(read));
+  const queues = await Promise.all(active.map((queue) => read(queue).catch(ignoreUnreadable)));
+  return queues.filter((each) => each !== null);
 }

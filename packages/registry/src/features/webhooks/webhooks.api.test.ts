@@ -3,18 +3,23 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import test, { type TestContext } from "node:test";
+import { readEvents } from "../../events/log.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { answerFaults } from "../../management/testing/answer-faults.ts";
 import { featurePrefix, under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { changeBackupSchedule } from "../backup/schedule.store.ts";
+import { replicationPolicies } from "../replication/policies/policies.store.ts";
 import { openPeer, openSite, runPolicy, until } from "../replication/testing/sites.ts";
-import { listPolicies } from "./policies.store.ts";
+import { payloadOf } from "./payloads.ts";
+import { listPolicies, webhookPolicies } from "./policies.store.ts";
+import { activeQueues, queueProgress, queueTails } from "./queues.store.ts";
 import { announceExpiries } from "./robot-expiry.job.ts";
 import { startReceiver } from "./testing/receiver.ts";
 
 const base = "/projects/team/webhook";
 const first = `${base}/policies/1`;
+const damaged = Buffer.from("{");
 
 async function start(t: TestContext) {
   const site = await openSite(t);
@@ -182,7 +187,40 @@ test("replications, deletions and quotas are reported with Harbor's fields", asy
     task_id: 1,
   });
   deepEqual([deleted.type, deleted.event_data.resources[0].digest], ["DELETE_ARTIFACT", digest]);
+
+  // A damaged replication policy only removes its fields from the payload.
+  await site.store.transact(async (at) => at.put(replicationPolicies.key(linked.id), damaged));
+  const reduced = await withSnapshot(site.store, async (reader) => {
+    const { events } = await readEvents(reader, { after: 0, limit: 100 });
+    const event = events.find(({ type }) => type === "replication.finished");
+    ok(event);
+    return payloadOf(reader, event, { type: "REPLICATION", project: null, origin: site.url });
+  });
+  match(JSON.stringify(reduced), /"job_status":"Success"/);
+  doesNotMatch(JSON.stringify(reduced), /policy_creator/);
 });
+
+for (const [name, keyOf, isServed] of [
+  ["policy", (projectId: number) => webhookPolicies.key({ projectId, id: 1 }), false],
+  ["end of a queue", () => queueTails.key(1), true],
+  ["progress", () => queueProgress.key(1), true],
+  ["progress of a queue without new events", () => queueProgress.key(9), true],
+  ["record of pending work", () => activeQueues.key(9), true],
+] as const) {
+  test(`a damaged ${name} delays no other webhook`, async (t) => {
+    const { site, call, get } = await start(t);
+    const [one, other] = [await startReceiver(t), await startReceiver(t)];
+    await call(`POST ${base}/policies`, 201, policy([{ address: one.url }]));
+    await call(`POST ${base}/policies`, 201, { ...policy([{ address: other.url }]), name: "b" });
+    const projectId: number = (await get(first)).project_id;
+    await site.store.transact(async (at) => {
+      activeQueues.put(at, 9, { policy: { projectId, id: 1 }, targetId: 9 });
+      at.put(keyOf(projectId), damaged);
+    });
+    await site.push("team/app:v1", "one");
+    await until(() => other.received.length === 1 && one.received.length === Number(isServed));
+  });
+}
 
 test("expiries are announced once, and only the system hears of its robots and backups", async (t) => {
   const { site, call, get } = await start(t);

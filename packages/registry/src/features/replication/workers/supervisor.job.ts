@@ -66,7 +66,10 @@ export class Supervisor {
   async #poll(signal: AbortSignal, fail: Fail): Promise<void> {
     const { store } = this.#deps;
     const { clock } = this.#env;
-    const all = await withSnapshot(store, (at) => listValues(at, policyActivities));
+    // A policy whose record is damaged waits for the repair or for its next work, which rewrites it.
+    const all = await withSnapshot(store, (at) =>
+      listValues(at, policyActivities, policyActivities.range(), { skipsDamaged: true }),
+    );
     const watched: number[] = [];
     for (const { policyId, dueMs } of all) {
       if (!isRetryDueAt(dueMs, clock.now()) || this.#workers.has(policyId) || signal.aborted)
