@@ -184,6 +184,9 @@ export class RecordReader {
   }
 }
 
+/** The first byte of a binary record is its version, and no release comes near this. */
+export const versionMax = 31;
+
 function checkVersion(found: number, newest: number): number {
   if (!Number.isInteger(found) || found < 1) throw corrupt(`a record has invalid version ${found}`);
   if (found <= newest) return found;

@@ -4,6 +4,7 @@ import { type Env, err, ok, type Result, unreachable } from "@sampan/env";
 import { resetPassword } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
 import { recordedLocation } from "../storage/cluster-note.ts";
+import { damagedFormatText } from "../storage/damaged-format.ts";
 import { openRecords } from "../storage/open-records.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 
@@ -58,6 +59,7 @@ function explain(
     case "password-weak":
       return failure.message;
     case "format-newer":
+      if (failure.isDamaged) return damagedFormatText;
       return `the metadata has format ${failure.found}; this version supports up to ${failure.known}`;
     case "contended":
     case "undetermined":

@@ -22,6 +22,7 @@ import { type Config, formatBucketLocation } from "../config/config.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
 import { openBlobStore, peekBlobStore } from "../storage/blob-store.ts";
 import { holdsAnything, readClusterNote } from "../storage/cluster-note.ts";
+import { damagedFormatText } from "../storage/damaged-format.ts";
 import { openRecords } from "../storage/open-records.ts";
 import type { Records } from "../storage/records.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
@@ -119,7 +120,9 @@ async function openStore(
   if (!opened.ok) return opened;
   closers.add("store", () => opened.value.close());
   const { store } = opened.value;
-  if ((await isInstalled(store)).ok) return opened;
+  const installed = await isInstalled(store);
+  if (installed.ok) return opened;
+  if (installed.error.isDamaged) return err(damagedFormatText);
   return err(
     (await explainUnfinishedRestore(store)) ??
       "cannot rebuild: a newer version wrote the metadata; use that version",

@@ -11,6 +11,7 @@ import { resetPassword } from "@sampan/registry";
 import { createMemoryBlobs } from "@sampan/registry/blobs/memory";
 import { openLocalStore } from "../storage/local-store.ts";
 import type { Records } from "../storage/records.ts";
+import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import { prepareRecords } from "./registry-preparation.ts";
 
 const formatKey = Buffer.from("Sv");
@@ -59,7 +60,7 @@ async function oldDataDirectory(context: TestContext) {
     store.transact(async (transaction) => transaction.put(formatKey, Uint8Array.of(1))),
   );
   const log = () => lines.join("");
-  return { path, checkpoint, currentFormat, start, format, reset, rollBack, log };
+  return { path, checkpoint, currentFormat, start, format, reset, rollBack, log, withRecords };
 }
 
 const prepared = { ok: true, value: "prepared" };
@@ -119,4 +120,45 @@ test("a store without checkpoints is migrated with a warning", async (context) =
   match(data.log(), /no checkpoint is taken on a shared store/);
   equal((await readdir(data.path)).includes("checkpoints"), false);
   deepEqual(await data.format(), data.currentFormat);
+});
+
+test("a damaged record lets the registry start, or the refusal names the remedy", async (context) => {
+  const data = await oldDataDirectory(context);
+  deepEqual(await data.start(), prepared);
+  const replace = (key: Uint8Array, value: Uint8Array) =>
+    data.withRecords(({ store }) =>
+      store.transact(async (transaction) => {
+        const before = await transaction.get(key);
+        transaction.put(key, value);
+        return before;
+      }),
+    );
+  const damaged = Buffer.from("{");
+
+  const trashKey = Buffer.from("Sstrash\0");
+  const sound = await replace(trashKey, damaged);
+  ok(sound.type === "committed" && sound.value !== null, "the key is that of the record");
+  deepEqual(await data.start(), prepared);
+  const left = await replace(trashKey, sound.value);
+  ok(left.type === "committed" && damaged.equals(left.value ?? Buffer.of()), "no guess is stored");
+
+  await replace(Buffer.from("Ssrebuilding\0"), damaged);
+  const refusal = await data.withRecords(({ store }) => explainUnfinishedRestore(store));
+  match(refusal ?? "", /not completely rebuilt; .* run it again/);
+});
+
+test("a damaged format record is not taken for a newer format", async (context) => {
+  const data = await oldDataDirectory(context);
+  for (const [bytes, message] of [
+    [[], /format record is damaged; restore a backup/],
+    [[0], /format record is damaged; restore a backup/],
+    [[123], /format record is damaged; restore a backup/],
+    [[9], /have format 9.*start the newer version/],
+  ] as const) {
+    await data.withRecords(({ store }) =>
+      store.transact(async (transaction) => transaction.put(formatKey, Uint8Array.from(bytes))),
+    );
+    const started = await data.start();
+    match(started.ok ? "" : started.error, message);
+  }
 });

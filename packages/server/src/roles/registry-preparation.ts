@@ -6,6 +6,7 @@ import { StoreError } from "@sampan/kv/txn";
 import { initialise, type MasterKeys, protectKeys, type Registry } from "@sampan/registry";
 import type { BlobStore } from "@sampan/registry/blobs";
 import type { Config } from "../config/config.ts";
+import { damagedFormatText } from "../storage/damaged-format.ts";
 import { checkpointBeforeMigration } from "../storage/migration-checkpoint.ts";
 import { repeatStep } from "../storage/patient-store.ts";
 import type { Records } from "../storage/records.ts";
@@ -85,6 +86,7 @@ function explainInstall(
 ): string {
   switch (failure.code) {
     case "format-newer":
+      if (failure.isDamaged) return damagedFormatText;
       return (
         `the registry's records have format ${failure.found}, but this version supports only up to ` +
         `${failure.known}; start the newer version`

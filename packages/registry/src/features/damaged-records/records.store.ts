@@ -3,12 +3,9 @@
 import { assert, errorCode } from "@sampan/env";
 import { type Key, type Reader, readKeysMax } from "@sampan/kv/txn";
 import { type AnyTable, tableOf } from "../../content/tables.ts";
-import { isUnreadable } from "../../meta/record-bytes.ts";
+import { isUnreadable, versionMax } from "../../meta/record-bytes.ts";
 import type { Repair } from "../../meta/table.ts";
 import { customRepairOf } from "./custom-repairs.store.ts";
-
-/** The first byte of a binary record is its version, and no release comes near this. */
-const versionMax = 31;
 
 export interface Unreadable {
   readonly error: unknown;

@@ -9,8 +9,9 @@ export const rebuildMarker = setting<object>("rebuilding", {
   repair: () => ({}),
 });
 
+/** A damaged marker counts too, and the rebuild that finishes deletes it. */
 export async function isRebuilding(reader: Reader): Promise<boolean> {
-  return (await rebuildMarker.get(reader, null)) !== null;
+  return (await reader.get(rebuildMarker.key(null))) !== null;
 }
 
 /** Returns true if the store is empty, or was when an interrupted rebuild began. */

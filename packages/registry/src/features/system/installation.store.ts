@@ -9,6 +9,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { exclusiveFormat, formatRecord, formatVersion } from "../../meta/format.ts";
 import type { CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
+import { versionMax } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { installPullRetention } from "../audit/pull-retention.store.ts";
 import { installGroupAge } from "../oidc/group-age.store.ts";
@@ -32,6 +33,8 @@ export type FormatFailure = {
   readonly code: "format-newer";
   readonly found: number;
   readonly known: number;
+  /** No release writes such a format, so a newer one would not help. */
+  readonly isDamaged?: true;
 };
 
 /**
@@ -47,7 +50,9 @@ export async function isInstalled(store: Store): Promise<Result<boolean, FormatF
 function checkFormat(value: Uint8Array): Result<boolean, FormatFailure> {
   const found = value[0] ?? 0;
   if (found >= 1 && found <= exclusiveFormat) return ok(true);
-  return err({ code: "format-newer", found, known: exclusiveFormat });
+  const failure = { code: "format-newer", found, known: exclusiveFormat } as const;
+  const isDamaged = found === 0 || (found > versionMax && found !== restoringFormat);
+  return err(isDamaged ? { ...failure, isDamaged } : failure);
 }
 
 /**

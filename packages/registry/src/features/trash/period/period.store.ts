@@ -14,6 +14,7 @@ import {
 } from "../../../core/trash-period.ts";
 import type { Ages } from "../../../meta/ages/ages.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
+import { ignoreUnreadable } from "../../../meta/record-bytes.ts";
 import { setting } from "../../../meta/table.ts";
 import type { TrashPeriodSource } from "../../../schema/trash-status.ts";
 import { millisecondsOf } from "../../backup/origin.store.ts";
@@ -130,7 +131,9 @@ export function saveTrashSettings(
   { retentionMs, setsGcGrace = false }: TrashSettings,
 ): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
-    const stored = await readSettings(transaction);
+    const stored = await readSettings(transaction).catch(ignoreUnreadable);
+    // A damaged record waits for its repair, which needs a running server. Nothing expires until then.
+    if (stored === null) return ok(null);
     const hasSameDefault = !stored.isNew || stored.setsGcGrace === setsGcGrace;
     if (stored.retentionMs === retentionMs && hasSameDefault) return ok(null);
     const untilMs = millisecondsOf(transaction.startTs) + 1;
