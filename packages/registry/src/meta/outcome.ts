@@ -36,7 +36,7 @@ export const undeterminedRunsMax = 3;
  * idempotent: a retry that finds its work done returns success, and otherwise does the work. A body
  * that returns a failure must not have written anything.
  */
-export async function runTransaction<Value, Failure>(
+export async function runTransaction<Value, Failure = never>(
   store: Pick<Store, "transact">,
   body: Body<Value, Failure>,
 ): Promise<Result<Value, Failure | CommitFailure>> {
