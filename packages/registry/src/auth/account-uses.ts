@@ -62,6 +62,7 @@ export function createAccountUses(env: Env, { store }: { readonly store: Store }
     flush,
     loop: loop({
       name: "recording of account uses",
+      effects: "none",
       everyMs: flushIntervalMs,
       delayMs: flushIntervalMs,
       run: async (signal) => ((await flush(signal)) ? {} : { waitMs: retryMs, isStalled: true }),

@@ -154,6 +154,7 @@ class ConsumerLoop implements EventConsumers {
   private settled = { seq: 0, untilMs: 0 };
   readonly loop = loop({
     name: "event handling",
+    effects: "none",
     everyMs: pollMs,
     run: async () => ({ waitMs: await this.poll() }),
   });
@@ -172,7 +173,10 @@ class ConsumerLoop implements EventConsumers {
       });
       return type === "committed" ? { waitMs: Number.POSITIVE_INFINITY } : { isStalled: true };
     };
-    await runner.run([loop({ name: "event registration", everyMs: pollMs, run })], signal);
+    await runner.run(
+      [loop({ name: "event registration", effects: "none", everyMs: pollMs, run })],
+      signal,
+    );
   }
 
   wake(): void {

@@ -54,6 +54,7 @@ export function createSequencer(env: Env, deps: SequencerDeps, { owner }: Sequen
   const memory: Memory = { floor: bottom, fullScanAtMs: 0, scanMs: 0, rows: rowsMax };
   return loop({
     name: "event sequencing",
+    effects: "none",
     everyMs: pollMs,
     retry: backoff,
     finding: eventLogStuck,

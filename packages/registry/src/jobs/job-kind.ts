@@ -2,6 +2,7 @@
 
 import type { Env, Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
+import type { Effects } from "../meta/hold.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import type { Actor } from "./actor.ts";
 import type { JobLog } from "./job-log.ts";
@@ -11,6 +12,8 @@ import type { Attributes } from "./records.store.ts";
 export interface JobKind {
   /** The name of its queue and its vendor type, in Harbor's terms, such as GARBAGE_COLLECTION. */
   readonly name: string;
+  /** A task stays queued while the hold applies to one of them. A running one is queued again. */
+  readonly effects: Effects | ((parameters: Attributes) => Effects);
   /** How many of its tasks run at once, in all processes. */
   readonly runsMax: number;
   /** The number of attempts before a task fails for good. */
@@ -33,6 +36,10 @@ export interface JobKind {
   stopOtherWork?(by: Actor): Promise<Result<null, CommitFailure>>;
   /** Returns how much of that work is waiting. */
   countOtherWork?(reader: Snapshot, nowMs: number): Promise<Backlog>;
+}
+
+export function effectsOf({ effects }: Pick<JobKind, "effects">, parameters: Attributes): Effects {
+  return typeof effects === "function" ? effects(parameters) : effects;
 }
 
 /** A job throws this to fail its task without further attempts. */

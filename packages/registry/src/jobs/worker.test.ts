@@ -314,6 +314,7 @@ test("slow tasks that take every slot do not hold up another kind", () =>
     const started: string[] = [];
     const kinds = ["SLOW", "OTHER"].map(
       (name): JobKind => ({
+        effects: "none",
         name,
         runsMax: 2 * runsHereMax,
         triesMax: 1,

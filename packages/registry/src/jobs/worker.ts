@@ -88,6 +88,7 @@ class QueueWorker implements JobWorker {
   readonly #rewinder: Rewinder;
   readonly loop = loop({
     name: "job scheduling",
+    effects: "mixed",
     everyMs: pollMs,
     retry: failedMs,
     run: async (signal, fail): Promise<Next> => {

@@ -48,7 +48,7 @@ function sceneOf(meta: MetaWorld) {
     seconds: () => Math.round((clock.monotonic() - startMs) / 1_000),
     pass: (seconds: number) => clock.sleep(seconds * 1_000),
     start: (spec: Pick<LoopSpec, "run"> & Partial<LoopSpec>) =>
-      run(loop({ name: "work", everyMs: 60_000, ...spec })),
+      run(loop({ name: "work", effects: "none", everyMs: 60_000, ...spec })),
     async findings(): Promise<string> {
       const lines: string[] = [];
       for (const check of checks) {
@@ -90,7 +90,7 @@ check("frequent loops wake together, whenever they started", async ({ env, start
 check("a wake ends the wait, and is not lost in a round", async ({ run, pass, seconds }) => {
   const times: number[] = [];
   const round = () => pass(times.push(seconds()) && 2);
-  const work = loop({ name: "work", everyMs: 60_000, run: round });
+  const work = loop({ name: "work", effects: "none", everyMs: 60_000, run: round });
   void run(work);
   for (const wait of [1, 9]) {
     await pass(wait);

@@ -5,6 +5,7 @@ import type { BackoffPolicy } from "@sampan/env/backoff";
 import type { CheckInfo, Problem } from "@sampan/env/health";
 import type { Store } from "@sampan/kv/txn";
 import { Alarm } from "./alarm.ts";
+import type { Effects } from "./hold.ts";
 import type { TimedLease } from "./leases.ts";
 
 /** What a round may return. */
@@ -28,6 +29,11 @@ export interface LoopFinding extends CheckInfo {
 export interface LoopSpec {
   /** A phrase that names the loop in the log and in findings, such as "garbage collection". */
   readonly name: string;
+  /**
+   * While the hold applies to one of them, no round starts. When it begins to, the signal that the rounds
+   * were given is aborted, which also ends the tasks that they have started.
+   */
+  readonly effects: Effects;
   /** The wait after a round. That of a frequent loop may end early, on a tick (see `onTicks`). */
   readonly everyMs: number;
   /** The wait before the first round. By default there is none. */

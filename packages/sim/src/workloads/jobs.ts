@@ -61,6 +61,7 @@ export class Jobs implements Workload<JobsTarget> {
   kind(process: string, isDead: () => boolean): JobKind {
     return {
       name: vendor.type,
+      effects: "none",
       runsMax,
       triesMax: 100,
       kept: 10_000,

@@ -131,6 +131,7 @@ export function createFailedLogins(env: Env, { store }: { readonly store: Store 
     flush: async () => void (await flush(false)),
     loop: loop({
       name: "recording of failed logins",
+      effects: "none",
       everyMs: flushIntervalMs,
       delayMs: flushIntervalMs,
       run: () => flush(false),

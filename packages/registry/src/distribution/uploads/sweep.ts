@@ -70,7 +70,12 @@ export function createSweep(env: Env, deps: SweepDeps, options: SweepOptions): S
 
   return {
     pass,
-    loop: loop({ name: "cleanup of expired uploads", everyMs: intervalMs, run: pass }),
+    loop: loop({
+      name: "cleanup of expired uploads",
+      effects: "mixed",
+      everyMs: intervalMs,
+      run: pass,
+    }),
   };
 }
 

@@ -168,6 +168,7 @@ export function createAdvisories(
 
   const updates = loop({
     name: "advisory update",
+    effects: "none",
     everyMs: Math.min(checkMs, updateIntervalMs),
     async run(signal, fail): Promise<void> {
       const states = await withSnapshot(store, listUpdateStates);

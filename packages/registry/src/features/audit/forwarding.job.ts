@@ -51,7 +51,13 @@ export function createAuditForwarder(env: Env, { store, entryOf }: AuditForwarde
   }
 
   const timing = { everyMs: pollMs, delayMs: pollMs, retry: backoff };
-  return loop({ name: "audit log forwarding", ...timing, finding: auditForwardingStuck, run });
+  return loop({
+    name: "audit log forwarding",
+    effects: ["sends"],
+    ...timing,
+    finding: auditForwardingStuck,
+    run,
+  });
 }
 
 /** Returns null if there is nothing to forward. While forwarding is off, it reads one key. */

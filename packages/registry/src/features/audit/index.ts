@@ -30,11 +30,13 @@ export function createAuditFeature(env: Env, deps: { readonly store: Store }): F
       createAuditForwarder(env, { store: deps.store, entryOf: fullEvent }),
       loop({
         name: "cleanup of excluded audit events",
+        effects: ["deletes-by-rule"],
         ...sweep,
         run: (signal) => sweepExcluded(env, deps.store, signal),
       }),
       loop({
         name: "cleanup of old pull events",
+        effects: ["deletes-by-rule"],
         ...sweep,
         run: (signal) => sweepPulls(env, deps.store, signal),
       }),

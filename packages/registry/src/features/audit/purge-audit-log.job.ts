@@ -16,6 +16,7 @@ const hourMs = 3_600_000;
 export function createPurgeAuditLog({ store }: { readonly store: Store }): JobKind {
   return {
     name: purgeAuditLog,
+    effects: (parameters) => (parameters["dry_run"] === true ? "none" : ["deletes-by-rule"]),
     runsMax: 1,
     triesMax: 3,
     kept: 50,

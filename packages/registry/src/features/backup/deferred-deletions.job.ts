@@ -56,6 +56,7 @@ export function deferringBlobs(env: Env, { store, blobs }: DeletionDeps): BlobSt
 export function createDeferredDeletions(env: Env, deps: DeletionDeps): Loop {
   return loop({
     name: "cleanup after a backup",
+    effects: "mixed",
     everyMs: catchUpEveryMs,
     delayMs: catchUpEveryMs,
     async run(signal) {

@@ -92,7 +92,7 @@ export function watchClocks(
     async runWith(work, signal, runner = new LoopRunner(env)) {
       isWriting = !work.isWorker;
       const repeat = (name: string, everyMs: number, run: LoopSpec["run"]) =>
-        runner.run([loop({ name, everyMs, isQuiet: true, run })], signal);
+        runner.run([loop({ name, effects: "none", everyMs, isQuiet: true, run })], signal);
       if (!shared.isResumed) {
         await repeat("loading of the clock history", readEveryMs, async () => {
           await resume(store);

@@ -140,6 +140,7 @@ class QueueCollector implements Collector {
   #isBusy = false;
   readonly loop = loop({
     name: "garbage collection",
+    effects: ["deletes-blobs"],
     everyMs: idleMs,
     retry: failedMs,
     run: (signal) => this.#poll(signal),

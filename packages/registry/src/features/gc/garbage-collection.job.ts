@@ -33,6 +33,8 @@ export function createGarbageCollection(
 ): JobKind {
   return {
     name: garbageCollection,
+    effects: (parameters) =>
+      readParameters(parameters).dryRun ? "none" : ["deletes-blobs", "deletes-by-rule"],
     runsMax: 1,
     hasLongSteps: true,
     triesMax: 1,

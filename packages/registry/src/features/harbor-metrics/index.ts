@@ -23,6 +23,6 @@ export function createHarborMetrics(env: Env, deps: ExporterDeps): HarborMetrics
   }
   return {
     ...createRequestMetrics(env),
-    loop: loop({ name: "harbor_* metrics", everyMs: pauseMsMin, run }),
+    loop: loop({ name: "harbor_* metrics", effects: "none", everyMs: pauseMsMin, run }),
   };
 }

@@ -36,6 +36,7 @@ export function createHealthFeature(
     loops: [
       loop({
         name: "health checks",
+        effects: "none",
         everyMs: healthRoundMs,
         delayMs: healthRoundMs,
         run: async () => void (await health.report("due")),

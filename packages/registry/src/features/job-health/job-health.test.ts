@@ -13,6 +13,7 @@ import { createJobChecks } from "./index.ts";
 
 const kind: JobKind = {
   name: testVendor.type,
+  effects: "none",
   runsMax: 1,
   triesMax: 1,
   kept: 10,

@@ -13,18 +13,21 @@ import {
   changeState,
   type JournalDeps,
   openBranch,
+  readState,
   startRun,
   withRun,
   writeIndex,
   writeRun,
 } from "./branch.ts";
 import { type Changes, describeChanges, findChanges } from "./changes.store.ts";
-import { type Run, withFillRequest } from "./state.core.ts";
+import { laterTs, type Run, withFillRequest, withGap } from "./state.core.ts";
 import { findState, journalCursor, readProgress } from "./state.store.ts";
 import { compact, expireDeletions, retire, type Steps, verify } from "./upkeep.ts";
 
 const pollMs = 5_000;
 const flushMs = 20_000;
+/** A versioned bucket keeps every copy of the index. Readers also find the runs that it lacks. */
+const indexMs = 10 * 60_000;
 const takeoverMs = 35_000;
 /** The pause between two steps of upkeep, which lets requests run. */
 const breathMs = 20;
@@ -58,7 +61,7 @@ class Writer implements JournalWriter {
   private readonly deps: JournalDeps;
   private readonly instance: string;
   /** When each task may run next, on the monotonic clock. */
-  private readonly dueMs = { flush: 0, upkeep: 0, verify: 0, retire: 0 };
+  private readonly dueMs = { flush: 0, index: 0, upkeep: 0, verify: 0, retire: 0 };
   private readonly failures: Record<Task, string | null> = { flush: null, upkeep: null };
   private upkeep: Steps | null = null;
   private readonly watch: LeaseWatch;
@@ -66,11 +69,14 @@ class Writer implements JournalWriter {
   private mayVerify = true;
   /** A failure may have come between a change of the state and the write of the index. */
   private mayLackIndex = false;
+  /** This writer has left runs out of the index. */
+  private isIndexBehind = false;
   private hasRun = false;
 
   // The first turn comes at once, so that a new branch is set up before clients arrive.
   readonly loop = loop({
     name: "journal",
+    effects: "mixed",
     everyMs: pollMs,
     run: async (): Promise<Next> => {
       this.hasRun = true;
@@ -120,31 +126,44 @@ class Writer implements JournalWriter {
 
   /** Writes one run of changes. Returns true if more are waiting. */
   private async flush(isLast: boolean): Promise<boolean> {
-    const { store } = this.deps;
-    const known = await withSnapshot(store, findState);
-    let name = known?.timeline ?? (await openBranch(this.deps)).name;
-    const changes = await findChanges(snapshotPerRead(store), isLast);
-    const hasRows = changes.subjects.length > 0;
-    const branch = hasRows || this.mayLackIndex ? await openBranch(this.deps) : null;
-    name = branch?.name ?? name;
+    const { env, store } = this.deps;
+    const known =
+      (await withSnapshot(store, findState)) ?? (await readState(await openBranch(this.deps)));
+    const query = { state: known, withOutbox: isLast, nowMs: env.clock.now() };
+    const changes = await findChanges(snapshotPerRead(store), query);
+    const hasRows = changes.objects.size > 0 || changes.rules.length > 0;
+    // The index must stop claiming that the branch has all labels.
+    const opensGap = changes.hasGap && known.fill?.hasLabels === true;
+    const needsIndex = this.mayLackIndex || opensGap || (isLast && this.isIndexBehind);
+    const branch = hasRows || needsIndex ? await openBranch(this.deps) : null;
+    const name = branch?.name ?? known.timeline;
     const run = branch !== null && hasRows ? await writeChanges(branch, changes) : null;
     await changeState({ store, name }, async (state, transaction) => {
       const cursor = await findCursor(transaction, journalCursor);
-      const seq = changes.hasGap ? changes.seq : Math.max(cursor ?? 0, changes.seq);
-      putCursor(transaction, journalCursor, seq);
+      const furthest = (seq = 0) => (changes.hasGap ? changes.seq : Math.max(seq, changes.seq));
+      putCursor(transaction, journalCursor, furthest(cursor ?? 0));
       for (const note of changes.notes) transaction.delete(note);
       const otherOwner = state.owner === this.instance ? null : state.owner;
-      return {
-        ...(changes.hasGap || changes.hasPurge ? withFillRequest(state) : state),
+      const changed = {
+        ...state,
         runs: run === null ? state.runs : withRun(state.runs, run),
+        fullSeq: furthest(state.fullSeq),
+        coveredTs: laterTs(state.coveredTs, changes.coveredTs),
         deletions: state.deletions + changes.deletions,
         owner: isLast ? otherOwner : this.instance,
       };
+      if (changes.hasGap) return withGap(changed);
+      return changes.hasPurge ? withFillRequest(changed) : changed;
     });
     if (branch !== null) {
       this.mayVerify = true;
-      await writeIndex(branch);
-      this.mayLackIndex = false;
+      this.isIndexBehind = true;
+      if (needsIndex || isLast || this.isDue("index")) {
+        await writeIndex(branch);
+        this.postpone("index", indexMs);
+        this.mayLackIndex = false;
+        this.isIndexBehind = false;
+      }
     }
     return changes.hasMore;
   }
@@ -236,10 +255,13 @@ class Writer implements JournalWriter {
 }
 
 async function writeChanges(branch: Branch, changes: Changes): Promise<Run> {
-  const { lastRun: run } = await startRun(branch);
+  const { lastRun: run, fill } = await startRun(branch);
+  const isCovered = fill?.hasLabels === true && !changes.hasGap;
   const read = snapshotPerRead(branch.store);
   const entries = describeChanges(read, changes, branch.env.clock.now());
-  return finish(writeRun(branch, run, asRows(entries, run)));
+  return finish(
+    writeRun(branch, run, asRows(entries, run), isCovered ? { coveredTs: changes.coveredTs } : {}),
+  );
 }
 
 async function finish<Value>(steps: AsyncGenerator<void, Value>): Promise<Value> {

@@ -88,5 +88,11 @@ export function createRotationJob(env: Env, deps: KeyDeps): Loop {
     );
   }
 
-  return loop({ name: "key rotation", everyMs: intervalMs, delayMs: intervalMs, run });
+  return loop({
+    name: "key rotation",
+    effects: "none",
+    everyMs: intervalMs,
+    delayMs: intervalMs,
+    run,
+  });
 }

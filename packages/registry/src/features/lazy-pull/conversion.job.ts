@@ -49,6 +49,7 @@ function createJob(
   provideLayer: ProvideLayer,
 ): Omit<JobKind, "name" | "runsMax"> {
   return {
+    effects: "none",
     triesMax,
     kept: 200,
     async run({ execution, log }, parameters, signal) {

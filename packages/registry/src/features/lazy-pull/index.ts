@@ -24,7 +24,9 @@ export function createLazyPullFeature(env: Env, deps: ReconversionDeps): Feature
   return {
     routes: lazyPullRoutes,
     jobKinds: [...createConversionJobs(env, deps), createTagCleanupJob(env, deps.store)],
-    loops: [loop({ name: "cleanup of layer leases", ...dailySweep, run })],
+    loops: [
+      loop({ name: "cleanup of layer leases", effects: ["deletes-by-rule"], ...dailySweep, run }),
+    ],
     repairSources: [createReconversion(deps)],
     consumers: [withOutdatedTagNotes(convertOnPush(env))],
     healthChecks: bindChecks({ clock: env.clock, store: deps.store }, [lazyTagOutdated]),

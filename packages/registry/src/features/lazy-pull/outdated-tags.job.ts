@@ -51,6 +51,7 @@ export async function findLeftoverTags(reader: Reader, original: Original): Prom
 export function createTagCleanupJob(env: Env, store: Store): JobKind {
   return {
     name: tagCleanupJobName,
+    effects: ["deletes-by-rule"],
     runsMax: 1,
     triesMax: 8,
     kept: 200,

@@ -13,7 +13,7 @@ import { isInstalled } from "../system/installation.store.ts";
 import { findLostCounters, restoreCounters } from "./commit-counters.ts";
 import { Evidence, type Gathered, type Stores } from "./evidence.ts";
 import type { Gate, Receipt } from "./gated-store.ts";
-import { needsNewEpoch, successorOf } from "./verdict.core.ts";
+import { needsNewEpoch, successorOf, withLostChanges } from "./verdict.core.ts";
 import {
   type Comparison,
   initialState,
@@ -103,9 +103,10 @@ export class EpochWatch implements Gate, Epochs {
     const timing = { everyMs: tickMs, isQuiet: true };
     // A blob store that hangs must not delay the ticks.
     const loops = [
-      loop({ name: "check for lost commits", ...timing, run: () => this.#tick() }),
+      loop({ name: "check for lost commits", effects: "none", ...timing, run: () => this.#tick() }),
       loop({
         name: "witness of commits",
+        effects: "none",
         ...timing,
         run: () => this.#evidence.updateWitnessIfDue(),
       }),
@@ -239,7 +240,7 @@ export class EpochWatch implements Gate, Epochs {
   /** If a new epoch is needed but may not begin, the stored one is only marked as over. */
   async #record(
     gathered: Gathered,
-    compare: (reader: Reader) => Promise<Comparison>,
+    compare: (reader: Reader) => Promise<Compared>,
     mayBegin: boolean,
   ): Promise<Epoch> {
     const { clock, random, log } = this.#env;
@@ -248,15 +249,14 @@ export class EpochWatch implements Gate, Epochs {
       const nowMs = clock.now();
       let epoch = found.stored;
       await restoreCounters(transaction, gathered.counters);
-      if (found.lost === "change") {
-        const evidence = "it lacks changes that it had confirmed to a registry";
-        epoch = { ...epoch, loss: epoch.loss ?? { noticedMs: nowMs, evidence } };
-      }
       const isNeeded = needsNewEpoch(epoch, this.#state, found);
-      if (isNeeded && mayBegin) {
-        epoch = successorOf(epoch, this.#state, found, { id: random.uuid(), nowMs });
-        for (const begin of this.#beginSteps) await begin(transaction, epoch);
-      } else if (isNeeded) epoch = { ...epoch, isOver: true };
+      const begins = isNeeded && mayBegin;
+      if (begins) epoch = successorOf(epoch, this.#state, found, { id: random.uuid(), nowMs });
+      else if (isNeeded) epoch = { ...epoch, isOver: true };
+      if (found.lost === "change") {
+        epoch = { ...epoch, loss: withLostChanges(epoch.loss, found.lostTs, nowMs) };
+      }
+      if (begins) for (const begin of this.#beginSteps) await begin(transaction, epoch);
       epochRecord.put(transaction, null, epoch);
       return ok(epoch);
     });
@@ -277,24 +277,32 @@ export class EpochWatch implements Gate, Epochs {
   }
 }
 
+interface Compared extends Comparison {
+  /** The timestamps of the last lost changes. One is undefined if its witness lacks it. */
+  readonly lostTs: readonly (bigint | undefined)[];
+}
+
 async function compareWith(
   reader: Reader,
   { counters, harmlessCounters, lostReceipts, isConclusive, isComplete }: Gathered,
   timeline: string | null | undefined,
-): Promise<Comparison> {
+): Promise<Compared> {
   const [stored, lostCounters] = await Promise.all([
     readEpoch(reader),
     findLostCounters(reader, counters),
   ]);
+  const doubtful = lostCounters.filter((counter) => !harmlessCounters.includes(counter));
+  const lostTs = [
+    ...(await findLostCounters(reader, doubtful, "changeCount")).map((it) => it.change?.commitTs),
+    ...lostReceipts.filter(({ isChange }) => isChange).map(({ commitTs }) => commitTs),
+  ];
   const seen = {
     stored,
     timeline: timeline ?? undefined,
     isConclusive: isConclusive && timeline !== null,
     isComplete,
+    lostTs,
   };
-  const hasLostCounter = lostCounters.some((counter) => !harmlessCounters.includes(counter));
-  if (hasLostCounter || lostReceipts.some(({ isChange }) => isChange)) {
-    return { ...seen, lost: "change" };
-  }
+  if (lostTs.length > 0) return { ...seen, lost: "change" };
   return { ...seen, lost: lostReceipts.length + lostCounters.length > 0 ? "housekeeping" : null };
 }

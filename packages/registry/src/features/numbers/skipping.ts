@@ -62,5 +62,10 @@ export function skipLostNumbers(
     marked = await raiseMarks(env, blobs.sideFiles, (marks) => highestOf([stored, marks]));
   }
 
-  return loop({ name: "recording of the highest IDs", everyMs: markMs, run: mark });
+  return loop({
+    name: "recording of the highest IDs",
+    effects: "none",
+    everyMs: markMs,
+    run: mark,
+  });
 }

@@ -36,6 +36,7 @@ export function createOidcFeature(env: Env, { store }: { readonly store: Store }
     loops: [
       loop({
         name: "refresh of OIDC tokens",
+        effects: ["sends"],
         everyMs: 60 * 60_000,
         delayMs: 10 * 60_000,
         run: (signal) => keepGrantsAlive(env, { store, provider }, signal),

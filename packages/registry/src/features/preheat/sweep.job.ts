@@ -9,6 +9,7 @@ import { preheatJob, scheduleJob, sweepJob } from "./records.store.ts";
 export function createSweepJob(store: Store): JobKind {
   return {
     name: sweepJob,
+    effects: "none",
     runsMax: 1,
     triesMax: 20,
     kept: 10,

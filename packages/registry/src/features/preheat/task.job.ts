@@ -72,6 +72,7 @@ export function createPreheatJob(deps: PreheatDeps): JobKind {
 
   return {
     name: preheatJob,
+    effects: (parameters) => (parameters["isManual"] === true ? ["sends-by-rule"] : ["sends"]),
     runsMax: 4,
     // The retries span 5 to 10 minutes, in which a new image may get its scan or its signature.
     hasLongSteps: true,

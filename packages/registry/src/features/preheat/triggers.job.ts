@@ -124,6 +124,7 @@ async function planRun(
 export function createScheduleJob(deps: PreheatDeps): JobKind {
   return {
     name: scheduleJob,
+    effects: ["sends-by-rule"],
     runsMax: 2,
     triesMax: 3,
     kept: 10,

@@ -17,6 +17,7 @@ export function createProjectsFeature(env: Env, { store }: { readonly store: Sto
       createProjectDeletionLoop(env, store),
       loop({
         name: "cleanup of deleted repositories",
+        effects: ["deletes-by-rule"],
         ...dailySweep,
         run: (signal) => sweepRepositories(store, signal),
       }),

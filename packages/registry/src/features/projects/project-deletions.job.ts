@@ -32,5 +32,5 @@ export function createProjectDeletionLoop(env: Env, store: Store): Loop {
     );
   }
 
-  return loop({ name: "project deletion", everyMs: pollMs, ...longRounds, run });
+  return loop({ name: "project deletion", effects: "none", everyMs: pollMs, ...longRounds, run });
 }

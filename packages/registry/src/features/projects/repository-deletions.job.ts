@@ -73,5 +73,11 @@ export function createDeletionLoop(env: Env, store: Store): Loop {
     }
   }
 
-  return loop({ name: "repository deletion", everyMs: pollMs, ...longRounds, run });
+  return loop({
+    name: "repository deletion",
+    effects: "none",
+    everyMs: pollMs,
+    ...longRounds,
+    run,
+  });
 }

@@ -199,7 +199,13 @@ export function createEviction(env: Env, { store, flushPulls }: EvictionDeps): E
 
   return {
     listReplaceable,
-    loop: loop({ name: "proxy cache eviction", everyMs: intervalMs, delayMs: intervalMs, run }),
+    loop: loop({
+      name: "proxy cache eviction",
+      effects: ["deletes-by-rule"],
+      everyMs: intervalMs,
+      delayMs: intervalMs,
+      run,
+    }),
   };
 }
 

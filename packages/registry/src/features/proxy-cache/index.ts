@@ -65,6 +65,7 @@ export function createProxyCacheFeature(
   return {
     unsentReports: loop({
       name: "loading of unsent pulls",
+      effects: "none",
       everyMs: loadRetryMs,
       run: resumeReports,
     }),

@@ -24,6 +24,7 @@ export function createPullsFeature(
   const counter = createPullCounter(env, deps, options);
   const sweeps = loop({
     name: "cleanup after crashed registries",
+    effects: "none",
     ...dailySweep,
     async run() {
       const { length } = await withSnapshot(deps.store, listCounters);

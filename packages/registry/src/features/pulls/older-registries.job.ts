@@ -65,6 +65,7 @@ export function watchOlderRegistries(
     check,
     loop: loop({
       name: "check for registries of 0.3.0",
+      effects: "none",
       everyMs: pollMs,
       delayMs: pollMs,
       isQuiet: true,

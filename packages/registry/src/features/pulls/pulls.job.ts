@@ -231,6 +231,7 @@ export function createPullCounter(
     },
     loop: loop({
       name: "update of pull counts",
+      effects: "none",
       everyMs: pollMs,
       delayMs: pollMs,
       async start() {

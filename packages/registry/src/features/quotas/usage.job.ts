@@ -41,7 +41,13 @@ const refreshMsMax = 20;
 export function createUsageCounter(env: Env, deps: { readonly store: Store }): Loop {
   const counter = new UsageCounter(env, deps.store);
   const run = (signal: AbortSignal) => counter.round(signal);
-  return loop({ name: "update of storage usage", everyMs: idleMs, retry: failedMs, run });
+  return loop({
+    name: "update of storage usage",
+    effects: "none",
+    everyMs: idleMs,
+    retry: failedMs,
+    run,
+  });
 }
 
 class UsageCounter {

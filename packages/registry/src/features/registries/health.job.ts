@@ -23,6 +23,7 @@ const askedTogetherMax = 8;
 export function createRemoteHealth(env: Env, { store }: { readonly store: Store }): Loop {
   return loop({
     name: "health check of remote registries",
+    effects: "none",
     everyMs: intervalMs,
     // The random delay spreads out the checks of processes that start together.
     delayMs: env.random.fraction() * intervalMs,

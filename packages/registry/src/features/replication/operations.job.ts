@@ -86,6 +86,7 @@ export function createReplication(env: Env, deps: OperationDeps): Replication {
 export function createScheduledReplication({ store, wake }: OperationDeps): JobKind {
   return {
     name: replicationJob,
+    effects: ["sends-by-rule"],
     runsMax: 4,
     triesMax: 3,
     kept: 10,

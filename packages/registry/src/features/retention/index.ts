@@ -31,6 +31,7 @@ export function createRetentionFeature(
   const { store, localRepository, flushPulls, awaitReports } = deps;
   const run: JobKind = {
     name: retentionJob,
+    effects: (parameters) => (parameters["isDryRun"] === true ? "none" : ["deletes-by-rule"]),
     runsMax: 2,
     hasLongSteps: true,
     triesMax: 3,
@@ -55,6 +56,7 @@ export function createRetentionFeature(
   };
   const sweep: JobKind = {
     name: sweepJob,
+    effects: "none",
     runsMax: 1,
     triesMax: 20,
     kept: 10,

@@ -20,6 +20,7 @@ export function createRoutingFeature(env: Env, { store }: { readonly store: Stor
     loops: [
       loop({
         name: "cleanup of unused names",
+        effects: ["deletes-by-rule"],
         everyMs: 7 * dailySweep.everyMs,
         delayMs: dailySweep.delayMs,
         run: (signal) => sweepUnusedNames(env, store, signal),

@@ -119,6 +119,7 @@ export function createSbomJob(
 
   return {
     name: sbomJobName,
+    effects: "none",
     runsMax: 4,
     hasLongSteps: true,
     triesMax: 1,

@@ -53,6 +53,7 @@ export function createExportJob(source: ScanSource, bytesMax = defaultBytesMax):
   const { store } = source;
   return {
     name: scanDataExport,
+    effects: "none",
     runsMax: 1,
     triesMax: 1,
     kept: retainedMax,
@@ -171,5 +172,11 @@ export async function deleteExpiredExports(store: Store, clock: Clock): Promise<
 
 export function createExportCleanup(env: Env, store: Store): Loop {
   const run = () => deleteExpiredExports(store, env.clock);
-  return loop({ name: "cleanup of exports", everyMs: cleanupIntervalMs, delayMs: 60_000, run });
+  return loop({
+    name: "cleanup of exports",
+    effects: "none",
+    everyMs: cleanupIntervalMs,
+    delayMs: 60_000,
+    run,
+  });
 }

@@ -111,6 +111,7 @@ export function createVerdictRefresher(
 
   return loop({
     name: "refresh of signature verdicts",
+    effects: "none",
     everyMs: refreshPollMs,
     delayMs: refreshPollMs,
     async run(signal) {

@@ -37,7 +37,14 @@ export function createExpiryLoop({ clock }: Env, store: Store): Loop {
     await start();
     await expireHistory(store, { ...historyLimits, clock }, signal);
   }
-  return loop({ name: "expiry of the tag history", everyMs: dayMs, delayMs, start, run });
+  return loop({
+    name: "expiry of the tag history",
+    effects: ["deletes-by-rule"],
+    everyMs: dayMs,
+    delayMs,
+    start,
+    run,
+  });
 }
 
 /** The scan runs backwards, so it meets the newest change of each tag first. */

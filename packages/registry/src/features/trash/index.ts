@@ -43,6 +43,7 @@ function createRestoreJob(deps: Pick<Restorer, "store" | "artifactContent">): Jo
     name: restoreJob,
     // Two restores of one project would take each other's entries.
     runsMax: 1,
+    effects: ["overwrites"],
     triesMax: 5,
     kept: 20,
     async run(context, parameters, signal) {

@@ -19,7 +19,13 @@ const robotsPerPollMax = 200;
 
 export function watchRobotExpiries(env: Env, store: Store): Loop {
   const run = () => announceExpiries(store, env.clock.now());
-  return loop({ name: "robot expiry notices", everyMs: pollMs, delayMs: pollMs, run });
+  return loop({
+    name: "robot expiry notices",
+    effects: "none",
+    everyMs: pollMs,
+    delayMs: pollMs,
+    run,
+  });
 }
 
 export async function announceExpiries(store: Store, nowMs: number): Promise<void> {

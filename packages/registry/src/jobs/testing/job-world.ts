@@ -133,6 +133,7 @@ function spanningKind(by: {
   const nowMs = () => process.env.clock.monotonic();
   return {
     name: testVendor.type,
+    effects: "none",
     runsMax: 1,
     triesMax: 3,
     kept: 1_000,

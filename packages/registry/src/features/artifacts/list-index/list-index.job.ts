@@ -193,10 +193,11 @@ export function createListIndex(
       plan(repository);
     },
     loops: [
-      loop({ name: "watch of the list index", ...timing, run: watch }),
+      loop({ name: "watch of the list index", effects: "none", ...timing, run: watch }),
       // The first build reads every artifact.
       loop({
         name: "repair of the list index",
+        effects: "none",
         ...timing,
         roundMsMax: 24 * 3_600_000,
         run: repairDue,

@@ -157,6 +157,7 @@ export function createLagMetrics(env: Env, store: Store): Loop {
 
   return loop({
     name: "replication metrics",
+    effects: "none",
     everyMs: metricsMs,
     async run() {
       const startMs = env.clock.monotonic();

@@ -33,6 +33,7 @@ export class Supervisor {
   readonly #watch: LeaseWatch;
   readonly loop = loop({
     name: "replication",
+    effects: "mixed",
     everyMs: pollMs,
     start: (signal) => void signal.addEventListener("abort", this.wake, { once: true }),
     run: (signal, fail) => this.#poll(signal, fail),

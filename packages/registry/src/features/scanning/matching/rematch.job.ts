@@ -44,6 +44,7 @@ const writeBytesMax = 1024 * 1024;
 export function createRematchLoop(deps: RematchDeps): Loop {
   return loop({
     name: "update of scan summaries",
+    effects: "none",
     everyMs: pollMs,
     ...longRounds,
     run: async (signal) => void (await rematch(deps, signal)),

@@ -18,7 +18,13 @@ const pageKeys = 500;
 
 export function createScanSweep(store: Store): Loop {
   const run = (signal: AbortSignal) => sweepScans(store, signal);
-  return loop({ name: "cleanup of scan data", everyMs: intervalMs, delayMs: 60_000, run });
+  return loop({
+    name: "cleanup of scan data",
+    effects: "none",
+    everyMs: intervalMs,
+    delayMs: 60_000,
+    run,
+  });
 }
 
 /** A commit that fails is left to the next sweep. */

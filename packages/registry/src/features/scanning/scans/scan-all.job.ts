@@ -91,6 +91,7 @@ export function createScanAllJob(deps: QueueDeps): JobKind {
   const { env, store } = deps;
   return {
     name: scanAll,
+    effects: "none",
     runsMax: 1,
     triesMax: 3,
     kept: 20,

@@ -35,6 +35,7 @@ const messageCharsMax = 1_000;
 export function createScanJob(deps: ScanJobDeps): JobKind {
   return {
     name: imageScan,
+    effects: "none",
     runsMax: 4,
     // A failed scan is not retried: its usual cause is the image, and the user is waiting for it.
     hasLongSteps: true,

@@ -70,6 +70,7 @@ export function createRecomputeLoop(deps: BuiltInDeps): Loop {
 
   return loop({
     name: "recomputation of scan results",
+    effects: "none",
     everyMs: passIntervalMs,
     retry: retryMs,
     roundMsMax: Number.POSITIVE_INFINITY,

@@ -8,6 +8,7 @@ import { isReadOnly } from "../../configuration/configuration.store.ts";
 import { listDamaged, readStored, type StoredRecord } from "../stored.store.ts";
 import { verifyStored } from "../verification.ts";
 import { attemptRepair, type RepairDeps, shuffled } from "./attempt.ts";
+import { mayRepair } from "./references.store.ts";
 import { RepairRetries } from "./retries.core.ts";
 
 const pollMs = 5_000;
@@ -34,6 +35,7 @@ export function createRepair(deps: RepairDeps): Loop {
     const depth = retries.hasFailed(position) ? "size" : "digest";
     const fault = await unlessAborted(verifyStored(deps, record, depth), signal);
     if (fault === null || fault.isTransient === true) return fault === null;
+    if (!(await withSnapshot(store, (reader) => mayRepair(reader, record)))) return false;
     const source = await attemptRepair(deps, record, signal);
     attempts.add(1, { source: source ?? "none" });
     return source !== null;
@@ -54,5 +56,12 @@ export function createRepair(deps: RepairDeps): Loop {
 
   // A round may fetch hundreds of large blobs.
   const roundMsMax = 24 * 3_600_000;
-  return loop({ name: "repair of content", everyMs: pollMs, delayMs: pollMs, roundMsMax, run });
+  return loop({
+    name: "repair of content",
+    effects: "none",
+    everyMs: pollMs,
+    delayMs: pollMs,
+    roundMsMax,
+    run,
+  });
 }

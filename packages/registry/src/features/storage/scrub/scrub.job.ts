@@ -37,5 +37,12 @@ export function createScrub(deps: ScrubDeps): Loop {
 
   // A round lasts as long as its pass, which `scrub-overdue` watches.
   const roundMsMax = Number.POSITIVE_INFINITY;
-  return loop({ name: "scrub", everyMs: pollMs, delayMs: pollMs, roundMsMax, run });
+  return loop({
+    name: "scrub",
+    effects: "none",
+    everyMs: pollMs,
+    delayMs: pollMs,
+    roundMsMax,
+    run,
+  });
 }

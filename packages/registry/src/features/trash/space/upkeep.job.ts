@@ -23,6 +23,7 @@ const linkTo = (stop: AbortController) => (signal: AbortSignal) =>
 export const reserveLoop = (guard: DiskGuard, stop: AbortController) =>
   loop({
     name: "check of the disk space",
+    effects: "mixed",
     everyMs: reserveEveryMs,
     ...timing,
     start: linkTo(stop),
@@ -32,6 +33,7 @@ export const reserveLoop = (guard: DiskGuard, stop: AbortController) =>
 export const expiryLoop = (env: Env, store: Store, graceMs: number) =>
   loop({
     name: "expiry of the recycle bin",
+    effects: ["deletes-by-rule"],
     everyMs: expireEveryMs,
     ...timing,
     async run(signal) {
@@ -55,6 +57,7 @@ export function metricsLoop(env: Env, readUsage: ReadUsage, stop: AbortControlle
   });
   return loop({
     name: "measurement of the recycle bin",
+    effects: "none",
     everyMs: measureEveryMs,
     ...timing,
     start: linkTo(stop),
