@@ -39,6 +39,7 @@ type AnyRoute =
   | In<typeof import("../features/backup/status.api.ts")>
   | In<typeof import("../features/clocks/clocks.api.ts")>
   | In<typeof import("../features/configuration/configuration.api.ts")>
+  | In<typeof import("../features/copies/copies.api.ts")>
   | In<typeof import("../features/damaged-records/repair.api.ts")>
   | In<typeof import("../features/gc/gc.api.ts")>
   | In<typeof import("../features/groups/groups.api.ts")>
@@ -119,9 +120,12 @@ type AnyRoute =
 
 type Relative<Path> = Path extends `${typeof apiBase}${infer Rest}` ? Rest : Path & string;
 
-type Shapes = {
+type ShapesByEndpoint = {
   [Each in AnyRoute as `${Each["method"]} ${Relative<Each["path"]>}`]: NonNullable<Each["shape"]>;
 };
+
+/** The compiler caches the keys of an interface, but maps all routes again at each use of the type above. */
+interface Shapes extends ShapesByEndpoint {}
 
 /** A method and a path, such as "GET /labels/:label". Paths under /api/v2.0 leave that out. */
 export type Endpoint = keyof Shapes;
