@@ -68,6 +68,7 @@ export async function createBackup(
   let written: Written;
   let hadLeftovers: boolean;
   let changes: readonly string[];
+  let wait: string | null = null;
   try {
     changes = await passphraseWarnings(destination, passphrase);
     const session = await source.open(signal);
@@ -83,6 +84,7 @@ export async function createBackup(
       const latest = folders.at(-1)?.id ?? null;
       const id = newBackupId(session.origin.timeMs, latest, env.random.bytes(2));
       written = await write(env, { session, destination, lock, meter }, { ...options, id }, signal);
+      if (keep !== null) wait = (await session.whyPruningWaits?.().catch(errorMessage)) ?? null;
     } finally {
       // The source's hold expires by itself, so this failure must not hide the outcome.
       await session.close().catch((error: unknown) => {
@@ -102,7 +104,8 @@ export async function createBackup(
   const result = { backup, copiedBlobs, copiedBytes, deleted, warnings };
   if (obstacle !== null) return { ...result, obstacle };
   try {
-    if (keep !== null || hadLeftovers) {
+    if (wait !== null) warnings.push(`no old backups were removed: ${wait}`);
+    else if (keep !== null || hadLeftovers) {
       meter.report("pruning");
       const retention = { keep, origin: backup.origin, passphrase };
       const pruned = await pruneBackups(env, destination, retention, signal);

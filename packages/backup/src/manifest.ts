@@ -141,12 +141,14 @@ function isManifest(fields: Fields): fields is Fields & Manifest {
 
 function isOrigin(value: unknown): boolean {
   const { kind, installation, version, timestamp, recordFormat, timeMs } = fieldsOf(value);
-  const { incarnation = "", masterKey = "" } = fieldsOf(value);
+  const { incarnation = "", masterKey = "", moved } = fieldsOf(value);
+  const move = fieldsOf(moved);
   return (
     (kind === "registry" || kind === "kv") &&
     [installation, incarnation, masterKey, version, timestamp].every(
       (text) => typeof text === "string",
     ) &&
+    (moved === undefined || (typeof move["from"] === "string" && isCount(move["timeMs"]))) &&
     isCount(recordFormat) &&
     typeof timeMs === "number" &&
     !Number.isNaN(new Date(timeMs).getTime())

@@ -16,6 +16,7 @@ import {
 import { readSeries } from "./chunks.ts";
 import { type Destination, removeEach } from "./destinations/destination.ts";
 import { createDigestFilter, type DigestFilter } from "./digest-filter.ts";
+import { counted, describeOtherWriter } from "./incarnations.ts";
 import { backupFolder, damagePath, digestOfPath, manifestPath } from "./layout.ts";
 import { acquireLock, type Lock } from "./locks.ts";
 import { pruneLogs } from "./log/prune.ts";
@@ -75,7 +76,10 @@ export async function pruneBackups(
 ): Promise<DeleteResult> {
   const { passphrase } = retention;
   const kept: string[] = [];
+  const warnings: string[] = [];
   const choose = async (backups: readonly ListedBackup[]): Promise<string[]> => {
+    const otherWriter = describeOtherWriter(backups, retention.origin);
+    if (otherWriter !== null) warnings.push(otherWriter);
     const candidates = expired(backups, retention);
     // Checking a passphrase is slow by design.
     if (passphrase === null || candidates.length === 0) return candidates;
@@ -83,28 +87,26 @@ export async function pruneBackups(
       signal.throwIfAborted();
       if (await hasOtherPassphrase(destination, id, passphrase)) kept.push(id);
     }
-    const others = backups.filter(({ id }) => !kept.includes(id));
-    return expired(others, retention);
+    return expired(backups, retention, kept);
   };
   const result = await deleteChosen(env, destination, choose, signal);
-  if (kept.length === 0) return result;
-  const warning =
-    `kept the backups that have another passphrase (${kept.join(", ")}); delete them with ` +
-    "`sampan backup delete` once you are sure of the current passphrase";
-  return { ...result, warnings: [...result.warnings, warning] };
-}
-
-/** A restored copy has another incarnation, so a restore drill never deletes the original's backups. */
-function counted(backups: readonly ListedBackup[], origin: Origin) {
-  return backups
-    .filter((backup) => backup.status === "complete")
-    .filter((backup) => backup.origin.incarnation === origin.incarnation);
+  if (kept.length > 0) {
+    warnings.push(
+      `kept the backups that have another passphrase (${kept.join(", ")}); delete them with ` +
+        "`sampan backup delete` once you are sure of the current passphrase",
+    );
+  }
+  return { ...result, warnings: [...result.warnings, ...warnings] };
 }
 
 /** A backup stays until a later one lacks no other blobs than it does, so damage never displaces it. */
-function expired(backups: readonly ListedBackup[], { keep, origin }: Retention): string[] {
+function expired(
+  backups: readonly ListedBackup[],
+  { keep, origin }: Retention,
+  kept: readonly string[] = [],
+): string[] {
   if (keep === null) return [];
-  const complete = counted(backups, origin);
+  const complete = counted(backups, origin).filter(({ id }) => !kept.includes(id));
   return complete.slice(0, -keep).flatMap(({ id, missingBlobs }, index) => {
     const missing = new Set(missingBlobs);
     const isReplaced = complete

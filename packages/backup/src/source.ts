@@ -23,6 +23,8 @@ export interface BackupSession {
    * supply, whatever the reason. The caller checks the contents, and asks `readBlob` for the rest.
    */
   readSmallBlobs?(blobs: readonly BlobItem[]): Promise<(Uint8Array | null)[]>;
+  /** Returns why no older backup may be deleted at present, or null. It is called before `close`. */
+  whyPruningWaits?(): Promise<string | null>;
   /** Idempotent. */
   close(): Promise<void>;
 }
@@ -45,8 +47,10 @@ export interface Origin {
   readonly kind: "registry" | "kv";
   /** Identifies the installation, so that one destination does not mix the backups of two. */
   readonly installation: string;
-  /** Unlike `installation`, it changes with a restore. A backup prunes only those that share it. */
+  /** Unlike `installation`, it changes with a restore, a move or a copy. It decides what is pruned. */
   readonly incarnation?: string;
+  /** After a move or a copy: the incarnation before the first one, and the time of the latest. */
+  readonly moved?: { readonly from: string; readonly timeMs: number };
   /** The ID of the master key that a restored registry needs. Releases before 0.6.0 do not record it. */
   readonly masterKey?: string;
   /** The IDs of the keys that the source's master key file had. It is set together with `masterKey`. */

@@ -85,6 +85,11 @@ async function openSession(deps: HttpSourceDeps, signal: AbortSignal): Promise<B
       items: () => readItems(server, response, ended.signal),
       readBlob: async (blob) => readBlob(deps, { hold, blob }, ended.signal),
       readSmallBlobs: smallBlobReader(server, hold, ended.signal),
+      async whyPruningWaits() {
+        const answer = await server.ask("PUT /system/backups/:backup", { params });
+        if (!answer.ok) throw failureOf(server, answer);
+        return answer.body.pruning_waits ?? null;
+      },
       close,
     };
   } catch (error) {

@@ -72,7 +72,7 @@ export {
   listUploadsOlder,
 } from "../content/uploads/uploads.ts";
 export type { BackupScheduleState } from "../features/backup/schedule.store.ts";
-export { changeBackupSchedule } from "../features/backup/schedule.store.ts";
+export { changeBackupSchedule, whyBackupsWait } from "../features/backup/schedule.store.ts";
 export type { ConfigurationSetting } from "../features/configuration/configuration.store.ts";
 export {
   changeConfiguration,
@@ -183,3 +183,4 @@ export type {
   CommitFailure as Unsettled,
 } from "../meta/outcome.ts";
 export { probeWrite } from "../meta/write-probe.ts";
+export { copyRecord } from "../meta/copy.ts";

@@ -34,6 +34,8 @@ export const backupHoldSchema = {
     renew_in_seconds: { type: "integer" },
     /** `s3://BUCKET/PREFIX` if the registry's blobs are in S3. No backup may be written there. */
     blob_location: { type: "string" },
+    /** Why no older backup may be deleted at present. Only the reply to a renewal has it. */
+    pruning_waits: { type: "string" },
   },
 } as const;
 export type ApiBackupHold = XStatic<typeof backupHoldSchema>;
@@ -109,6 +111,7 @@ export interface ApiBackupOrigin {
   readonly kind: "registry";
   readonly installation: string;
   readonly incarnation: string;
+  readonly moved?: { readonly from: string; readonly timeMs: number };
   readonly masterKey?: string;
   readonly masterKeysInFile?: readonly string[];
   readonly version: string;

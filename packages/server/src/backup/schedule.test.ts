@@ -8,6 +8,7 @@ import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
 import { parseCron } from "@sampan/registry/jobs";
+import { copyRecord } from "@sampan/registry/meta";
 import { createBackupSchedule } from "./schedule.ts";
 
 const minuteMs = 60_000;
@@ -39,7 +40,8 @@ async function setUp() {
       await work(process.env, signal);
       return {};
     };
-    const store = Object.assign(Object.create(shared) as Store, { transact });
+    const snapshot = shared.snapshot.bind(shared);
+    const store = Object.assign(Object.create(shared) as Store, { transact, snapshot });
     const shown = { cron: "hourly", encrypted: false };
     const options = { destination: "/backups", cron: cron.value, shown };
     const schedule = createBackupSchedule(process.env, { store, backUp }, options);
@@ -52,7 +54,14 @@ async function setUp() {
     return { process, link, stop, metric, status: () => world.drive(schedule.status()) };
   };
   const until = (minutes: number) => world.runUntil(minutes * minuteMs);
-  return { world, start, started, aborted, until };
+  const setCopy = (isCopy: boolean) =>
+    world.drive(
+      shared.transact(async (transaction) => {
+        if (isCopy) copyRecord.put(transaction, null, { kind: "found" });
+        else copyRecord.delete(transaction, null);
+      }),
+    );
+  return { world, start, started, aborted, until, setCopy };
 }
 
 test("one of three registries runs each backup, even if it outlasts the lease", async () => {
@@ -66,6 +75,19 @@ test("one of three registries runs each backup, even if it outlasts the lease", 
     assert.equal(seconds, Date.parse("2023-11-15T00:00:00Z") / 1000);
     assert.equal(metric("overdue_seconds"), 0);
   }
+});
+
+test("a copy stops its backup and starts none until it is connected, which is no failure", async () => {
+  const { start, started, aborted, until, setCopy } = await setUp();
+  const registry = start("copy", lasting(10));
+  await until(5);
+  await setCopy(true);
+  await until(130);
+  assert.deepEqual([started, aborted], [[0], [5]]);
+  assert.equal((await registry.status()).failures, 0);
+  await setCopy(false);
+  await until(135);
+  assert.deepEqual(started, [0, 130]);
 });
 
 test("a restart runs missed backups once, and repeats none", async () => {

@@ -5,7 +5,11 @@ import { type Env, errorCode, errorMessage, IoError, withAnySignal } from "@samp
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { Store } from "@sampan/kv/txn";
 import type { CronExpression } from "@sampan/registry/jobs";
-import { changeBackupSchedule, type BackupScheduleState as State } from "@sampan/registry/meta";
+import {
+  changeBackupSchedule,
+  type BackupScheduleState as State,
+  whyBackupsWait,
+} from "@sampan/registry/meta";
 import { type ApiBackupSchedule, backupTextCharsMax } from "@sampan/registry/schema";
 import { BackupTiming, leaseMs, pollMs } from "./timing.ts";
 
@@ -44,6 +48,16 @@ export function createBackupSchedule(
   const metrics = createMetrics(env);
   const timing = new BackupTiming(clock, cron);
 
+  let isWaiting = false;
+
+  /** An idle schedule does not call this, so it costs no request. */
+  async function mustWait(): Promise<boolean> {
+    const reason = await whyBackupsWait(deps.store);
+    if (reason !== null && !isWaiting) log.warn(`the scheduled backup is ${reason}`);
+    isWaiting = reason !== null;
+    return isWaiting;
+  }
+
   async function update(change: (state: State, nowMs: number) => State): Promise<State> {
     const changed = await changeBackupSchedule(deps.store, destination, (state) => {
       const nowMs = clock.now();
@@ -79,7 +93,7 @@ export function createBackupSchedule(
     );
   }
 
-  /** Renews the lease until `ended` is aborted. Aborts it if the lease may be lost. */
+  /** Renews the lease until `ended` is aborted. Aborts it if the lease may be lost, or a hold begins. */
   async function keepLease(holder: string, ended: AbortController): Promise<void> {
     const lose = () => ended.abort(new IoError("lease-lost", "cannot renew the backup's lease"));
     let expiry = clock.timer(leaseMs - leaseMarginMs, lose);
@@ -93,6 +107,7 @@ export function createBackupSchedule(
         expiry.cancel();
         if (lease?.holder !== holder) lose();
         else expiry = clock.timer(Math.max(0, stopMs - clock.monotonic()), lose);
+        if (await mustWait()) ended.abort();
       } catch (error) {
         log.warn("cannot renew the lease of the scheduled backup", { error: errorMessage(error) });
       }
@@ -106,8 +121,9 @@ export function createBackupSchedule(
     const sinceMs = clock.monotonic();
     const ended = new AbortController();
     const renewing = keepLease(holder, ended);
-    log.info("scheduled backup started");
     try {
+      if (await mustWait()) return (state: State) => state;
+      log.info("scheduled backup started");
       const fields = await withAnySignal([stopping, ended.signal], deps.backUp);
       const durationMs = Math.round(clock.monotonic() - sinceMs);
       log.info("scheduled backup finished", { ...fields, durationMs });
@@ -126,7 +142,7 @@ export function createBackupSchedule(
         failedMs: null,
       });
     } catch (error) {
-      if (stopping.aborted) return (state: State) => state;
+      if (stopping.aborted || isWaiting) return (state: State) => state;
       metrics.failures.add();
       const cause: unknown = ended.signal.aborted ? ended.signal.reason : error;
       log.error("scheduled backup failed; it will be retried", {
@@ -169,6 +185,7 @@ export function createBackupSchedule(
         try {
           await record?.();
           record = null;
+          if (isWaiting && (await mustWait())) continue;
           const holder = env.random.uuid();
           const state = await claim(holder);
           if (state.lease === null)

@@ -11,6 +11,7 @@ import { basic } from "../../auth/testing/auth-world.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { type Api, admin, check, codeOf } from "../../management/testing/api-world.ts";
 import { auditEntries } from "../../management/testing/audit-entries.ts";
+import { epochRecord, firstEpoch } from "../../meta/epoch.ts";
 import { isStored, repository, value } from "../../meta/testing/meta-world.ts";
 import { backupOriginHeader, backupsPath } from "../../schema/index.ts";
 
@@ -109,3 +110,16 @@ check(
     }
   },
 );
+
+check("after lost commits a backup can be made, but it must prune nothing", async (api) => {
+  const setLoss = (loss: { readonly evidence: string } | null) =>
+    api.store.transact(async (transaction) => {
+      epochRecord.put(transaction, null, { ...firstEpoch, loss });
+    });
+  await setLoss({ evidence: "a test" });
+  const hold = `${backupsPath}/${(await api.call(`POST ${backupsPath}`)).json.id}`;
+  assert.ok((await readItems(api, hold)).items.length > 0);
+  assert.match((await api.call(`PUT ${hold}`)).json.pruning_waits, /accept-loss/);
+  await setLoss(null);
+  assert.equal((await api.call(`PUT ${hold}`)).json.pruning_waits, undefined);
+});

@@ -98,7 +98,11 @@ export const backupRoutes = [
     async handle(context, request, deps: BackupDeps) {
       const id = request.params.backup;
       const renewed = await renewHold(context.store, id);
-      if (renewed.ok) return reply(200, apiHold(id, deps));
+      if (renewed.ok) {
+        const { whyPruningWaits } = await import("./reading.ts");
+        const wait = await whyPruningWaits(context.store);
+        return reply(200, { ...apiHold(id, deps), ...(wait !== null && { pruning_waits: wait }) });
+      }
       if (renewed.error.code === "lapsed") return failed("precondition", lapsedMessage(id));
       return commitFailed(renewed.error);
     },

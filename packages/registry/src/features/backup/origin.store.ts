@@ -4,6 +4,7 @@ import { IoError } from "@sampan/env";
 import type { Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import { single } from "../../meta/key-formats.ts";
 import { json, setting, table } from "../../meta/table.ts";
+import type { ApiBackupOrigin } from "../../schema/index.ts";
 
 export interface Ids {
   /** It is backed up, so a restored registry can go on adding to the same destination. */
@@ -16,6 +17,8 @@ interface IdRecord {
   readonly id: string;
 }
 
+interface Incarnation extends IdRecord, Pick<ApiBackupOrigin, "moved"> {}
+
 /** The next backup creates another, and needs a new destination. The old backups can still be restored. */
 export const installationId = setting<IdRecord>("installation-id", {
   name: "the installation's ID in backups",
@@ -26,7 +29,7 @@ export const installationId = setting<IdRecord>("installation-id", {
 export const incarnationId = table({
   prefix: ["backup", 3],
   key: single,
-  value: json<IdRecord>(),
+  value: json<Incarnation>(),
   name: "the ID of this copy of the installation in backups",
   repair: "delete",
 });
@@ -45,14 +48,24 @@ export async function putMissingIds(transaction: Transaction, ids: Ids): Promise
   }
 }
 
+/** Sets the later backups of a store that was moved or copied apart from those that it has made so far. */
+export async function renewIncarnation(transaction: Transaction, id: string): Promise<void> {
+  const former = await incarnationId.readable.get(transaction, null);
+  if (former === null) return;
+  const from = former.moved?.from ?? former.id;
+  const timeMs = millisecondsOf(transaction.startTs);
+  incarnationId.put(transaction, null, { id, moved: { from, timeMs } });
+}
+
 /** Call it only after a hold was created. */
-export async function readIds(reader: Reader): Promise<Ids> {
+export async function readIds(reader: Reader): Promise<Ids & Pick<Incarnation, "moved">> {
   const installation = await installationId.get(reader, null);
   const incarnation = await incarnationId.get(reader, null);
   if (installation === null || incarnation === null) {
     throw new IoError("corrupt", "the store has a backup hold but no installation id");
   }
-  return { installation: installation.id, incarnation: incarnation.id };
+  const { id, moved } = incarnation;
+  return { installation: installation.id, incarnation: id, ...(moved && { moved }) };
 }
 
 /** Returns the physical part of a timestamp, in milliseconds since the epoch. */

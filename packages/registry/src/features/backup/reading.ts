@@ -14,6 +14,7 @@ import { blobRecords } from "../../content/blobs/blob-records.ts";
 import { manifestContents } from "../../content/manifests/content-records.ts";
 import { referenceRows } from "../../content/references.ts";
 import { formatVersion } from "../../meta/format.ts";
+import { readReasonToWait, waitingText } from "../../meta/hold.ts";
 import { keyAfter, under } from "../../meta/keys.ts";
 import { masterKeysOf } from "../../meta/master-keys.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
@@ -246,6 +247,12 @@ export async function readHeldBlob(
   await withSnapshot(store, (reader) => checkHold(reader, id));
   await report("size");
   throw lost();
+}
+
+/** Returns null unless old backups may be all that has lost content, or may be another registry's. */
+export async function whyPruningWaits(store: Store): Promise<string | null> {
+  const reason = await withSnapshot(store, (reader) => readReasonToWait(reader, "prunes-backups"));
+  return reason && waitingText(reason);
 }
 
 async function checkHold(reader: Reader, id: string): Promise<void> {

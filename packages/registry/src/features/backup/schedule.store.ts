@@ -4,8 +4,10 @@ import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { EventBody } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { readReasonToWait, waitingText } from "../../meta/hold.ts";
 import { text } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import { json, table } from "../../meta/table.ts";
 
 /** Times are in milliseconds since the epoch. */
@@ -72,6 +74,12 @@ export async function changeBackupSchedule(
     }
     return ok(after);
   });
+}
+
+/** Returns null unless the destination may be another registry's. */
+export async function whyBackupsWait(store: Store): Promise<string | null> {
+  const reason = await withSnapshot(store, (reader) => readReasonToWait(reader, "writes-backups"));
+  return reason && waitingText(reason);
 }
 
 export function backupFailed(name: string, failures: number, error: string): EventBody {

@@ -4,7 +4,7 @@ import type { BackupSession } from "@sampan/backup/source";
 import { type Env, errorMessage, IoError } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import { createHold, deleteHold, holdRenewMs, renewHold, tooManyMessage } from "./holds.store.ts";
-import { type BackupDeps, openReading, readHeldBlob } from "./reading.ts";
+import { type BackupDeps, openReading, readHeldBlob, whyPruningWaits } from "./reading.ts";
 
 /** The actor in the audit log. */
 const actor = "system";
@@ -42,6 +42,7 @@ export async function openSession(
       origin: reading.origin,
       items: () => reading.items(),
       readBlob: (blob) => readHeldBlob(env, deps, id, blob),
+      whyPruningWaits: () => whyPruningWaits(store),
       close() {
         reading.close();
         closed.abort();

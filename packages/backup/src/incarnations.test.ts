@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { listBackups } from "./catalog.ts";
+import type { BackupSource, Origin } from "./source.ts";
+import { backUp } from "./testing/fixtures.ts";
+import { createMemoryDestination } from "./testing/memory-destination.ts";
+import { createMemorySource } from "./testing/memory-source.ts";
+
+const dayMs = 86_400_000;
+const original = { incarnation: "original" };
+const movedOn = (day: number, incarnation: string) => ({
+  incarnation,
+  moved: { from: "original", timeMs: day * dayMs },
+});
+
+function setUp() {
+  const destination = createMemoryDestination();
+  return {
+    take(who: Partial<Origin>, day: number) {
+      const source = createMemorySource({ origin: { ...who, timeMs: day * dayMs } });
+      return backUp(source, destination, { keep: 1 });
+    },
+    async listed() {
+      const complete = (await listBackups(destination)).filter((each) => "origin" in each);
+      return complete.map(({ origin }) => `${origin.incarnation} ${origin.timeMs / dayMs}`);
+    },
+  };
+}
+
+test("a moved registry prunes the backups from before the move after 35 days", async () => {
+  const { take, listed } = setUp();
+  const moved = movedOn(50, "moved");
+  await take(original, 1);
+  for (const day of [51, 84]) assert.deepEqual((await take(moved, day)).warnings, []);
+  assert.deepEqual(await listed(), ["original 1", "moved 84"]);
+  await take(moved, 85);
+  assert.deepEqual(await listed(), ["moved 85"]);
+});
+
+test("a registry that moves often still prunes", async () => {
+  const { take, listed } = setUp();
+  await take(original, 1);
+  for (const day of [20, 40, 60, 80]) await take(movedOn(day, `from-${day}`), day);
+  assert.deepEqual(await listed(), ["from-40 40", "from-60 60", "from-80 80"]);
+});
+
+test("a copy and its original never prune each other's backups, and both warn", async () => {
+  const { take, listed } = setUp();
+  const copy = movedOn(2, "copy");
+  await take(original, 1);
+  await take(copy, 3);
+  assert.match((await take(original, 30)).warnings.join(), /another copy of this installation/);
+  assert.match((await take(copy, 31)).warnings.join(), /another copy of this installation/);
+  for (const day of [100, 200]) await take(copy, day);
+  assert.deepEqual(await listed(), ["original 30", "copy 200"]);
+  for (const day of [300, 400]) await take(original, day);
+  assert.deepEqual(await listed(), ["copy 200", "original 400"]);
+});
+
+test("a source that objects to pruning, or cannot be asked, gets its backup and loses none", async () => {
+  const destination = createMemoryDestination();
+  const asking = (whyPruningWaits: () => Promise<string | null>): BackupSource => ({
+    open: async (signal) => ({ ...(await createMemorySource().open(signal)), whyPruningWaits }),
+  });
+  const take = (why: () => Promise<string | null>) => backUp(asking(why), destination, { keep: 1 });
+  await take(async () => null);
+  assert.deepEqual((await take(async () => "on hold")).warnings, [
+    "no old backups were removed: on hold",
+  ]);
+  assert.deepEqual((await take(() => Promise.reject(new Error("no route")))).deleted, []);
+  assert.equal((await take(async () => null)).deleted.length, 3);
+});
