@@ -36,7 +36,9 @@ import { createAuditFeature } from "./features/audit/index.ts";
 import { type BackupHost, createBackupFeature } from "./features/backup/index.ts";
 import { createChartsFeature } from "./features/charts/index.ts";
 import { createClocksFeature, type ReferenceClock, watchClocks } from "./features/clocks/index.ts";
+import { createComparisonFeature, createPurgeGate } from "./features/comparison/index.ts";
 import { createConfigurationFeature } from "./features/configuration/index.ts";
+import { createCopiesFeature } from "./features/copies/index.ts";
 import { createGcFeature } from "./features/gc/index.ts";
 import { createGroupsFeature } from "./features/groups/index.ts";
 import { createHarborMetrics } from "./features/harbor-metrics/index.ts";
@@ -125,6 +127,7 @@ import { createRenewingRegistry, type Instance, type Registry } from "./renewal.
 export { type Initialised, initialise, resetPassword } from "./auth/first-start.ts";
 export type { PieceLists } from "./distribution/piece-hashing.ts";
 export type { ReferenceClock } from "./features/clocks/index.ts";
+export { type CopyOptions, searchForOriginal } from "./features/copies/index.ts";
 export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
 export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
 export {
@@ -152,6 +155,8 @@ export {
 import { eventLogStuck } from "./events/events.health.ts";
 import { createImportedIdsFeature } from "./features/imported-ids/index.ts";
 import { createSystemPolicyFeature } from "./features/system-policy/index.ts";
+import { registryIsCopy } from "./meta/hold.health.ts";
+import { HoldWatch } from "./meta/hold-watch.ts";
 import { LoopRunner } from "./meta/loop-runner.ts";
 import { createLoopChecks } from "./meta/loops.health.ts";
 
@@ -267,6 +272,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createStorageFeature(env, deps, options),
     createLostCommitsFeature(env, deps),
     createClocksFeature(env),
+    createCopiesFeature(),
     createKeysFeature(env, deps),
     createInfrastructureFeature(env, deps.infrastructure),
     createLoginsFeature(),
@@ -313,6 +319,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createAuditFeature(env, deps),
     createNumbersFeature(env, deps),
     createJournalFeature(env, deps, options),
+    createComparisonFeature(env, deps),
   ];
   const sources = features.flatMap((feature) => feature.repairSources ?? []);
   if (deps.upstreams) sources.push({ name: "upstream", candidates: deps.upstreams });
@@ -324,6 +331,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   const loops = [...features, preheat].flatMap((feature) => feature.loops ?? []);
   const findings = [eventLogStuck, ...loops.flatMap(({ spec }) => spec.finding ?? [])];
   checks.push(...createLoopChecks({ env, store, runner }, findings));
+  checks.push(...bindChecks({ store }, [registryIsCopy]));
   const healthDeps = { ...deps, checks, hasSubscribers: hasHealthWebhook };
   const health = createHealthFeature(env, healthDeps, options);
   return [...features, preheat, health, createPolicyViolationsFeature(deps, features)];
@@ -463,6 +471,7 @@ function createInstance(
       outcomes: deps.outcomes,
       mayStage: () => older?.mayBeRunning() === false,
       pullPolicy: createPullPolicy(env, { store, blobs, auth, checks }),
+      purges: createPurgeGate(env, unfenced),
       findMissHandler: proxyCache.findMissHandler,
       ...createNameRouting(env, { store, auth }, options.registryNames),
     },
@@ -527,7 +536,7 @@ function createInstance(
         ...loopsOfPulls,
         ...features.flatMap((feature) => feature.loops ?? []),
       ];
-      await runner.run(loops, signal);
+      await runner.run(loops, signal, new HoldWatch(store));
     },
     async runForPulls(signal: AbortSignal): Promise<void> {
       const loops = [pulls.counter.loop, ...loopsOfPulls];

@@ -48,6 +48,17 @@ The exit code is 0 if nothing is damaged, and 1 otherwise.`,
       examples: ["sampan store accept-loss"],
       run: acceptLoss,
     }),
+    verb({
+      name: "connect",
+      description:
+        "Let a copy act as an installation of its own. It resumes replication, preheats, " +
+        "webhooks, scheduled backups and the deletion of blobs. Requires an administrator.",
+      notes: `First stop the original for good, or change the copy's policies and backup
+destination. Also remove --disconnected from its settings.`,
+      options: [yesOption],
+      examples: ["sampan store connect"],
+      run: connectCopy,
+    }),
     scrubVerb,
   ],
 };
@@ -67,6 +78,15 @@ async function acceptLoss(call: Call<{ readonly yes?: boolean }>): Promise<void>
   await call.server.demand("POST /system/store/accept-loss");
   if (call.options.json === true) printJson(call.terminal, { accepted: true });
   else call.terminal.out("accepted the loss; unreferenced blobs are deleted within two hours\n");
+}
+
+async function connectCopy(call: Call<{ readonly yes?: boolean }>): Promise<void> {
+  await confirm(
+    call,
+    "This sends the copy's changes, including those that are queued, to the targets of its policies.",
+  );
+  await call.server.demand("POST /system/store/connect");
+  printDone(call, { text: "connected this installation", json: { connected: true } });
 }
 
 interface Report {

@@ -36,6 +36,7 @@ const groups: readonly (readonly [heading: string, names: readonly (Name | RegEx
       "gcGrace",
       "trashRetention",
       "sparseIndexes",
+      "disconnected",
       /^advisory/,
     ],
   ],

@@ -185,6 +185,13 @@ export const settings = {
       "Accept an image index even if some of its manifests are missing, such as those of other " +
       "platforms. The missing manifests cannot be pulled.",
   }),
+  disconnected: setting(toggle, {
+    default: "false",
+    description:
+      "Mark this installation as a copy, such as one for staging. It then replicates nothing, sends " +
+      "no webhooks, makes no scheduled backups and deletes no blobs. The metadata store remembers " +
+      "this until `sampan store connect`.",
+  }),
   advisoryFeed: setting(orOff(feedLocation), {
     default: "https://osv-vulnerabilities.storage.googleapis.com",
     shortDefault: "OSV's public export",
@@ -271,7 +278,7 @@ export const settings = {
     default: "filesystem",
     description:
       "Where to store blobs. `filesystem` uses the data directory, and an `s3://` URL uses S3 " +
-      "or a compatible service. Fixed at the first start; changing it does not move the blobs. " +
+      "or a compatible service. Changing it does not move the blobs; see `sampan docs moving-blobs`. " +
       "Only registries that share their metadata may share a bucket and prefix.",
   }),
   blobsTakeOver: optional(takeOverCode, {

@@ -21,6 +21,7 @@ import {
   type Registry,
   RequestOutcomes,
   scaleCaches,
+  searchForOriginal,
 } from "@sampan/registry";
 import { createAdminServer } from "../admin/admin-server.ts";
 import { answerHealth } from "../admin/health.ts";
@@ -58,6 +59,7 @@ import { describeRegistry } from "./registry-debug.ts";
 import { listServerChecks } from "./registry-health.ts";
 import { createRegistryLife } from "./registry-life.ts";
 import { registryOptions } from "./registry-options.ts";
+import { describePlace } from "./registry-place.ts";
 import { prepareRecords } from "./registry-preparation.ts";
 import { withoutRepeatedWarnings } from "./repeated-warnings.ts";
 
@@ -200,8 +202,15 @@ export async function runRegistry(
     );
     if (!prepared.ok) return prepared;
     if (prepared.value === "interrupted") return ok(null);
+    const search = await searchForOriginal(
+      env,
+      store,
+      await describePlace(role.config, local.value),
+    );
+    if (!search.ok) return search;
     hasStarted = true;
 
+    background.start("search for an original", search.value.run);
     background.start("MVCC garbage collection", (until) => store.run(until));
     background.start("registry background jobs", (until) => registry.run(until));
     if (watch !== null) background.start("blob store claim check", watch);

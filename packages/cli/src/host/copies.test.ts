@@ -1,0 +1,129 @@
+// A copied data directory beside its original, with a real replica and a real backup destination.
+
+import assert from "node:assert/strict";
+import { cp, readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { freeAddress } from "@sampan/env/testing/ports";
+import { computeDigest, mediaTypes } from "@sampan/oci/model";
+import { createDirectory, password, type Running, run, up } from "../testing/running-server.ts";
+
+const authorization = `Basic ${Buffer.from(`admin:${password}`).toString("base64")}`;
+const pollMs = 50;
+
+async function send({ url }: Running, call: string, body?: object, type = "application/json") {
+  const [method = "", path] = call.split(" ");
+  const headers = { authorization, "content-type": type };
+  const response = await fetch(url + path, { method, headers, body: JSON.stringify(body) ?? null });
+  assert.ok(response.ok, `${call}: ${await response.text()}`);
+}
+
+/** Returns the digest of a new image. */
+async function push(site: Running, tag: string, note: string): Promise<string> {
+  const blob = Buffer.from(JSON.stringify({ note }));
+  const digest = computeDigest(blob);
+  const upload = `POST /v2/library/app/blobs/uploads/?digest=${digest}`;
+  await send(site, upload, { note }, "application/octet-stream");
+  const config = { mediaType: mediaTypes.ociConfig, digest, size: blob.length };
+  const manifest = { schemaVersion: 2, mediaType: mediaTypes.ociManifest, config, layers: [] };
+  await send(site, `PUT /v2/library/app/manifests/${tag}`, manifest, mediaTypes.ociManifest);
+  return computeDigest(Buffer.from(JSON.stringify(manifest)));
+}
+
+async function digestAt({ url }: Running, tag: string): Promise<string | null> {
+  const request = { method: "HEAD", headers: { authorization, accept: mediaTypes.ociManifest } };
+  const response = await fetch(`${url}/v2/library/app/manifests/${tag}`, request);
+  return response.headers.get("docker-content-digest");
+}
+
+function command({ url }: Running, ...argv: string[]) {
+  const environment = { SAMPAN_URL: url, SAMPAN_USER: "admin", SAMPAN_PASSWORD: password };
+  return run(argv, { environment });
+}
+
+test("copies and moves of a data directory", async (t) => {
+  const root = await createDirectory(t);
+  const addresses = new Map<string, string>();
+  async function start(name: string, more: Record<string, string> = {}): Promise<Running> {
+    const listen = addresses.get(name) ?? (await freeAddress());
+    addresses.set(name, listen);
+    const common = { SAMPAN_SUPERNODE_LISTEN: "off", SAMPAN_ADMIN_PASSWORD: password };
+    return await up(t, join(root, name), { ...common, SAMPAN_LISTEN: listen, ...more });
+  }
+  const replica = await start("replica");
+  async function replicate(site: Running, tag: string, note = tag): Promise<string> {
+    const digest = await push(site, tag, note);
+    while ((await digestAt(replica, tag)) !== digest) await setTimeout(pollMs);
+    return digest;
+  }
+  const backups = join(root, "backups");
+  const backUp = (site: Running) => command(site, "backup", "create", backups, "--keep", "1");
+  const countBackups = async () => (await readdir(join(backups, "backups"))).length;
+
+  let production = await start("production");
+  const credential = { type: "basic", access_key: "admin", access_secret: password };
+  const endpoint = { name: "replica", type: "harbor", url: replica.url, credential };
+  await send(production, "POST /api/v2.0/registries", endpoint);
+  await send(production, "POST /api/v2.0/replication/policies", {
+    name: "all",
+    dest_registry: { id: 1 },
+    trigger: { type: "event_based" },
+    enabled: true,
+    override: true,
+    replicate_deletion: true,
+  });
+  const kept = [await replicate(production, "1.0"), await replicate(production, "stable")];
+  assert.equal((await backUp(production)).code, 0);
+  await production.stop();
+  for (const name of ["staging", "disconnected", "moved"]) {
+    await cp(join(root, "production"), join(root, name), { recursive: true });
+  }
+
+  /** Changes both images in the copy, and lets the original replicate as a measure of progress. */
+  async function assertHarmless(copy: Running, note: string): Promise<void> {
+    await send(copy, "DELETE /api/v2.0/projects/library/repositories/app/artifacts/1.0");
+    await push(copy, "stable", note);
+    assert.match((await backUp(copy)).err, /no old backups were removed: on hold/);
+    await replicate(production, `after-${note}`);
+    assert.deepEqual([await digestAt(replica, "1.0"), await digestAt(replica, "stable")], kept);
+  }
+
+  await t.test("a disconnected copy needs no original, and remembers the setting", async () => {
+    await (await start("disconnected", { SAMPAN_DISCONNECTED: "true" })).stop();
+    const copy = await start("disconnected");
+    production = await start("production");
+    await assertHarmless(copy, "disconnected");
+    await copy.stop();
+  });
+
+  await t.test("a copy leaves the replica alone until it is connected", async () => {
+    const staging = await start("staging");
+    await assertHarmless(staging, "staging");
+    assert.equal(await countBackups(), 3);
+    assert.match((await command(staging, "doctor")).out, /copy of the registry at/);
+    assert.doesNotMatch((await command(production, "doctor")).out, /copy of/);
+    assert.equal((await command(staging, "store", "connect", "--yes")).code, 0);
+    while ((await digestAt(replica, "stable")) === kept[1]) await setTimeout(pollMs);
+    await staging.stop();
+  });
+
+  await t.test("the original goes on at a new address", async () => {
+    await production.stop();
+    addresses.delete("production");
+    production = await start("production");
+    await replicate(production, "rescheduled");
+    assert.match((await backUp(production)).out, /deleted\s+1 older backup/);
+    await production.stop();
+  });
+
+  await t.test("a moved directory goes on, and says so once", async () => {
+    const moved = await start("moved");
+    await replicate(moved, "moved");
+    await moved.stop();
+    assert.match(moved.terminal.logs(), /goes on as after a move/);
+    const again = await start("moved");
+    await again.stop();
+    assert.doesNotMatch(again.terminal.logs(), /after a move/);
+  });
+});

@@ -1,0 +1,113 @@
+// Decides what has changed since the registries of a store last started, and whom to ask about it.
+//
+// A store has two random keys. It gives up `placeKey` when a registry starts at a new address, and both
+// keys when the store itself is new or elsewhere. A registry that still has a key which this store gave
+// up runs on another store, and has stayed where this one has left, so it is the original. The registries
+// of one store read the same keys, and never take each other for the original.
+
+/** Where one registry runs. The property names are stored. */
+export interface Place {
+  readonly host: string;
+  /** The address of the database, the data directory of an embedded store, or `cluster`. */
+  readonly store: string;
+  /** The URLs that lead to this process alone. */
+  readonly urls: readonly string[];
+  readonly externalUrl: string | null;
+}
+
+export interface Arrival {
+  readonly place: Place;
+  /** Differs between a store and a copy of it, unless the copy is physical. */
+  readonly fingerprint: string;
+  /** True if other registries may use the same store. */
+  readonly isShared: boolean;
+}
+
+export interface Keys {
+  readonly storeKey: string;
+  readonly placeKey: string;
+}
+
+export interface Whereabouts extends Keys {
+  readonly fingerprint: string;
+  /** Newest first. */
+  readonly places: readonly Place[];
+  readonly search: Search | null;
+}
+
+/** The search for an original that follows a change. */
+export interface Search {
+  /** The keys that the store has given up. */
+  readonly keys: readonly string[];
+  readonly places: readonly Place[];
+  readonly untilMs: number;
+}
+
+/** `store` means that the store is new or elsewhere, and `place` that only the registry is. */
+export type Change = "none" | "first" | "place" | "store";
+
+/** An original may be restarting. An old disk that is started much later must not stop its successor. */
+export const searchMs = 3_600_000;
+/** Older places are forgotten. */
+const placesMax = 8;
+/** A search keeps this many of its first and of its last keys and places, and drops those between. */
+const searchedAtEachEnd = 8;
+
+function bounded<Item>(items: readonly Item[]): Item[] {
+  return items.filter((_, at) => at < searchedAtEachEnd || at >= items.length - searchedAtEachEnd);
+}
+
+const isSame = (a: Place, b: Place): boolean =>
+  a.host === b.host &&
+  a.store === b.store &&
+  a.externalUrl === b.externalUrl &&
+  a.urls.join() === b.urls.join();
+
+export function changeOf(known: Whereabouts | null, { place, fingerprint }: Arrival): Change {
+  if (known === null) return "first";
+  const isStoreKnown = known.places.some(({ store }) => store === place.store);
+  if (known.fingerprint !== fingerprint || !isStoreKnown) return "store";
+  return known.places.some((each) => isSame(each, place)) ? "none" : "place";
+}
+
+/** Returns the record after a change. */
+export function afterArrival(
+  known: Whereabouts | null,
+  arrival: Arrival,
+  { fresh, nowMs }: { readonly fresh: Keys; readonly nowMs: number },
+): Whereabouts {
+  const { place, fingerprint } = arrival;
+  if (known === null) return { ...fresh, fingerprint, places: [place], search: null };
+  const isNewStore = changeOf(known, arrival) === "store";
+  const open = openSearch(known, nowMs);
+  const givenUp = isNewStore ? [known.storeKey, known.placeKey] : [known.placeKey];
+  const unsearched = known.places.filter((each) => !open?.places.some((old) => isSame(old, each)));
+  const peers = arrival.isShared && known.fingerprint === fingerprint ? known.places : [];
+  return {
+    storeKey: isNewStore ? fresh.storeKey : known.storeKey,
+    placeKey: fresh.placeKey,
+    fingerprint,
+    places: [place, ...peers].slice(0, placesMax),
+    search: {
+      keys: bounded([...(open?.keys ?? []), ...givenUp]),
+      places: bounded([...(open?.places ?? []), ...unsearched]),
+      untilMs: nowMs + searchMs,
+    },
+  };
+}
+
+/** A search that ends too far ahead began under a wrong clock, and counts as over. */
+export function openSearch({ search }: Whereabouts, nowMs: number): Search | null {
+  const leftMs = (search?.untilMs ?? nowMs) - nowMs;
+  return leftMs > 0 && leftMs <= 2 * searchMs ? search : null;
+}
+
+const loopback = /^https?:\/\/(?:localhost|127\.[\d.]+|\[::1\])(?::\d+)?$/;
+
+/** Leaves out this registry's own URLs, and the loopback addresses of other hosts. */
+export function urlsToAsk({ places }: Search, own: Place): string[] {
+  const urls = places.flatMap(({ host, urls, externalUrl }) =>
+    [externalUrl ?? [], urls].flat().filter((url) => host === own.host || !loopback.test(url)),
+  );
+  return [...new Set(urls)].filter((url) => !own.urls.includes(url));
+}

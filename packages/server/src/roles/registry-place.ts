@@ -1,0 +1,47 @@
+// Describes where a registry runs, so that a copy of its store can find it.
+
+import { realpath } from "node:fs/promises";
+import { hostname, networkInterfaces } from "node:os";
+import type { CopyOptions } from "@sampan/registry";
+import { type Config, localUrl, schemeOf } from "../config/config.ts";
+import { fingerprintsOf } from "../storage/fingerprints.ts";
+import type { Records } from "../storage/records.ts";
+
+/** A host with more addresses is recorded under the first ones. */
+const addressesMax = 3;
+
+export async function describePlace(config: Config, records: Records): Promise<CopyOptions> {
+  const { store, externalUrl } = config;
+  // The members of a cluster change without a move, and its fingerprint is its ID.
+  const local = store === null ? await realpath(records.directory.path) : "cluster";
+  return {
+    place: {
+      host: hostname(),
+      store: records.database?.address ?? local,
+      urls: hostsOf(config).map((host) => localUrl({ ...config.listen, host }, schemeOf(config))),
+      externalUrl,
+    },
+    fingerprint: (await fingerprintsOf(records)).fingerprint,
+    isShared: records.sharedBy !== null,
+    isDisconnected: config.disconnected,
+  };
+}
+
+function hostsOf({ listen }: Config): string[] {
+  // A port that the system chose belongs to another program after the next restart.
+  if (listen.port === 0) return [];
+  if (!["", "0.0.0.0", "::"].includes(listen.host)) return [listen.host];
+  const outer = listInterfaces().filter(({ internal, scopeid }) => !internal && !scopeid);
+  const ipv4 = outer.filter(({ family }) => family === "IPv4");
+  const hosts = (ipv4.length > 0 ? ipv4 : outer).map(({ address }) => address);
+  return hosts.length === 0 ? ["127.0.0.1"] : hosts.slice(0, addressesMax);
+}
+
+/** A service that may not open netlink sockets cannot list them. */
+function listInterfaces() {
+  try {
+    return Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  } catch {
+    return [];
+  }
+}
