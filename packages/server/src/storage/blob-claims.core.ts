@@ -15,6 +15,10 @@ export interface Claimant {
   readonly directoryFingerprint: string;
   /** PostgreSQL's timeline, which every promotion of a standby raises. */
   readonly timeline?: number | undefined;
+  /** PostgreSQL's address. Nothing else tells a physical clone from its original. */
+  readonly database?: string | undefined;
+  /** The operator has declared this installation a copy, whatever its fingerprint. */
+  readonly isCopy?: boolean;
   readonly takeOverCode: string | null;
   /** Set if the blobs are part of an embedded store's data directory, so that a copy has its own. */
   readonly blobsFingerprint?: string | undefined;
@@ -98,11 +102,70 @@ export function ownClaims(
 function recordedClaims(claimant: Claimant, { claims, current }: BlobOwnership): readonly string[] {
   if (current === null) return claims;
   const { fingerprint, directoryFingerprint } = claimant;
-  if (![fingerprint, directoryFingerprint].includes(current.fingerprint)) {
+  const isNewCopy = claimant.isCopy === true && current.isCopy !== true;
+  if (isNewCopy || ![fingerprint, directoryFingerprint].includes(current.fingerprint)) {
     return claims.slice(0, Math.max(0, claims.indexOf(current.id)));
   }
   const { inherited } = current;
   return inherited?.fingerprint === directoryFingerprint ? [...claims, inherited.id] : claims;
+}
+
+type Addresses = Pick<CurrentClaim, "databases" | "doubt">;
+
+/** An original that is stopped for longer than this loses its claim to a physical clone. */
+export const doubtMs = 7 * 86_400_000;
+/** Older addresses are forgotten. */
+const databasesMax = 8;
+
+/**
+ * Returns what the next claim records about the database's address. A new address is either a physical
+ * clone or the same database after a failover or behind a new pooler. Only a clone has an original that
+ * renews its claim, so the old claim stays for a while, and no blob is deleted meanwhile.
+ */
+export function addressesAfter(
+  { database, fingerprint }: Claimant,
+  current: CurrentClaim | null,
+  { isTakeOver, nowMs }: { readonly isTakeOver: boolean; readonly nowMs: number },
+): Addresses {
+  if (database === undefined) return {};
+  if (isTakeOver || current?.fingerprint !== fingerprint || current.databases === undefined) {
+    return { databases: [database] };
+  }
+  const { databases, doubt } = current;
+  if (databases.includes(database))
+    return advanceDoubt(current, database, nowMs) ?? { databases, doubt };
+  if (doubt?.databases.includes(database)) return { databases, doubt };
+  return {
+    databases,
+    doubt: {
+      databases: [database, ...(doubt?.databases ?? [])].slice(0, databasesMax),
+      claims: [...(doubt?.claims ?? []), current.id].slice(0, databasesMax),
+      untilMs: nowMs + doubtMs,
+    },
+  };
+}
+
+/** A running original has this long to notice that its claim was removed, and to write another. */
+export const reclaimMs = 60_000;
+
+/** Returns the addresses once the claims of the doubt may be removed, and otherwise null. */
+export function advanceDoubt(
+  { databases = [], doubt }: Addresses,
+  database: string | undefined,
+  nowMs: number,
+): Addresses | null {
+  if (doubt === undefined || doubt.claims.length === 0) return null;
+  const all = [...doubt.databases, ...databases].slice(0, databasesMax);
+  // The record of the doubt is readable at an old address, so both lead to one database.
+  if (database !== undefined && databases.includes(database)) {
+    return { databases: all, doubt: undefined };
+  }
+  if (nowMs < doubt.untilMs) return null;
+  return { databases: all, doubt: { databases: [], claims: [], untilMs: nowMs + reclaimMs } };
+}
+
+export function isInDoubt({ doubt }: Addresses, nowMs: number): boolean {
+  return doubt !== undefined && (doubt.claims.length > 0 || nowMs < doubt.untilMs);
 }
 
 /** Returns true if the database is a standby that was promoted after the current claim was made. */

@@ -19,6 +19,7 @@ import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { commitBlob, install, readBlobOwnership } from "@sampan/registry/meta";
 import { readEnvironment, resolveConfig } from "../config/config.ts";
 import { openDataDirectory } from "../data-directory/data-directory.ts";
+import { doubtMs, reclaimMs } from "./blob-claims.core.ts";
 import { type ClaimOptions, claimBlobs } from "./blob-claims.ts";
 import { type BlobStoreOptions, openBlobStore } from "./blob-store.ts";
 import { directoryClaims } from "./directory-claims.ts";
@@ -560,4 +561,98 @@ test("a directory with its own blobs replaces a damaged record, but not a newer 
   equal(await deletes(await start(records, files)), true);
   await overwriteOwnership(records.store, '{"v":99}');
   await rejects(start(records, files), /start a newer sampan/);
+});
+
+/** Registries on stores with one fingerprint, as a database and its physical clones have. */
+async function databaseWorld(t: TestContext) {
+  const world = await createWorld(t);
+  let aheadMs = 0;
+  const { clock } = world.env;
+  const later = Object.assign(Object.create(clock), { now: () => clock.now() + aheadMs });
+  const env = { ...world.env, clock: later };
+  const ids = new Set<string>();
+  const claims = {
+    list: async () => [...ids],
+    add: async (id: string) => void ids.add(id),
+    remove: async (id: string) => void ids.delete(id),
+  };
+  const blobs = createMemoryBlobs(env);
+  return {
+    ...world,
+    pass(ms: number): void {
+      aheadMs += ms;
+    },
+    async startAt(database: string, store: Store, more: Partial<ClaimOptions> = {}) {
+      const claimant = { ...sharedClaimant, database, ...more };
+      const held = await claimBlobs(env, { store, blobs, claims }, claimant);
+      if (!held.ok) throw new Error(held.error);
+      return held.value;
+    },
+  };
+}
+
+test("a physical clone deletes nothing, and its stopped original starts again", async (t) => {
+  const { clone, newStore, pass, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  await startAt("production", store);
+  const cloned = await clone(store);
+  equal(await (await startAt("staging", cloned)).mayDelete(), false);
+  const staging = await startAt("staging", cloned);
+  equal(await staging.mayDelete(), false, "also after a restart");
+  equal(await (await startAt("production", store)).mayDelete(), false);
+  for (const ms of [doubtMs, reclaimMs]) {
+    pass(ms);
+    equal(await staging.mayDelete(), false);
+  }
+});
+
+test("a running original renews its claim before a physical clone may delete", async (t) => {
+  const { clone, newStore, pass, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  const production = await startAt("production", store);
+  const staging = await startAt("staging", await clone(store));
+  pass(doubtMs);
+  equal(await staging.mayDelete(), false);
+  equal(await production.mayDelete(), false);
+  pass(reclaimMs);
+  equal(await staging.mayDelete(), false);
+});
+
+test("a disconnected clone at the same address leaves the original its claim", async (t) => {
+  const { clone, newStore, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  await startAt("db", store);
+  const cloned = await clone(store);
+  for (const isCopy of [true, false, true]) {
+    equal(await (await startAt("db", cloned, { isCopy })).mayDelete(), false);
+  }
+  equal(await (await startAt("db", store)).isContested(), true);
+});
+
+test("a database at a new address deletes again without a person", async (t) => {
+  const { newStore, pass, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  await startAt("primary", store);
+  const moved = await startAt("standby", store);
+  deepEqual(
+    [await moved.mayDelete(), await moved.isContested(), moved.takeOverCode()],
+    [false, false, null],
+  );
+  pass(doubtMs);
+  equal(await moved.mayDelete(), false);
+  pass(reclaimMs);
+  equal(await moved.mayDelete(), true);
+  equal(await (await startAt("standby", store)).mayDelete(), true);
+});
+
+test("a registry at the old address, or a take-over, ends the doubt at once", async (t) => {
+  const { loggedCode, newStore, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  const direct = await startAt("direct", store);
+  const pooled = await startAt("pooler", store);
+  equal(await direct.mayDelete(), true);
+  equal(await pooled.mayDelete(), true);
+  equal(await (await startAt("pooler", store)).mayDelete(), true);
+  equal(await (await startAt("third", store)).mayDelete(), false);
+  equal(await (await startAt("third", store, { takeOverCode: loggedCode() })).mayDelete(), true);
 });

@@ -14,6 +14,7 @@
 // and it is refused. Otherwise, if its fingerprint differs, it leaves the old claim in place. If even
 // the fingerprint was copied, it replaces the claim; a running original then writes a new one, and a
 // stopped original is refused. A promoted standby that lacks the last claim starts, and leaves it in place.
+// So does a database at a new address, which may be a physical clone, but only for a time (`addressesAfter`).
 
 import { type Env, err, errorMessage, type Gauge, IoError, ok, type Result } from "@sampan/env";
 import { runPeriodically } from "@sampan/env/async";
@@ -29,11 +30,14 @@ import {
 } from "@sampan/registry/meta";
 import {
   type Admission,
+  addressesAfter,
   admit,
+  advanceDoubt,
   type Claimant,
   claimId,
   type Findings,
   hasFailedOver,
+  isInDoubt,
   takeOverCode,
 } from "./blob-claims.core.ts";
 
@@ -60,6 +64,8 @@ export interface ClaimOptions extends Claimant {
 export interface HeldClaim {
   /** Lists the claims. Throws `IoError` if that fails. */
   mayDelete(): Promise<boolean>;
+  /** Like `mayDelete`, but a doubt about the database's address does not count. */
+  isContested(): Promise<boolean>;
   /** Returns null unless the last listing had a foreign claim. */
   takeOverCode(): string | null;
   /** Checks periodically until the signal is aborted. */
@@ -94,11 +100,14 @@ export async function claimBlobs(
         : options.blobsFingerprint === undefined);
     const inherited = inheritedClaim(current, fingerprint);
     const id = claimId(options, env.random.uuid());
-    const claim = { id, place, owner, fingerprint, isConfirmed, inherited };
+    const { isTakeOver } = admitted.value;
+    const addresses = addressesAfter(options, current, { isTakeOver, nowMs: env.clock.now() });
+    const isCopy = options.isCopy === true || (isTakeOver ? undefined : current?.isCopy);
+    const claim = { id, place, owner, fingerprint, isConfirmed, inherited, isCopy, ...addresses };
     const next = timeline === undefined ? claim : { ...claim, timeline };
     if (!(await replaceClaim(deps, current, next, admitted.value))) continue;
-    if (admitted.value.isTakeOver) env.log.warn("took over the blob store", { place: name });
-    const held = holdClaim(env, deps, options, next.id);
+    if (isTakeOver) env.log.warn("took over the blob store", { place: name });
+    const held = holdClaim(env, deps, options, next);
     // Reports a foreign claim at once.
     await held.mayDelete();
     return ok(held);
@@ -144,9 +153,11 @@ async function replaceClaim(
   { replaced, foreign }: Omit<Admission, "isTakeOver">,
 ): Promise<boolean> {
   const expected = current?.id ?? null;
+  const spared = next.doubt?.claims ?? [];
+  const isNeeded = (id: string) => id === expected || spared.includes(id);
   const announced = await changeBlobOwnership(store, expected, (found) => ({
     ...found,
-    claims: [next.id, ...found.claims].filter((id, at) => at < knownClaimsMax || id === expected),
+    claims: [next.id, ...found.claims].filter((id, at) => at < knownClaimsMax || isNeeded(id)),
   }));
   if (!announced.ok) return false;
   await claims.add(next.id);
@@ -155,7 +166,7 @@ async function replaceClaim(
     return { claims: [...new Set([next.id, ...replaced, ...kept])], current: next };
   });
   if (!committed.ok) return false;
-  for (const id of replaced) await claims.remove(id);
+  for (const id of replaced) if (!spared.includes(id)) await claims.remove(id);
   return true;
 }
 
@@ -165,16 +176,16 @@ export function deletionPausedGauge(env: Env): Gauge {
   });
 }
 
-function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: string): HeldClaim {
+function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: CurrentClaim): HeldClaim {
   const { name } = claimant;
   const paused = deletionPausedGauge(env);
-  let ownId = first;
+  let own = first;
   let isReclaiming = false;
   /** The last reason for not deleting that was logged. */
   let reported: string | null = null;
   let lastCode: string | null = null;
 
-  function report(reason: string | null, code: string | null = null): boolean {
+  function report(reason: string | null, code: string | null = null): void {
     lastCode = code;
     if (reason !== reported) {
       if (reason === null) env.log.info("blobs are deleted again", { place: name });
@@ -182,7 +193,6 @@ function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: string)
     }
     reported = reason;
     paused.set(reason === null ? 0 : 1);
-    return reason === null;
   }
 
   /** Makes this installation visible to the one that removed its claim, which then stops deleting. */
@@ -197,29 +207,61 @@ function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: string)
     }
   }
 
-  async function mayDelete(): Promise<boolean> {
+  /** The claims go before their record, so that a crash in between only repeats this. */
+  async function endDoubt(): Promise<void> {
+    const before = own;
+    const isOver = () => advanceDoubt(before, claimant.database, env.clock.now());
+    if (isOver() === null) return;
+    for (const id of before.doubt?.claims ?? []) await deps.claims.remove(id);
+    const current = { ...before, ...isOver() };
+    const ended = await changeBlobOwnership(deps.store, own.id, (found) => ({ ...found, current }));
+    if (ended.ok) own = current;
+  }
+
+  function reportDoubt(ownership: BlobOwnership): "doubted" {
+    const until = new Date(own.doubt?.untilMs ?? 0).toISOString();
+    report(
+      `the database has a new address, so it may be a clone whose original needs the blobs in ${name}. ` +
+        `Deletions resume at ${until}. If it is not a clone, you can instead restart once with ` +
+        `--blobs-take-over ${takeOverCode(name, ownership, [])}`,
+    );
+    return "doubted";
+  }
+
+  async function examine(): Promise<"alone" | "doubted" | "contested"> {
     const listed = await deps.claims.list();
-    if (listed.length === 1 && listed[0] === ownId) return report(null);
     if (listed.length === 0) {
-      return report(`this installation's claim is missing from ${name}; check it, then restart`);
+      report(`this installation's claim is missing from ${name}; check it, then restart`);
+      return "contested";
     }
-    const ownership = await readBlobOwnership(deps.store);
-    ownId = ownership.current?.id ?? ownId;
-    const foreign = listed.filter((id) => !ownership.claims.includes(id));
-    if (foreign.length === 0) return report(null);
-    if (foreign.length === listed.length) await reclaim(ownership, foreign);
-    const code = takeOverCode(name, ownership, foreign);
-    return report(
+    if (listed.length > 1 || listed[0] !== own.id || isInDoubt(own, env.clock.now())) {
+      const ownership = await readBlobOwnership(deps.store);
+      own = ownership.current ?? own;
+      const foreign = listed.filter((id) => !ownership.claims.includes(id));
+      if (foreign.length > 0) {
+        if (foreign.length === listed.length) await reclaim(ownership, foreign);
+        return reportForeign(takeOverCode(name, ownership, foreign));
+      }
+      await endDoubt();
+      if (isInDoubt(own, env.clock.now())) return reportDoubt(ownership);
+    }
+    report(null);
+    return "alone";
+  }
+
+  function reportForeign(code: string): "contested" {
+    report(
       `${name} is also claimed by a copy of this installation, or by this one before a move or failover. ` +
         "When no other copy needs these blobs, stop the others and restart this registry once with " +
         `--blobs-take-over ${code}`,
       code,
     );
+    return "contested";
   }
 
   async function check(): Promise<void> {
     try {
-      await mayDelete();
+      await examine();
     } catch (error) {
       // The readiness probes already report a store that is down.
       const level = error instanceof IoError && error.code === "unavailable" ? "debug" : "warn";
@@ -229,7 +271,8 @@ function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: string)
 
   const task = { intervalMs: checkIntervalMs, delayMs: checkIntervalMs, run: check };
   return {
-    mayDelete,
+    mayDelete: async () => (await examine()) === "alone",
+    isContested: async () => (await examine()) === "contested",
     takeOverCode: () => lastCode,
     run: (signal) => runPeriodically(env.clock, task, signal),
   };
@@ -249,7 +292,7 @@ export function guardDeletions(blobs: BlobStore, claim: HeldClaim): BlobStore {
     list: (after, limit) => blobs.list(after, limit),
     space: () => blobs.space(),
     mayDelete: () => claim.mayDelete(),
-    isContested: async () => !(await claim.mayDelete()),
+    isContested: () => claim.isContested(),
     async delete(location) {
       if (await claim.mayDelete()) await blobs.delete(location);
     },

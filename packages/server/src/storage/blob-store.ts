@@ -30,6 +30,7 @@ import {
   previewClaim,
 } from "./blob-claims.ts";
 import { directoryClaims } from "./directory-claims.ts";
+import { fingerprintsOf } from "./fingerprints.ts";
 import { patientBucket, type Retry } from "./patient-store.ts";
 import type { Records } from "./records.ts";
 import { retryUntilUp } from "./shared-store.ts";
@@ -98,7 +99,8 @@ export async function openBlobStore(
   if (config.blobs === null && remembered?.claimed === true) {
     return err(
       `the blobs of ${directory.path} are stored in ${remembered.place}; ` +
-        `start with --blobs ${remembered.place}, or choose another directory with --data`,
+        `start with --blobs ${remembered.place}, or choose another directory with --data; ` +
+        "to move the blobs, see sampan docs moving-blobs",
     );
   }
   try {
@@ -196,8 +198,8 @@ async function openS3(env: Env, start: S3Start): Promise<Result<OpenBlobs, strin
   }
   if (!isClaimed && (await filesystemBlobs(env, start).list(null, 1)).length > 0) {
     return err(
-      `${directory.blobs} already contains blobs, which cannot be moved to ${place}; ` +
-        "start without --blobs, or choose another directory with --data",
+      `${directory.blobs} already contains blobs, which cannot be moved to ${place} by a setting; ` +
+        "start without --blobs, or see sampan docs moving-blobs",
     );
   }
   // After `kv adopt`, the bucket still names the first directory, which only the store tells the others.
@@ -284,14 +286,11 @@ async function describeClaimant(
   { records, config }: BlobStoreOptions,
   where: Pick<ClaimOptions, "place" | "name" | "owner" | "blobsFingerprint">,
 ): Promise<ClaimOptions> {
-  // A copy of a file has a new creation time. A rename, a new mount or a new device number keeps it.
-  const format = await stat(join(records.directory.path, "FORMAT"), { bigint: true });
-  const directoryFingerprint =
-    format.birthtimeNs > 0n ? `created ${format.birthtimeNs}` : `inode ${format.ino}`;
   return {
     ...where,
-    fingerprint: records.fingerprint ?? records.sharedBy ?? directoryFingerprint,
-    directoryFingerprint,
+    ...(await fingerprintsOf(records)),
+    database: records.database?.address,
+    isCopy: config.disconnected,
     timeline: records.database?.timeline ?? undefined,
     isShared: records.sharedBy !== null,
     takeOverCode: config.blobsTakeOver,

@@ -30,10 +30,25 @@ export interface CurrentClaim {
   readonly fingerprint: string;
   /** PostgreSQL's timeline when the claim was made. Absent for other stores and older releases. */
   readonly timeline?: number;
+  /** The addresses at which registries have used the database. Absent like `timeline`. */
+  readonly databases?: readonly string[] | undefined;
+  /** Set after a start at another address, where the database may be a physical clone. */
+  readonly doubt?: CloneDoubt | undefined;
+  /** Set once a start with `disconnected` has left the earlier claims to the original. */
+  readonly isCopy?: true | undefined;
   /** False if the store predates this record and had no blobs that could confirm `place`. */
   readonly isConfirmed: boolean;
   /** The claim that was current when the fingerprint last changed. */
   readonly inherited: { readonly id: string; readonly fingerprint: string } | null;
+}
+
+export interface CloneDoubt {
+  /** The new addresses. */
+  readonly databases: readonly string[];
+  /** The claims from before, which stay in the blob store because an original would hold them. */
+  readonly claims: readonly string[];
+  /** No blob is deleted before this time, or while there are such claims. */
+  readonly untilMs: number;
 }
 
 /** Without it, the claims in a shared blob store count as foreign, so no blob is deleted there. */
