@@ -65,6 +65,12 @@ export async function startRegistry(t: TestContext, variables: Variables, blobs 
       const { status, headers } = await send({ method: "HEAD", path }, [200, 404]);
       return status === 200 ? String(headers["docker-content-digest"]) : null;
     },
+    async pull(tag: string): Promise<void> {
+      await send({ method: "GET", path: `${repository}/manifests/${tag}` });
+    },
+    async get(path: string): Promise<unknown> {
+      return JSON.parse(String((await send({ method: "GET", path: `/api/v2.0/${path}` })).body));
+    },
     async findings(): Promise<string[]> {
       const { body } = await send({ method: "GET", path: "/api/v2.0/system/health?refresh=true" });
       return (JSON.parse(String(body)) as ApiHealthReport).findings.map(({ check }) => check);

@@ -3,7 +3,7 @@
 export interface Epoch {
   /** Random, except in `firstEpoch`. */
   readonly id: string;
-  /** Null unless commits were certainly lost, and no administrator has decided yet. */
+  /** Null unless commits were certainly lost, and neither an administrator nor the journal has settled that. */
   readonly loss: Loss | null;
   /** The epochs that this one follows, newest first. */
   readonly earlier?: readonly string[];
@@ -20,4 +20,6 @@ export interface Epoch {
 export interface Loss {
   readonly noticedMs?: number;
   readonly evidence: string;
+  /** The timestamp of the last lost change, in decimal. Absent if it is unknown. */
+  readonly lastTs?: string | undefined;
 }

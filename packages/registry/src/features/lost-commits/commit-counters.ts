@@ -3,6 +3,9 @@
 // is lower than a witness has lost commits. Each process has its own, so the writes of others hide nothing.
 //
 //   sampan.epochs/witness-PROCESS   the counter, then the last change: COMMIT_TS KEY_IN_HEX VALUE_SHA256
+//
+// Routine events raise the counter too. The witness then ends with `since CHANGE_COUNT`, and release
+// 0.5.0 reads only the counter from it.
 
 import type { Key, Reader, Timestamp, Transaction } from "@sampan/kv/txn";
 import type { SideFiles } from "../../blobs/side-files.ts";
@@ -11,6 +14,8 @@ import { commitCounters, counterIn } from "./tables.store.ts";
 export interface CommitCounter {
   readonly process: string;
   readonly count: number;
+  /** The count that covers the last change, or 0. A store that has it has lost only routine events. */
+  readonly changeCount: number;
   /** The last change before the counter. A store that has it has lost only the counter. */
   readonly change?: Trace | undefined;
 }
@@ -55,13 +60,14 @@ export async function pruneCounters(transaction: Transaction): Promise<void> {
 export async function findLostCounters(
   reader: Reader,
   counters: readonly CommitCounter[],
+  by: "count" | "changeCount" = "count",
 ): Promise<CommitCounter[]> {
   if (counters.length === 0) return [];
   const [lowest, ...stored] = await commitCounters.getMany(reader, [
     floor,
     ...counters.map(({ process }) => process),
   ]);
-  return counters.filter(({ count }, at) => Math.max(lowest ?? 0, stored[at] ?? 0) < count);
+  return counters.filter((counter, at) => Math.max(lowest ?? 0, stored[at] ?? 0) < counter[by]);
 }
 
 /** Writes the lost counters again, so that one loss is reported once. Returns true if there were any. */
@@ -76,11 +82,12 @@ export async function restoreCounters(
 }
 
 export function writeWitness(files: SideFiles, counter: CommitCounter): Promise<void> {
-  const { process, count, change } = counter;
+  const { process, count, changeCount, change } = counter;
   const trace = change
     ? [change.commitTs, Buffer.from(change.key).toString("hex"), change.hash]
     : [];
-  return files.write("epochs", prefix + process, Buffer.from([count, ...trace].join(" ")));
+  const words = [count, ...trace, ...(changeCount === count ? [] : ["since", changeCount])];
+  return files.write("epochs", prefix + process, Buffer.from(words.join(" ")));
 }
 
 export async function readWitnesses(files: SideFiles): Promise<CommitCounter[]> {
@@ -90,8 +97,12 @@ export async function readWitnesses(files: SideFiles): Promise<CommitCounter[]> 
 
 async function readWitness(files: SideFiles, name: string): Promise<CommitCounter> {
   const content = await files.read("epochs", name);
-  const counter = { process: name.slice(prefix.length), count: counterIn(content) ?? 0 };
-  const text = Buffer.from(content?.subarray(0, 512) ?? []).toString();
+  const count = counterIn(content) ?? 0;
+  const [text = "", since = ""] = Buffer.from(content?.subarray(0, 512) ?? [])
+    .toString()
+    .split(" since ");
+  const changeCount = counterIn(Buffer.from(since)) ?? count;
+  const counter = { process: name.slice(prefix.length), count, changeCount };
   const [, commitTs, key = "", hash = ""] =
     /^\d+ (\d{1,19}) ([0-9a-f]{2,}) (\w+)$/.exec(text) ?? [];
   if (commitTs === undefined) return counter;

@@ -44,6 +44,8 @@ const remoteWitnessEveryMs = 10_000;
 const counterLeadMs = 1_000;
 /** With more witnesses than this, a process replaces them with its own. */
 const witnessesKeptMax = 16;
+/** A versioned bucket keeps every write of a key, so a process then goes on with a new counter. */
+const witnessWritesMax = 256;
 
 export class Evidence {
   readonly #env: Env;
@@ -51,9 +53,18 @@ export class Evidence {
   #changes: Receipt[] = [];
   #housekeeping: Receipt[] = [];
   #counter: CommitCounter | null = null;
-  #needsCounter = false;
-  #witnessed = { count: 0, atMs: Number.NEGATIVE_INFINITY };
+  /** How many changes and routine events this process has committed, and how many its counter covers. */
+  readonly #committed = { changes: 0, events: 0 };
+  #counted = { changes: 0, events: 0 };
+  #witnessed: { readonly counter: CommitCounter | null; readonly atMs: number } = {
+    counter: null,
+    atMs: Number.NEGATIVE_INFINITY,
+  };
+  /** The writes of the witness since the counter got its name. */
+  #writes = 0;
   #witnesses: readonly CommitCounter[] = [];
+  /** The witnesses from before the counter got its name, which its own witness is to replace. */
+  #replaced: readonly CommitCounter[] = [];
 
   constructor(env: Env, stores: Stores) {
     this.#env = env;
@@ -67,7 +78,8 @@ export class Evidence {
   add(receipt: Receipt): void {
     const receipts = receipt.isChange ? this.#changes : this.#housekeeping;
     if (receipts.push(receipt) > receiptsMax) receipts.shift();
-    this.#needsCounter ||= receipt.isChange;
+    if (receipt.isChange) this.#committed.changes += 1;
+    else if (receipt.hasEvent) this.#committed.events += 1;
   }
 
   /** Call it once the store has recorded the loss of these receipts. */
@@ -84,7 +96,7 @@ export class Evidence {
     ]);
     this.#witnesses = witnesses ?? [];
     // Blobs from before the first witness need one too.
-    this.#needsCounter ||= witnesses?.length === 0;
+    if (witnesses?.length === 0) this.#committed.changes += 1;
     const { store } = this.#stores;
     const counters = [...this.#witnesses, ...this.ownCounters];
     const lostCounters = await withSnapshot(store, (reader) => findLostCounters(reader, counters));
@@ -118,39 +130,56 @@ export class Evidence {
   readonly updateWitness = oneAtATime(() => this.#updateWitness());
 
   async #raiseCounter(): Promise<boolean> {
-    if (!this.#needsCounter) return true;
+    const committed = { ...this.#committed };
+    const hasChange = committed.changes > this.#counted.changes;
+    if (!hasChange && committed.events === this.#counted.events) return true;
     const { store } = this.#stores;
     const last = this.#changes.at(-1);
     if (last !== undefined && (await isLost(store, last))) return false;
-    const { process, count } = this.#counter ?? { process: this.#env.random.uuid(), count: 0 };
+    const before = this.#counter;
+    const isNew = before === null || this.#writes >= witnessWritesMax;
+    const process = isNew ? this.#env.random.uuid() : before.process;
+    const { counter: witnessed } = this.#witnessed;
+    // A change that the old name's witness lacks moves to the new name.
+    const coversChange = hasChange || (isNew && before?.changeCount !== witnessed?.changeCount);
     const change = last && traceOf(last);
     const outcome = await store.transact(async (transaction) => {
       if ((await findLostCounters(transaction, this.ownCounters)).length > 0) return null;
-      if (count === 0 && this.#witnesses.length > 0) await pruneCounters(transaction);
-      const next = { process, count: Math.max(count, await readFloor(transaction)) + 1, change };
+      if (isNew && (before !== null || this.#witnesses.length > 0))
+        await pruneCounters(transaction);
+      const count = Math.max(before?.count ?? 0, await readFloor(transaction)) + 1;
+      const earlier = isNew ? 0 : before.changeCount;
+      const next = { process, count, changeCount: coversChange ? count : earlier, change };
       putCounter(transaction, next);
       return next;
     });
     if (outcome.type !== "committed") return true;
     if (outcome.value === null) return false;
     this.#counter = outcome.value;
-    this.#needsCounter = this.#changes.at(-1) !== last;
+    this.#counted = committed;
+    if (!isNew) return true;
+    this.#writes = 0;
+    if (before !== null) this.#replaced = [...this.#replaced, before];
+    else if (this.#witnesses.length > witnessesKeptMax) this.#replaced = this.#witnesses;
     return true;
   }
 
   async #updateWitness(): Promise<void> {
-    const { sideFiles } = this.#stores.blobs;
+    const { sideFiles, isRemote } = this.#stores.blobs;
     const counter = this.#counter;
-    const { count } = this.#witnessed;
     const nowMs = this.#env.clock.monotonic();
-    if (counter === null || counter.count === count) return;
-    const older = this.#witnesses;
+    if (counter === null || counter === this.#witnessed.counter) return;
+    // A store that loses an older counter loses this one too. But if this one covers no change, its
+    // loss would look harmless.
+    const covered = this.#replaced.filter(
+      ({ changeCount }) => counter.changeCount > 0 || changeCount === 0,
+    );
     await writeWitness(sideFiles, counter);
-    this.#witnessed = { count: counter.count, atMs: nowMs };
-    // A store that loses an older counter loses this one too.
-    if (count > 0 || older.length <= witnessesKeptMax) return;
-    for (const { process } of older) {
-      if (process !== counter.process) await deleteWitness(sideFiles, process);
+    this.#witnessed = { counter, atMs: nowMs };
+    if (isRemote === true) this.#writes += 1;
+    for (const older of covered) {
+      await deleteWitness(sideFiles, older.process);
+      this.#replaced = this.#replaced.filter((each) => each !== older);
     }
   }
 

@@ -15,9 +15,11 @@ import {
 } from "@sampan/kv/txn";
 import { locationOwners } from "../../content/blobs/locations.ts";
 import { outboxRows } from "../../events/tables.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { lastNumbers, sequences } from "../../meta/settings.ts";
 import { hasPrefix } from "../backup/backed-up.store.ts";
 import { fastCounters } from "../numbers/numbers.core.ts";
+import { isRoutine } from "./routine-events.ts";
 
 const idKeys = sequences
   .filter((name) => !fastCounters.has(name))
@@ -28,8 +30,13 @@ export interface Receipt {
   readonly commitTs: Timestamp;
   readonly key: Key;
   readonly value: Uint8Array | null;
-  /** The commit stored an event, a blob or an ID. Others, such as lease renewals, are housekeeping. */
+  /**
+   * The commit stored a blob, an ID, or an event that is not routine. Others, such as lease renewals and
+   * pull counts, are housekeeping.
+   */
   readonly isChange: boolean;
+  /** The commit stored an event. Even the number of a routine one must not be given out again. */
+  readonly hasEvent: boolean;
 }
 
 export interface Gate {
@@ -132,13 +139,14 @@ async function transactOnce<T>(
   const { generation, commits } = gate;
   const last: { write: ObservedTransaction["write"]; end?: () => void } = { write: null };
   let takesId = false;
+  let hasEvent = false;
   try {
     const outcome = await store.transact(async (inner) => {
       last.end?.();
       const transaction = new ObservedTransaction(inner);
       const value = await body(transaction);
       last.write = transaction.write;
-      takesId = transaction.takesId;
+      ({ takesId, hasEvent } = transaction);
       const use = last.write === null ? "read" : "write";
       if (gate.isClosedFor(use)) throw new GateClosed(use);
       checkGeneration(gate, generation);
@@ -157,7 +165,7 @@ async function transactOnce<T>(
       // The caller may reuse its buffers.
       const { key, value, isChange } = last.write;
       const copies = { key: Buffer.from(key), value: value && Buffer.from(value) };
-      gate.onCommit({ ...copies, isChange, commitTs: outcome.commitTs });
+      gate.onCommit({ ...copies, isChange, hasEvent, commitTs: outcome.commitTs });
       last.end?.();
       // Tokens and clients refer to an ID, so it must never be given to another object.
       if (takesId) await gate.witness();
@@ -169,8 +177,9 @@ async function transactOnce<T>(
 }
 
 class ObservedTransaction implements Transaction {
-  /** The last write of an event, a location or an ID, or else the last write. */
-  write: Omit<Receipt, "commitTs"> | null = null;
+  /** The last write that makes the commit a change, or else the last write. */
+  write: Omit<Receipt, "commitTs" | "hasEvent"> | null = null;
+  hasEvent = false;
   takesId = false;
   readonly #inner: Transaction;
 
@@ -193,8 +202,9 @@ class ObservedTransaction implements Transaction {
       (each) => each.length === key.length && Buffer.compare(each, key) === 0,
     );
     this.takesId ||= isId;
-    const isChange =
-      isId || hasPrefix(key, outboxRows.prefix) || hasPrefix(key, locationOwners.prefix);
+    const isEvent = hasPrefix(key, outboxRows.prefix);
+    this.hasEvent ||= isEvent;
+    const isChange = isEvent ? reportsChange(value) : isId || hasPrefix(key, locationOwners.prefix);
     if (isChange || this.write?.isChange !== true) this.write = { key, value, isChange };
   }
 
@@ -203,6 +213,11 @@ class ObservedTransaction implements Transaction {
     if (this.write?.isChange === true && Buffer.compare(key, this.write.key) !== 0) return;
     this.write = { key, value: null, isChange: this.write?.isChange === true };
   }
+}
+
+function reportsChange(outboxRow: Uint8Array): boolean {
+  const event = readable(outboxRow, outboxRows.decode);
+  return event === null || !isRoutine(event);
 }
 
 class GatedSnapshot implements Snapshot {

@@ -5,6 +5,7 @@ import type { BlobLocation, BlobStore } from "../../blobs/blobs.ts";
 import { overriding } from "../../blobs/overriding.ts";
 import { Ages, readAge } from "../../meta/ages/ages.ts";
 import { readEpoch } from "../../meta/epoch.ts";
+import { readReasonToWait } from "../../meta/hold.ts";
 import { isStoreFailure } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import type { Stores } from "./evidence.ts";
@@ -20,7 +21,7 @@ const unwitnessedKeptMs = 30 * 24 * 3_600_000;
 /** What a crash has left must not fill a disk. */
 const freeShareMin = 0.05;
 
-/** Skips deletions until a loss is settled. The sweep then finds the bytes as orphans. */
+/** Skips deletions while the hold applies to them. The sweep then finds the bytes as orphans. */
 export function keepingBlobs(env: Env, { store, blobs }: Stores, watch: EpochWatch): BlobStore {
   /** These began in this epoch, so a failed upload can give its space back. */
   const ownUploads = new Set<BlobLocation>();
@@ -29,7 +30,8 @@ export function keepingBlobs(env: Env, { store, blobs }: Stores, watch: EpochWat
 
   async function isSettled(): Promise<boolean> {
     try {
-      return (await watch.isCertain()) && (await withSnapshot(store, readEpoch)).loss === null;
+      if (!(await watch.isCertain())) return false;
+      return (await withSnapshot(store, (at) => readReasonToWait(at, "deletes-blobs"))) === null;
     } catch (error) {
       if (!isStoreFailure(error)) throw error;
       return false;

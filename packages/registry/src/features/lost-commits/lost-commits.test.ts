@@ -8,11 +8,12 @@ import { ServerChangedError, type Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
+import { createOutbox } from "../../events/outbox.ts";
 import { outboxRows } from "../../events/tables.ts";
 import { epochRecord, readEpoch } from "../../meta/epoch.ts";
 import { lastNumbers, nextNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { type MetaWorld, withMeta } from "../../meta/testing/meta-world.ts";
+import { digestOf, type MetaWorld, repository, withMeta } from "../../meta/testing/meta-world.ts";
 import { countersMax } from "./commit-counters.ts";
 import { settleLoss } from "./decision.ts";
 import { watchStores } from "./index.ts";
@@ -24,6 +25,16 @@ import { epochLimit } from "./watch-state.core.ts";
 const change = (store: Store) =>
   store.transact(async (it) =>
     it.put(outboxRows.key({ startTs: it.startTs, n: 0 }), Buffer.from("event")),
+  );
+
+const pull = (store: Store) =>
+  store.transact(async (it) =>
+    createOutbox(it, { actor: "ann", occurredMs: 1 }).add({
+      type: "artifact.pulled",
+      repository: repository("library/app"),
+      digest: digestOf("image"),
+      tags: [],
+    }),
   );
 
 async function addBlob(blobs: BlobStore) {
@@ -193,6 +204,63 @@ check("a bucket gets a witness every 10 s under load, and none when idle", async
   await running;
   assert.equal(writes, 4);
   assert.ok(counters <= 2 * writes, `${counters} counters`);
+});
+
+for (const [name, commits, findings] of [
+  ["only pull events begins an epoch without a finding", [pull], 0],
+  ["a change is reported although pull events follow it", [change, pull], 1],
+] as const) {
+  check(`the loss of ${name}`, async (scene) => {
+    const first = scene.start();
+    await change(first.store);
+    await first.runFor(0);
+    const goBack = await scene.copy();
+    for (const commit of commits) {
+      await commit(first.store);
+      await first.runFor(0);
+    }
+    goBack();
+    const { read, steps } = scene.start();
+    await read();
+    assert.deepEqual([steps, await scene.findings()], [["begin"], findings]);
+  });
+}
+
+check("a loss names its last change, until another epoch begins", async (scene) => {
+  const first = scene.start();
+  await first.runFor(2_000);
+  const goBack = await scene.copy();
+  await change(first.store);
+  const last = await change(first.store);
+  await first.runFor(0);
+  goBack();
+  const { loss } = await scene.start().read();
+  assert.equal(loss?.lastTs, String(last.type === "committed" && last.commitTs));
+  scene.server.timeline = "2";
+  const later = await scene.start().read();
+  assert.deepEqual(later.loss, { noticedMs: loss?.noticedMs, evidence: loss?.evidence });
+});
+
+check("no key of a bucket is rewritten often, and a change outlasts its key", async (scene) => {
+  const { sideFiles } = scene.disk;
+  const writes = new Map<string, number>();
+  const write: typeof sideFiles.write = (folder, name, content) => {
+    writes.set(name, (writes.get(name) ?? 0) + 1);
+    return sideFiles.write(folder, name, content);
+  };
+  const bucket = overriding(scene.disk, { sideFiles: { ...sideFiles, write }, isRemote: true });
+  const { store, watch, read } = scene.start(bucket);
+  await read();
+  const goBack = await scene.copy();
+  async function commit(times: number, each: typeof pull): Promise<number> {
+    for (let count = 0; count < times; count += 1) await each(store).then(() => watch.witness());
+    return (await sideFiles.list("epochs")).length;
+  }
+  assert.deepEqual([await commit(300, change), await commit(600, pull)], [1, 2]);
+  assert.deepEqual([...writes.values()], [256, 256, 256, 132]);
+  goBack();
+  await scene.start().read();
+  assert.equal(await scene.findings(), 1);
 });
 
 check("the witnesses of earlier processes do not pile up", async ({ start, disk }) => {

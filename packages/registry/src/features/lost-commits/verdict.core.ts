@@ -1,6 +1,6 @@
 // Decides what a process must record after it has compared the store with its evidence.
 
-import type { Epoch } from "../../core/epoch.ts";
+import type { Epoch, Loss } from "../../core/epoch.ts";
 
 export interface Position {
   /** The epoch that the process was in, with the timeline that it saw. Null at its start. */
@@ -34,6 +34,26 @@ export function needsNewEpoch(
   return stored.earlier?.includes(known.id) !== true;
 }
 
+/**
+ * Adds lost changes to the loss that the store has, if any. A timestamp is undefined if it is unknown,
+ * and the end of the whole loss then is too.
+ */
+export function withLostChanges(
+  stored: Loss | null,
+  commitTs: readonly (bigint | undefined)[],
+  nowMs: number,
+): Loss {
+  const evidence = "it lacks changes that it had confirmed to a registry";
+  const loss = stored ?? { noticedMs: nowMs, evidence, lastTs: "0" };
+  if (loss.lastTs === undefined) return loss;
+  let lastTs = BigInt(loss.lastTs);
+  for (const each of commitTs) {
+    if (each === undefined) return { ...loss, lastTs: undefined };
+    if (each > lastTs) lastTs = each;
+  }
+  return { ...loss, lastTs: String(lastTs) };
+}
+
 export function successorOf(
   stored: Epoch,
   { known }: Position,
@@ -43,7 +63,8 @@ export function successorOf(
   const earlier = new Set([stored.id, known?.id ?? stored.id, ...(stored.earlier ?? [])]);
   return {
     id,
-    loss: stored.loss,
+    // The timestamps of two histories cannot be compared, so an earlier loss has no known end any more.
+    loss: stored.loss && { ...stored.loss, lastTs: undefined },
     timeline,
     earlier: [...earlier].slice(0, earlierMax),
     keepsBeforeMs: Math.max(nowMs, stored.keepsBeforeMs ?? 0),
