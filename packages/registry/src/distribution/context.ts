@@ -6,6 +6,7 @@ import type { RepositoryName } from "@sampan/oci/model";
 import type { Auth } from "../auth/auth.ts";
 import type { BlobStore } from "../blobs/blobs.ts";
 import type { BlobCache } from "../blobs/cache/cache.ts";
+import type { PurgeGate } from "../features/comparison/gate.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { BufferPool } from "./buffer-pool.ts";
 import type { ConcurrencyLimit, PerClientLimit } from "./concurrency-limit.ts";
@@ -44,6 +45,8 @@ export interface DistributionContext {
   readonly noteLayerRead?: NoteLayerRead;
   readonly pullPolicy: PullPolicy;
   readonly deletions: DeletionGate;
+  /** If absent, no request waits for lost purges. */
+  readonly purges?: PurgeGate | undefined;
   /** If absent, a miss is a 404 in every project. */
   readonly findMissHandler?: FindMissHandler | undefined;
   /** If absent, every name stands for itself. */

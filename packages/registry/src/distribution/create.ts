@@ -10,6 +10,7 @@ import type { BlobBody, BlobStore } from "../blobs/blobs.ts";
 import { type BlobCache, type BlobCacheOptions, createBlobCache } from "../blobs/cache/cache.ts";
 import { createCacheMetrics } from "../blobs/cache/metrics.ts";
 import type { OpenLocalRepository } from "../content/repositories/local-repository.ts";
+import type { PurgeGate } from "../features/comparison/gate.ts";
 import type { PullCounter } from "../features/pulls/pulls.job.ts";
 import type { OriginOf } from "../http/origin.ts";
 import type { RequestOutcomes } from "../http/outcomes.ts";
@@ -50,6 +51,8 @@ export interface DistributionDeps {
   readonly outcomes?: RequestOutcomes | undefined;
   /** If absent, every authorized pull is served. */
   readonly pullPolicy?: PullPolicy;
+  /** If absent, no request waits for lost purges. */
+  readonly purges?: PurgeGate;
   /** If absent, a miss is a 404 in every project. */
   readonly findMissHandler?: FindMissHandler;
   /** If absent, every name stands for itself. */
@@ -127,6 +130,7 @@ export function createDistributionServices(
     noteLayerRead: createLayerReads(env, deps),
     pullPolicy: deps.pullPolicy ?? { check: () => null },
     deletions: createDeletionGate(env, deps.store),
+    purges: deps.purges,
     findMissHandler: deps.findMissHandler,
     resolveName: deps.resolveName,
     checkPush: deps.checkPush,

@@ -21,6 +21,22 @@ export function dispatch(
   route: RepositoryRoute,
   call: Call,
 ): Reply | Promise<Reply> {
+  const passing = context.purges?.pass(call.repository) ?? null;
+  if (passing === null) return handleUnlessDeleted(context, route, call);
+  return passing.then((hasPassed) =>
+    hasPassed
+      ? handleUnlessDeleted(context, route, call)
+      : tryAgainReply(
+          "the registry is repeating the purges that its metadata store has lost; try again",
+        ),
+  );
+}
+
+function handleUnlessDeleted(
+  context: DistributionContext,
+  route: RepositoryRoute,
+  call: Call,
+): Reply | Promise<Reply> {
   const checking = context.deletions.isBeingDeleted(call.repository);
   if (checking === false) return handle(context, route, call);
   return checking.then((isDeleted) => (isDeleted ? handleDeleted : handle)(context, route, call));

@@ -74,6 +74,7 @@ function distributionFor(context: DistributionContext, actor: string): Distribut
     uploadBodies: context.uploadBodies,
     manifestBodies: context.manifestBodies,
     deletions: context.deletions,
+    purges: context.purges,
     auth: authFor(context.auth, actor),
     pulls: { note: () => {} },
     pullPolicy: { check: () => null },

@@ -2,7 +2,7 @@
 
 import { type Env, IoError, ok } from "@sampan/env";
 import type { Transaction } from "@sampan/kv/txn";
-import { epochRecord, type Loss, readEpoch } from "../../meta/epoch.ts";
+import { type Epoch, epochRecord, type Loss, readEpoch } from "../../meta/epoch.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readWitnesses, restoreCounters } from "./commit-counters.ts";
 import type { Stores } from "./evidence.ts";
@@ -10,6 +10,18 @@ import type { Stores } from "./evidence.ts";
 /** Keeps all blobs, and makes the next registry begin a new epoch. */
 export async function recordLoss(transaction: Transaction, loss: Loss): Promise<void> {
   epochRecord.put(transaction, null, { ...(await readEpoch(transaction)), loss, isOver: true });
+}
+
+/**
+ * Ends a loss that the journal has shown to be harmless, unless more has been lost since. As after any
+ * failover, the unreferenced bytes from before stay. Returns true if it has ended the loss.
+ */
+export async function dismissLoss(transaction: Transaction, examined: Epoch): Promise<boolean> {
+  const epoch = await readEpoch(transaction);
+  if (epoch.id !== examined.id || epoch.isOver === true) return false;
+  if (epoch.loss === null || epoch.loss.lastTs !== examined.loss?.lastTs) return false;
+  epochRecord.put(transaction, null, { ...epoch, loss: null });
+  return true;
 }
 
 /** Lets blobs be deleted again. It also settles a loss that no registry has noticed yet. */

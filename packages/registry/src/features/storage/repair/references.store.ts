@@ -3,8 +3,13 @@
 import type { Reader } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import { listBlobRepositories } from "../../../content/blobs/blob-links.ts";
+import { hasLeases } from "../../../content/blobs/layer-leases.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { referenceRows } from "../../../content/references.ts";
+import { readEpoch } from "../../../meta/epoch.ts";
+import { hasRows } from "../../../meta/table-scans.ts";
+import { hasPurgesLeft } from "../../comparison/progress.store.ts";
+import { comparisons } from "../../comparison/tables.store.ts";
 import { findProjectById } from "../../projects/projects.store.ts";
 import { holderOf } from "../../trash/entries/keys.store.ts";
 import { findEntry, repositoryOf } from "../../trash/entries/records.store.ts";
@@ -23,6 +28,21 @@ export async function listReferringManifests(
   const range = referenceRows.range({ digest, kind: kind === "blob" ? "blob" : "content" });
   const rows = await referenceRows.scanIds(reader, range, { limit: referencesMax });
   return rows.map(({ repository, manifest }) => ({ repository, digest: manifest ?? digest }));
+}
+
+/**
+ * Returns false if a repair might bring purged content back. Its record outlasts the purge while garbage
+ * collection is held, and after lost commits the store may not have the purge yet.
+ */
+export async function mayRepair(reader: Reader, { kind, digest }: Content): Promise<boolean> {
+  if (hasPurgesLeft(await comparisons.get(reader, null))) return false;
+  const references = referenceRows.range({ digest, kind: kind === "blob" ? "blob" : "content" });
+  if (await hasRows(reader, references)) return true;
+  if (kind !== "blob") return false;
+  if (await hasLeases(reader, digest)) return true;
+  // A lost commit may have pushed and purged the manifest of an upload.
+  if ((await readEpoch(reader)).loss !== null) return false;
+  return (await listBlobRepositories(reader, digest, referencesMax)).length > 0;
 }
 
 /** An entry of the recycle bin counts for the repository from which it was deleted. */

@@ -1,0 +1,62 @@
+// Compares the store with the journal after a new epoch, on one registry at a time. The loop ends when
+// nothing is left to compare, because a new epoch starts another, also in the registry that finds a loss.
+
+import type { Env } from "@sampan/env";
+import type { Reader } from "@sampan/kv/txn";
+import { readEpoch } from "../../meta/epoch.ts";
+import { type Loop, longRounds, loop, type Next } from "../../meta/loop.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { endHarmlessLoss } from "./harmless-loss.ts";
+import type { ComparisonDeps } from "./lost-rows.ts";
+import { hasPurgesLeft } from "./progress.store.ts";
+import { applyLostPurges } from "./purges.ts";
+import { comparisonLease, comparisons } from "./tables.store.ts";
+
+/** Other registries have this long to add their evidence to a loss. */
+const evidenceWaitMs = 10_000;
+/** Users may push or delete again what was lost. A rebuild is followed by a start, which compares too. */
+const againMs = 3_600_000;
+const never: Next = { waitMs: Number.POSITIVE_INFINITY };
+
+export function createComparison(env: Env, deps: ComparisonDeps): Loop {
+  const { store } = deps;
+  const evidenceDueMs = env.clock.monotonic() + evidenceWaitMs;
+  let loggedReason: string | null = null;
+
+  async function prepare(): Promise<"take" | Next> {
+    const { epoch, comparison } = await withSnapshot(store, readState);
+    if (hasPurgesLeft(comparison)) return "take";
+    if (comparison === null || epoch.loss === null) return never;
+    const waitMs = evidenceDueMs - env.clock.monotonic();
+    return waitMs > 0 ? { waitMs } : "take";
+  }
+
+  async function run(signal: AbortSignal): Promise<Next> {
+    const { epoch, comparison } = await withSnapshot(store, readState);
+    if (hasPurgesLeft(comparison)) {
+      await applyLostPurges(env, deps, signal);
+      return {};
+    }
+    if (comparison === null || env.clock.monotonic() < evidenceDueMs) return {};
+    const reason = await endHarmlessLoss(env, deps, { epoch, comparison }, signal);
+    if (reason === null) return never;
+    if (reason !== loggedReason) env.log.warn("the lost commits need an administrator", { reason });
+    loggedReason = reason;
+    return { waitMs: againMs };
+  }
+
+  return loop({
+    name: "comparison with the journal",
+    // It only repeats a user's own purges, and it is what ends the hold.
+    effects: "none",
+    everyMs: 1_000,
+    ...longRounds,
+    lease: { store, of: comparisonLease, prepare },
+    run,
+  });
+}
+
+async function readState(reader: Reader) {
+  const [epoch, comparison] = await Promise.all([readEpoch(reader), comparisons.get(reader, null)]);
+  return { epoch, comparison };
+}

@@ -1,0 +1,313 @@
+// A store goes back in time, and a registry that starts on it compares it with the journal.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { IoError } from "@sampan/env";
+import { openEmbeddedStore } from "@sampan/kv/embedded";
+import { createMemoryEngine } from "@sampan/kv/engine/memory";
+import { createMemoryBlobs } from "../../blobs/memory.ts";
+import { overriding } from "../../blobs/overriding.ts";
+import { tieCopy } from "../../content/manifests/lazy-copies.ts";
+import { manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { deleteTag } from "../../content/manifests/manifest-removal.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { createSequencer } from "../../events/sequencer.ts";
+import { readEpoch } from "../../meta/epoch.ts";
+import type { Loop } from "../../meta/loop.ts";
+import { runLoops } from "../../meta/loop-runner.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { brokenInvariants, entriesOf } from "../../meta/testing/invariants.ts";
+import {
+  type MetaWorld,
+  nowMs,
+  pushImage,
+  repository,
+  type TestManifest,
+  tag,
+  testImage,
+  testIndex,
+  value,
+  withMeta,
+} from "../../meta/testing/meta-world.ts";
+import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { createImmutableRule, deleteImmutableRule } from "../immutability/immutable-tags.store.ts";
+import { createJournalWriter } from "../journal/writer.job.ts";
+import { addArtifactLabel } from "../labels/artifact-labels.store.ts";
+import { createLabel } from "../labels/labels.store.ts";
+import { settleLoss } from "../lost-commits/decision.ts";
+import { watchStores } from "../lost-commits/index.ts";
+import { skipLostNumbers } from "../numbers/skipping.ts";
+import { deleteRepository } from "../projects/repository-deletion.store.ts";
+import { mayRepair } from "../storage/repair/references.store.ts";
+import { purgeEntries } from "../trash/entries/purge.store.ts";
+import { saveTrashSettings } from "../trash/period/period.store.ts";
+import { createComparisonFeature, createPurgeGate } from "./index.ts";
+import { isStored } from "./purge.store.ts";
+import { applyLostPurges } from "./purges.ts";
+
+const app = repository("library/app");
+const project = "library" as ProjectName;
+const by = { repository: app, actor: "ann", nowMs };
+const [good, leaked] = [testImage("good"), testImage("leaked")];
+const hourMs = 3_600_000;
+
+function createScene({ env, calm }: MetaWorld) {
+  const disk = createMemoryBlobs(env);
+  let server = calm;
+
+  function start() {
+    const { store, blobs, watch } = watchStores(env, { store: server, blobs: disk });
+    skipLostNumbers(env, { store, blobs });
+    const { loops = [] } = createComparisonFeature(env, { store, blobs });
+    return { store, blobs, watch, loops, gate: createPurgeGate(env, store) };
+  }
+
+  function runFor(loops: readonly Loop[], ms: number): Promise<void> {
+    const stop = new AbortController();
+    env.clock.timer(ms, () => stop.abort());
+    return runLoops(env, loops, stop.signal);
+  }
+
+  const scene = {
+    env,
+    disk,
+    ...start(),
+    push: (image: TestManifest, ...tags: string[]) => pushImage(scene.store, app, image, tags),
+    async remove({ digest }: TestManifest, more = {}): Promise<void> {
+      value(await deleteArtifact(scene.store, { ...by, digest, ...more }));
+    },
+    purge: (image: TestManifest, atMs = nowMs + 1): Promise<void> =>
+      scene.remove(image, { isPermanent: true, nowMs: atMs }),
+    async sequence(): Promise<void> {
+      await runFor([createSequencer(env, { store: scene.store }, { owner: "one" })], 2_000);
+    },
+    async journal(): Promise<void> {
+      await scene.sequence();
+      await createJournalWriter(env, scene, { instance: "one" }).catchUp();
+    },
+    /** Copies the store, and returns the function that starts a registry on the copy. */
+    async copy() {
+      const entries = await withSnapshot(server, (reader) => entriesOf(reader, "S"));
+      const store = await openEmbeddedStore(env, { engine: createMemoryEngine(env, {}) }, {});
+      for (let at = 0; at < entries.length; at += 1_000) {
+        const page = entries.slice(at, at + 1_000);
+        await store.transact(async (it) => page.map(({ key, value }) => it.put(key, value)));
+      }
+      return async (): Promise<void> => {
+        await scene.watch.witness();
+        server = store;
+        scene.restart();
+        assert.ok(await scene.isHeld());
+      };
+    },
+    /** Loses the commits of `lost`, after the journal has recorded them. */
+    async lose(lost: () => Promise<unknown>): Promise<void> {
+      await scene.journal();
+      const goBack = await scene.copy();
+      await lost();
+      await scene.journal();
+      await goBack();
+    },
+    restart: (): void => void Object.assign(scene, start()),
+    compare: (): Promise<void> => runFor(scene.loops, 60_000),
+    isHeld: async (): Promise<boolean> =>
+      (await withSnapshot(scene.store, readEpoch)).loss !== null,
+    /** Returns for each image whether its repository or the recycle bin has it. */
+    has: (...images: TestManifest[]): Promise<boolean[]> =>
+      withSnapshot(scene.store, (reader) =>
+        Promise.all(images.map(({ digest }) => isStored(reader, { repository: app, digest }))),
+      ),
+    mayRepair: ({ blobs: [, digest = assert.fail()] }: TestManifest): Promise<boolean> =>
+      withSnapshot(scene.store, (reader) => mayRepair(reader, { kind: "blob", digest })),
+  };
+  return scene;
+}
+
+type Scene = ReturnType<typeof createScene>;
+
+function scenario(name: string, body: (scene: Scene) => Promise<void>): void {
+  test(name, () =>
+    withMeta({}, async (meta) => {
+      const scene = createScene(meta);
+      value(await saveTrashSettings(scene.store, { retentionMs: hourMs }));
+      await scene.push(good, "good");
+      await scene.push(leaked, "leaked");
+      await body(scene);
+      assert.deepEqual(await withSnapshot(scene.store, brokenInvariants), []);
+    }),
+  );
+}
+
+scenario("a lost purge is neither served nor repaired until it is repeated", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  await settleLoss(s.env, s);
+  assert.deepEqual([await s.gate.pass(app), await s.mayRepair(leaked)], [false, false]);
+  assert.deepEqual(await Promise.all([s.gate.pass(app), s.compare()]), [true, undefined]);
+  assert.deepEqual(await s.has(good, leaked), [true, false]);
+  assert.deepEqual([await s.mayRepair(good), await s.mayRepair(leaked)], [true, false]);
+  assert.equal(s.gate.pass(app), null);
+});
+
+scenario("a purge is repeated although its clock was behind that of the push", async (s) => {
+  await s.lose(() => s.purge(leaked, nowMs - hourMs));
+  await s.compare();
+  assert.deepEqual(await s.has(leaked), [false]);
+});
+
+scenario("a lost purge also empties the recycle bin", async (s) => {
+  await s.remove(leaked);
+  await s.lose(async () =>
+    value(await purgeEntries(s.store, { projectId: 1 }, { ...by, project })),
+  );
+  assert.deepEqual(await s.has(leaked), [true]);
+  await s.compare();
+  assert.deepEqual(await s.has(good, leaked), [true, false]);
+});
+
+scenario("a lost purge takes an index, an immutable tag and an eStargz copy", async (s) => {
+  const [index, copy] = [testIndex([good, leaked]), testImage("copy")];
+  await s.push(index, "index");
+  await s.push(copy);
+  const origin = { original: leaked.digest, isPushed: false };
+  await s.store.transact(async (it) => tieCopy(it, { ...by, digest: copy.digest }, origin));
+  const all = { pattern: "**", excludes: false };
+  const rule = { disabled: false, repositories: all, tags: all };
+  const id = value(await createImmutableRule(s.store, { ...by, project, rule }));
+  await s.lose(async () => {
+    value(await deleteImmutableRule(s.store, { ...by, project, id }));
+    await s.remove(index);
+    await s.purge(leaked);
+  });
+  await s.compare();
+  assert.deepEqual(await s.has(good, leaked, copy), [true, false, false]);
+  const link = manifestLinks.key({ repository: app, digest: index.digest });
+  assert.equal(await withSnapshot(s.store, (reader) => reader.get(link)), null);
+});
+
+scenario("the purge of a repository resumes after a failure, beside other requests", async (s) => {
+  const images = Array.from({ length: 40 }, (_, at) => testImage(`image ${at}`));
+  for (const image of images) await s.push(image);
+  await s.lose(async () => value(await deleteRepository(s.store, { ...by, isPermanent: true })));
+  let commitsLeft = 30;
+  const transact: typeof s.store.transact = (body) =>
+    commitsLeft-- > 0 ? s.store.transact(body) : Promise.reject(new IoError("io", "crashed"));
+  const stores = { store: overriding(s.store, { transact }), blobs: s.blobs };
+  await assert.rejects(applyLostPurges(s.env, stores, new AbortController().signal), /crashed/);
+  s.restart();
+  assert.deepEqual(
+    [await s.gate.pass(app), await s.gate.pass(repository("library/b"))],
+    [false, true],
+  );
+  await s.compare();
+  assert.deepEqual(new Set(await s.has(good, leaked, ...images)), new Set([false]));
+});
+
+// In each of these, the clock of the purge is ahead of that of the later push.
+const pushesAgain: Record<string, (scene: Scene) => Promise<void>> = {
+  "in a lost commit": (s) =>
+    s.lose(async () => {
+      await s.purge(leaked, nowMs + hourMs);
+      await s.journal();
+      await s.push(leaked, "again");
+    }),
+  async "in a commit that the journal lacks"(s) {
+    await s.purge(leaked, nowMs + hourMs);
+    await s.journal();
+    await s.push(leaked, "again");
+    const goBack = await s.copy();
+    await s.push(testImage("lost"));
+    await goBack();
+  },
+  async "after the loss, past the gate"(s) {
+    await s.lose(() => s.purge(leaked, nowMs + hourMs));
+    await s.push(leaked, "again");
+    await s.sequence();
+  },
+  async "between two losses"(s) {
+    await s.lose(() => s.purge(leaked, nowMs + hourMs));
+    await s.compare();
+    await s.push(leaked, "again");
+    const goBack = await s.copy();
+    await s.push(testImage("lost"));
+    await goBack();
+  },
+};
+
+for (const [when, lose] of Object.entries(pushesAgain)) {
+  scenario(`an image stays that was pushed again ${when}`, async (s) => {
+    await lose(s);
+    await s.compare();
+    assert.deepEqual([await s.has(leaked), await s.mayRepair(leaked)], [[true], true]);
+  });
+}
+
+scenario("a push that was in the outbox before its lost purge is no new push", async (s) => {
+  await s.journal();
+  await s.push(leaked, "other");
+  const goBack = await s.copy();
+  await s.purge(leaked);
+  await s.journal();
+  await goBack();
+  await s.sequence();
+  await s.compare();
+  assert.deepEqual(await s.has(good, leaked), [true, false]);
+});
+
+scenario("the hold ends by itself once a lost purge is repeated", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  await s.compare();
+  assert.equal(await s.isHeld(), false);
+  assert.notEqual((await withSnapshot(s.store, readEpoch)).keepsBeforeMs, undefined);
+});
+
+const changes: Record<string, (scene: Scene) => Promise<unknown>> = {
+  image: (s) => s.push(testImage("new")),
+  tag: (s) => s.push(good, "new"),
+  deletion: (s) => s.remove(good),
+  "deletion of a tag": async (s) => value(await deleteTag(s.store, { ...by, tag: tag("good") })),
+  label: async (s) =>
+    value(await addArtifactLabel(s.store, { ...by, digest: good.digest, labelId: 1 })),
+};
+
+for (const [name, change] of Object.entries(changes)) {
+  scenario(`a lost ${name} keeps the hold until the store has it again`, async (s) => {
+    const label = { name: "production", description: "", color: "", project: null };
+    value(await createLabel(s.store, { ...by, ...label }));
+    await s.lose(() => change(s));
+    await s.compare();
+    assert.equal(await s.isHeld(), true);
+    await change(s);
+    s.restart();
+    await s.compare();
+    assert.equal(await s.isHeld(), false);
+  });
+}
+
+const doubts: Record<string, (scene: Scene) => Promise<void>> = {
+  "a rule has changed": (s) =>
+    s.lose(async () =>
+      value(await changeConfiguration(s.store, { ...by, change: { read_only: true } })),
+    ),
+  async "the journal lacks the last commit"(s) {
+    await s.journal();
+    const goBack = await s.copy();
+    await s.purge(leaked);
+    await s.journal();
+    await s.push(good, "new");
+    await goBack();
+  },
+  async "a file of the journal is torn"(s) {
+    await s.lose(() => s.push(good, "new"));
+    const [file = ""] = (await s.disk.sideFiles.list("journal")).slice(-2);
+    await s.disk.sideFiles.write("journal", file, Buffer.from("torn"));
+  },
+};
+
+for (const [doubt, lose] of Object.entries(doubts)) {
+  scenario(`the hold stays if ${doubt}`, async (s) => {
+    await lose(s);
+    await s.compare();
+    assert.deepEqual([await s.isHeld(), await s.gate.pass(app)], [true, true]);
+  });
+}

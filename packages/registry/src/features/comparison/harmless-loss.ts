@@ -1,0 +1,127 @@
+// Ends a loss if the journal covers all lost commits, and the store has everything that it describes.
+
+import type { Env } from "@sampan/env";
+import { projectOf } from "../../core/project-name.ts";
+import type { Epoch } from "../../meta/epoch.ts";
+import { type Read, snapshotPerRead } from "../../meta/snapshot.ts";
+import {
+  keyOf,
+  type Row,
+  type StoredEntry,
+  type Subject,
+  subjectOf,
+} from "../journal/entries.core.ts";
+import { readEntries } from "../journal/records.store.ts";
+import { dismissLoss } from "../lost-commits/decision.ts";
+import { changedLabels, isKept } from "./difference.core.ts";
+import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
+import { advance } from "./progress.store.ts";
+import type { Comparison, Cut } from "./tables.store.ts";
+
+/**
+ * Returns why the loss stays, or null if it has ended. The comparison stops at the first difference, and
+ * the next call continues there, so it finds that a rebuild has brought everything back.
+ */
+export async function endHarmlessLoss(
+  env: Env,
+  deps: ComparisonDeps,
+  { epoch, comparison }: { readonly epoch: Epoch; readonly comparison: Comparison },
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { store } = deps;
+  const { cut } = comparison;
+  const lastTs = comparison.epoch === epoch.id ? epoch.loss?.lastTs : undefined;
+  if (lastTs === undefined) return "the last lost commit is unknown";
+  const lost = await openLostRows(deps, cut);
+  const [branch, later] = lost.branches;
+  // Only the timestamps of one unbroken history can be compared.
+  if (branch?.name !== cut.branch || later !== undefined) {
+    return "the lost commits are not in one branch of the journal";
+  }
+  if (!branch.hasLabels) return "the journal may lack labels and changes of rules";
+  if (BigInt(branch.coveredTs ?? -1) < BigInt(lastTs)) return "the journal lacks the last commits";
+  for await (const page of lost.pages(comparison.after, (_, row) => row)) {
+    signal.throwIfAborted();
+    const missed = await findMissed(snapshotPerRead(store), page, cut);
+    // A key that has been passed is not read again, so the rows of a lost file must not be passed.
+    if (lost.hasFaults()) break;
+    if (missed !== undefined) return `the store lacks a change of ${nameOf(missed)}`;
+    const last = page.at(-1);
+    if (last) await advance(store, comparison, async () => ({ after: keyOf(last.entry) }));
+  }
+  if (lost.hasFaults()) return "a file of the journal is lost";
+  let hasEnded = false;
+  await advance(store, comparison, async (transaction) => {
+    hasEnded = await dismissLoss(transaction, epoch);
+    return {};
+  });
+  if (!hasEnded) return "the loss has changed during the comparison";
+  env.log.info(
+    "the journal shows that the store lacks no image, label or rule; the hold has ended",
+  );
+  return null;
+}
+
+async function findMissed(
+  read: Read,
+  page: readonly Row[],
+  cut: Cut,
+): Promise<StoredEntry | undefined> {
+  const objects = [];
+  for (const { entry } of page) {
+    if (entry.type === "unreadable") return entry;
+    if (entry.type === "rule") {
+      if (entry.seq === undefined || entry.seq > cut.seq) return entry;
+    } else if (entry.type !== "blob") {
+      objects.push({ entry, subject: entry.type === "deletion" ? entry.of : subjectOf(entry) });
+    }
+  }
+  const stored = await readAll(
+    read,
+    objects.map(({ subject }) => subject),
+  );
+  for (const [at, { entry, subject }] of objects.entries()) {
+    const current = stored[at] ?? { type: "unreadable", of: subject };
+    const changed = changedLabels(entry, current).map((id): Subject => ({ type: "label", id }));
+    // A manifest keeps the IDs of deleted labels.
+    if ((await readAll(read, changed)).some(({ type }) => type !== "deletion")) return entry;
+    if (!isKept(entry, current) && !(await isFetchedAgain(read, entry))) return entry;
+  }
+  return undefined;
+}
+
+/** A proxy cache loses nothing with an image that it can fetch again. */
+async function isFetchedAgain(read: Read, entry: StoredEntry): Promise<boolean> {
+  if (!("repository" in entry) || ("labels" in entry && entry.labels?.length !== 0)) return false;
+  const project = projectOf(entry.repository);
+  const [cache] = await readAll(read, project === null ? [] : [{ type: "project", project }]);
+  return cache?.type === "project" && cache.kind === "proxy-cache" && cache.keepsDeleted !== true;
+}
+
+async function readAll(read: Read, subjects: readonly Subject[]): Promise<StoredEntry[]> {
+  const entries: StoredEntry[] = [];
+  for await (const entry of readEntries(read, subjects, 0)) entries.push(entry);
+  return entries;
+}
+
+function nameOf(entry: StoredEntry | Subject): string {
+  switch (entry.type) {
+    case "deletion":
+    case "unreadable":
+      return nameOf(entry.of);
+    case "rule":
+      return `the kind "${entry.rule}"`;
+    case "project":
+      return `project ${entry.project}`;
+    case "label":
+      return `label ${entry.id}`;
+    case "blob":
+      return entry.digest;
+    case "repository":
+      return entry.repository;
+    case "manifest":
+      return `${entry.repository}@${entry.digest}`;
+    case "tag":
+      return `${entry.repository}:${entry.tag}`;
+  }
+}

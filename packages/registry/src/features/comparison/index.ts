@@ -1,0 +1,15 @@
+// After a new epoch, the comparison with the journal repeats lost purges, and ends a harmless loss.
+
+import type { Env } from "@sampan/env";
+import type { Feature } from "../../management/feature.ts";
+import { epochsOf } from "../../meta/epoch.ts";
+import { createComparison } from "./comparison.job.ts";
+import type { ComparisonDeps } from "./lost-rows.ts";
+import { beginComparison } from "./progress.store.ts";
+
+export { createPurgeGate } from "./gate.ts";
+
+export function createComparisonFeature(env: Env, deps: ComparisonDeps): Feature {
+  epochsOf(deps.store).onBegin(beginComparison);
+  return { routes: [], loops: [createComparison(env, deps)] };
+}

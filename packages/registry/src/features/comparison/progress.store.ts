@@ -1,0 +1,82 @@
+// Begins a comparison with each epoch, and records its progress.
+
+import { IoError, ok } from "@sampan/env";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { readHead } from "../../events/log.ts";
+import { eventSkips, outboxRows } from "../../events/tables.ts";
+import { type Epoch, readEpoch } from "../../meta/epoch.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { journalState } from "../journal/tables.store.ts";
+import { type Comparison, type Cut, comparisonLeases, comparisons } from "./tables.store.ts";
+
+/** The push of a further event counts as new, so its image stays. */
+const unsequencedMax = 1_000;
+
+/**
+ * Runs in the transaction that begins the epoch `next`. It runs for every epoch, because the registry
+ * that can prove a loss may not be the one that begins it.
+ */
+export async function beginComparison(transaction: Transaction, next: Epoch): Promise<void> {
+  const [before, journal, ending] = await Promise.all([
+    comparisons.get(transaction, null),
+    journalState.get(transaction, null),
+    readEpoch(transaction),
+  ]);
+  // The journal of a store that has written none may be newer than the store, or another installation's.
+  if (journal === null && before === null && next.loss === null) return;
+  // The earlier cut has purges left, or the journal has not moved since. With a new one, the pushes in
+  // between would look older than those purges.
+  const keepsCut =
+    before !== null && (before.phase !== "comparing" || journal?.epoch !== ending.id);
+  const cut = keepsCut
+    ? before.cut
+    : {
+        branch: journal?.timeline ?? "",
+        run: journal?.lastRun ?? 0,
+        ...(await readLogEnd(transaction)),
+      };
+  const start = { phase: "finding", after: "", seq: cut.seq } as const;
+  comparisons.put(transaction, null, { epoch: next.id, cut, ...start });
+  // Its holder is of the old epoch, and can no longer write.
+  comparisonLeases.delete(transaction, null);
+}
+
+async function readLogEnd(reader: Reader): Promise<Pick<Cut, "seq" | "unsequencedMs">> {
+  const [head, skipped, rows] = await Promise.all([
+    readHead(reader),
+    eventSkips.readable.get(reader, null),
+    outboxRows.readable.scan(reader, outboxRows.range(), { limit: unsequencedMax }),
+  ]);
+  // The same transaction may already have skipped the numbers of the lost events.
+  const skip = skipped?.skips.at(-1);
+  const seq = skip?.last === head.seq ? skip.after : head.seq;
+  const pushes = rows.filter(({ value }) => value.type === "artifact.pushed");
+  return { seq, unsequencedMs: pushes.map(({ value }) => value.occurredMs) };
+}
+
+/** Returns true while the store may have images that lost commits had purged. */
+export function hasPurgesLeft(comparison: Comparison | null): comparison is Comparison & {
+  readonly phase: "finding" | "purging";
+} {
+  return comparison !== null && comparison.phase !== "comparing";
+}
+
+/** Commits the writes of `change` with its result. Throws if another registry has moved on. */
+export async function advance(
+  store: Store,
+  from: Comparison,
+  change: (transaction: Transaction) => Promise<Partial<Comparison>>,
+): Promise<Comparison> {
+  const advanced = await runTransaction<Comparison | null, never>(store, async (transaction) => {
+    const stored = await comparisons.get(transaction, null);
+    if (stored?.epoch !== from.epoch || stored.phase !== from.phase) return ok(null);
+    const next = { ...stored, ...(await change(transaction)) };
+    comparisons.put(transaction, null, next);
+    return ok(next);
+  });
+  if (advanced.ok && advanced.value !== null) return advanced.value;
+  throw new IoError(
+    "unavailable",
+    "cannot record the comparison with the journal: the store is busy",
+  );
+}

@@ -1,0 +1,124 @@
+// Repeats one lost purge. Each dependant that the purge removed has a row of its own in the journal, and
+// one that was pushed again has none, so this deletes no dependant but the eStargz copy.
+
+import { IoError, type Result } from "@sampan/env";
+import type { Key, Reader, Store } from "@sampan/kv/txn";
+import type { DeletionOrigin } from "../../content/gc/tables.ts";
+import { workQueue } from "../../content/gc/work-queue.ts";
+import { isChild, listParents } from "../../content/manifests/artifact-visibility.ts";
+import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
+import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { deleteManifestUnless } from "../../content/manifests/manifest-removal.ts";
+import { salvageManifest } from "../../content/manifests/salvage.ts";
+import { projectOf } from "../../core/project-name.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
+import { markNow } from "../gc/mark-phase.store.ts";
+import { findProject } from "../projects/projects.store.ts";
+import { pathOf } from "../trash/entries/keys.store.ts";
+import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
+import { findNewestEntry } from "../trash/entries/search.store.ts";
+import { deletedProjects } from "../trash/projects/deleted.store.ts";
+import { lostPurges } from "./tables.store.ts";
+
+/** The actor of the deletions that repeat a lost purge. */
+export const lostPurgeActor = "LOST_PURGE";
+
+/** Returns the IDs of the live and the deleted projects whose recycle bins can have the repository. */
+export async function listBins(reader: Reader, { repository }: ManifestOf): Promise<number[]> {
+  const name = projectOf(repository);
+  const live = name && (await findProject(reader, name));
+  if (live) return [live.id];
+  const ids: number[] = [];
+  for await (const { project } of deletedProjects(reader)) {
+    if (project.name === name) ids.push(project.id);
+  }
+  return ids;
+}
+
+export async function isStored(reader: Reader, of: ManifestOf): Promise<boolean> {
+  if ((await reader.get(manifestLinks.key(of))) !== null) return true;
+  const filter = {
+    path: pathOf(of.repository),
+    digest: of.digest,
+    orChild: true,
+    orAccessory: true,
+  };
+  for (const projectId of await listBins(reader, of)) {
+    if ((await findNewestEntry(reader, { ...filter, projectId })) !== null) return true;
+  }
+  return false;
+}
+
+/** Removes the manifest from its repository and from the recycle bin. It can be repeated. */
+export async function purgeAgain(store: Store, of: ManifestOf, nowMs: number): Promise<void> {
+  const project = projectOf(of.repository);
+  if (project === null) return;
+  const blobs = (await unlink(store, of, nowMs)) ?? [];
+  const filter = { path: pathOf(of.repository), digest: of.digest };
+  const purge = { project, actor: lostPurgeActor, nowMs, blobs, manifests: [of.digest] };
+  for (const projectId of await withSnapshot(store, (reader) => listBins(reader, of))) {
+    orThrow(await purgeEntries(store, { ...filter, projectId }, purge));
+  }
+}
+
+/**
+ * Returns the blobs of the manifest, or undefined if the repository lacks it. An index that lists it was deleted before the purge, so it goes
+ * first, and into the recycle bin unless it was purged too. An immutable tag protects nothing here,
+ * because its rule must have been lifted.
+ */
+async function unlink(store: Store, of: ManifestOf, nowMs: number) {
+  for (;;) {
+    const [parent] = await withSnapshot(store, (reader) => listParents(reader, of, 1));
+    if (parent === undefined) break;
+    const index = { repository: of.repository, digest: parent };
+    if ((await unlink(store, index, nowMs)) === undefined) {
+      throw new IoError("corrupt", `the index ${parent} is missing, but still lists ${of.digest}`);
+    }
+  }
+  const [salvaged, row] = await withSnapshot(store, (reader) =>
+    Promise.all([salvageManifest(reader, of), reader.get(lostPurges.key(of))]),
+  );
+  const origin = { actor: lostPurgeActor, nowMs, isPermanent: row !== null };
+  await deleteCopy(store, of, origin);
+  const work: Key[] = [];
+  let blobs: readonly ManifestOf["digest"][] = [];
+  const deleted = await deleteManifestUnless(
+    store,
+    {
+      ...of,
+      ...origin,
+      evenImmutable: true,
+      salvaged: salvaged ?? undefined,
+      async onUnlink(transaction, outline) {
+        blobs = [...outline.blobs, ...(outline.optionalBlobs ?? [])];
+        const name = `${of.repository}@${of.digest}`;
+        if (origin.isPermanent) auditPurge(transaction, origin, { resource: "artifact", name });
+      },
+      onQueue: async ({ startTs }) => void work.push(workQueue.key({ stage: "freed", startTs })),
+    },
+    (transaction) => isChild(transaction, of),
+  );
+  if (!deleted.ok && deleted.error.code === "manifest-unknown") return undefined;
+  if (!orThrow(deleted)) throw new IoError("unavailable", `a new index lists ${of.digest}`);
+  // Pulls and repairs stop finding the blobs now, although garbage collection may be held.
+  await markNow(store, work, nowMs);
+  return blobs;
+}
+
+/** A copy has the same files, and its removal is no purge to the journal. It stays if a user has pushed it. */
+async function deleteCopy(store: Store, of: ManifestOf, origin: DeletionOrigin): Promise<void> {
+  const copy = await withSnapshot(store, async (reader) => {
+    const digest = await findCopy(reader, of);
+    const found = digest && { repository: of.repository, digest };
+    return found && (await findOrigin(reader, found))?.isPushed === false ? found : null;
+  });
+  const deleted = copy && (await deleteArtifact(store, { ...copy, ...origin }));
+  const code = deleted?.ok === false && deleted.error.code;
+  if (deleted && (code === "contended" || code === "undetermined")) orThrow(deleted);
+}
+
+function orThrow<Value>(result: Result<Value, { readonly code: string }>): Value {
+  if (result.ok) return result.value;
+  throw new IoError("unavailable", `cannot repeat a lost purge: ${result.error.code}`);
+}

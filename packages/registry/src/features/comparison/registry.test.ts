@@ -1,0 +1,41 @@
+// A whole registry on a store that has lost a purge.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { entriesOf } from "../../meta/testing/invariants.ts";
+import { repository } from "../../meta/testing/meta-world.ts";
+import { createJournalWriter } from "../journal/writer.job.ts";
+import { recordLoss } from "../lost-commits/decision.ts";
+import { openSite } from "../replication/testing/sites.ts";
+import { referenceOf } from "../replication/transfer/item.core.ts";
+
+test("the first pull after a lost purge does not get the image", async (t) => {
+  const site = await openSite(t);
+  const journal = () => createJournalWriter(site.env, site, { instance: "first" }).catchUp();
+  const all = () => withSnapshot(site.store, (reader) => entriesOf(reader, "S"));
+  await site.push("library/app:good", "good");
+  await site.push("library/app:leaked", "secret");
+  await site.first.stop();
+  await journal();
+  const saved = await all();
+  await site.api("DELETE", "/projects/library/repositories/app/artifacts/leaked?permanent=true");
+  await journal();
+  const lost = await all();
+  await site.store.transact(async (transaction) => {
+    for (const { key } of lost) transaction.delete(key);
+    for (const { key, value } of saved) transaction.put(key, value);
+    await recordLoss(transaction, { evidence: "it was restored" });
+  });
+
+  const app = site
+    .startProcess("second")
+    .registry.localRepository(repository("library/app"), "ann");
+  const heads = await Promise.all(
+    ["leaked", "good"].map((it) => app.headManifest(referenceOf(it))),
+  );
+  assert.deepEqual(
+    heads.map(({ ok }) => ok),
+    [false, true],
+  );
+});
