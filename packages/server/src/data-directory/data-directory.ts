@@ -37,6 +37,7 @@ import { err, errorCode, errorMessage, type Log, ok, type Result } from "@sampan
 import { claimsName } from "@sampan/registry/blobs";
 import { acquireLock, describeHolder, type Lock, readHolder } from "./directory-lock.ts";
 import { syncDirectory, syncNamesAbove, writeFileDurably } from "./durable-file.ts";
+import { keepFileOwner } from "./file-owner.ts";
 import { lockInKernel } from "./kernel-lock.ts";
 
 export const formatVersion = 1;
@@ -53,7 +54,7 @@ export interface DataDirectory {
   readonly pieces: string;
   /** True if this call created the directory. */
   readonly created: boolean;
-  /** Releases the lock. Idempotent. */
+  /** Gives root's files to the directory's owner (file-owner.ts), and releases the lock. Idempotent. */
   release(): Promise<void>;
 }
 
@@ -165,13 +166,20 @@ async function openHeld(log: Log, held: Held): Promise<Result<DataDirectory, str
   const created = format.value === "none";
   const obstacle = created ? await foreignEntry(held) : await missingEntry(held);
   if (obstacle !== null) return err(obstacle);
-  if (created) await create(held);
-  else if (held.isRecovering && held.needed.includes("kv")) {
-    await makeDirectory(join(path, "kv"), false);
-    await syncDirectory(path);
+  const { mode } = await stat(path);
+  // An agent's cache has hard links to its callers' files, whose owner must not change.
+  const returnFiles = holds === "agent" ? async () => undefined : await keepFileOwner(log, path);
+  try {
+    if (created) await create(held);
+    else if (held.isRecovering && held.needed.includes("kv")) {
+      await makeDirectory(join(path, "kv"), false);
+      await syncDirectory(path);
+    }
+  } catch (error) {
+    await returnFiles();
+    throw error;
   }
 
-  const { mode } = await stat(path);
   if ((mode & 0o007) !== 0) {
     log.warn("the data directory is accessible to all users; restrict it with chmod 700", { path });
   }
@@ -181,7 +189,7 @@ async function openHeld(log: Log, held: Held): Promise<Result<DataDirectory, str
       host: lock.tookOver.host,
     });
   }
-  return ok({ ...pathsIn(path), created, release: () => lock.release() });
+  return ok({ ...pathsIn(path), created, release: () => returnFiles().then(() => lock.release()) });
 }
 
 function pathsIn(path: string): Omit<DataDirectory, "created" | "release"> {
@@ -351,7 +359,7 @@ function explain(path: string, error: unknown): string {
     case "EPERM":
       return (
         `${path} is not accessible: permission denied for uid ${process.getuid?.()}; ` +
-        `change its owner, ${another}`
+        `change its owner and that of its files with chown -R, ${another}`
       );
     case "EROFS":
       return `${path} is on a read-only filesystem; choose another with --data`;

@@ -2,12 +2,13 @@
 // supernode may be running.
 
 import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
-import { openExistingCluster } from "@sampan/p2p/identity";
+import { openExistingCluster, rotateClusterKeys as rotateKeys } from "@sampan/p2p/identity";
 import { type Config, formatAddress } from "../config/config.ts";
+import { keepFileOwner } from "../data-directory/file-owner.ts";
 import { readAdvertisedAddress } from "../supernode/advertised-address.ts";
 import { findClusterKeys } from "../supernode/cluster-keys.ts";
 
-export { createClusterKeys, rotateClusterKeys } from "@sampan/p2p/identity";
+export { createClusterKeys } from "@sampan/p2p/identity";
 
 export interface JoinTokenOptions {
   readonly config: Config;
@@ -41,6 +42,16 @@ export async function createJoinToken(
   } catch (error) {
     return err(errorMessage(error));
   }
+}
+
+/** Returns the ID of the new keys. They belong to the directory's owner, even if root runs this. */
+export async function rotateClusterKeys(
+  env: Env,
+  directory: string,
+  revokes: boolean,
+): Promise<string> {
+  const returnFiles = await keepFileOwner(env.log, directory);
+  return await rotateKeys(env, directory, revokes).finally(returnFiles);
 }
 
 /** @deprecated Use `JoinTokenOptions`. */
