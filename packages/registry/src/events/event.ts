@@ -23,6 +23,8 @@ export type EventBody =
       readonly repository: RepositoryName;
       readonly digest: Digest;
       readonly tags: readonly Tag[];
+      /** The recycle bin was bypassed on purpose. Events of release 0.5.0 lack it. */
+      readonly isPermanent?: true;
     }
   /**
    * A pull by a user or robot. Not every pull is logged, and the event follows some seconds later
@@ -120,6 +122,8 @@ export type EventBody =
       readonly name: string;
       /** What changed, for the audit log. */
       readonly details?: string;
+      /** The label that was changed, added or removed. Events of release 0.5.0 lack it. */
+      readonly labelId?: number;
       /** The robot is about to expire. Emitted once for each expiry date, if a webhook wants it. */
       readonly expiry?: { readonly robotId: number; readonly expiresS: number };
       /** The backup to `name` failed. A schedule counts its `failures` since the last success. */

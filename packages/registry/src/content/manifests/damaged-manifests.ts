@@ -71,7 +71,8 @@ export async function dropManifest(
     items: [{ kind: "content", digest }],
     isUrgent: what.isPermanent === true,
   });
-  outbox.add({ type: "artifact.deleted", repository, digest, tags });
+  const how = what.isPermanent === true && ({ isPermanent: true } as const);
+  outbox.add({ type: "artifact.deleted", repository, digest, tags, ...how });
 }
 
 /** Like `isChild`, but deletes and ignores the references of dropped indexes. */

@@ -259,7 +259,8 @@ export async function deleteManifestIn(
     await deletePushTime(transaction, listed);
     if (isChart(listed.link)) chartRows.delete(transaction, listed);
   }
-  if (!isGenerated) outbox.add({ type: "artifact.deleted", repository, digest, tags });
+  const how = what.isPermanent === true && ({ isPermanent: true } as const);
+  if (!isGenerated) outbox.add({ type: "artifact.deleted", repository, digest, tags, ...how });
   if (origin !== null) {
     const change = {
       name: `${repository}@${origin.original}`,

@@ -19,6 +19,8 @@ import {
   branchName,
   branchOf,
   encodeFile,
+  encodeRow,
+  type Header,
   indexName,
   installationOf,
   partChars,
@@ -29,7 +31,7 @@ import {
   runNumberOf,
 } from "./format.ts";
 import { type JournalFault, listJournal } from "./reader.ts";
-import { type JournalState, needsFill, type Run, withFillRequest } from "./state.core.ts";
+import { indexOf, type JournalState, needsFill, type Run, withFillRequest } from "./state.core.ts";
 import { findState, journalCursor } from "./state.store.ts";
 import { journalState } from "./tables.store.ts";
 
@@ -51,10 +53,14 @@ export async function openBranch(deps: JournalDeps): Promise<Branch> {
   // A file is stored before the state lists it, and after the state has given its number.
   const before = await withSnapshot(store, findState);
   const files = await listJournal(blobs.sideFiles);
-  const [state, { current: claim }] = await Promise.all([
+  const [state, { current: claim, isDamaged }] = await Promise.all([
     withSnapshot(store, findState),
     readBlobOwnership(store),
   ]);
+  if (isDamaged) {
+    // Without the claim, this store's own branch would look like another installation's.
+    throw new IoError("corrupt", "the record of the claim on the blob store is damaged");
+  }
   const installation = digestHex(computeDigest(Buffer.from(claim?.fingerprint ?? ""))).slice(0, 8);
   const last = files.map(branchOf).at(-1);
   const isShared = async () => (await blobs.isContested?.()) === true;
@@ -89,21 +95,23 @@ function beginBranch(store: Store, branch: string, ended: JournalState | null): 
     const state = await findState(transaction);
     if (state !== null && state.timeline !== ended?.timeline) return state.timeline;
     const epoch = (await readEpoch(transaction)).id;
-    const counts = { revision: 0, lastRun: 0, fillAfter: 0, deletions: 0 };
+    // Events that are still unread are kept, because a fill cannot see what they deleted.
+    const [cursor, { seq }] = await Promise.all([
+      findCursor(transaction, journalCursor),
+      readHead(transaction),
+    ]);
+    const fullSeq = Math.min(cursor ?? seq, seq);
+    putCursor(transaction, journalCursor, fullSeq);
+    const counts = { revision: 0, fullRevision: 0, lastRun: 0, fillAfter: 0, deletions: 0 };
     journalState.put(transaction, null, {
       timeline: branch,
       epoch,
       owner: null,
       runs: [],
       fill: null,
+      fullSeq,
       ...counts,
     });
-    // Events that are still unread are kept, because a fill cannot see what they deleted.
-    const [cursor, { seq }] = await Promise.all([
-      findCursor(transaction, journalCursor),
-      readHead(transaction),
-    ]);
-    putCursor(transaction, journalCursor, Math.min(cursor ?? seq, seq));
     return branch;
   });
 }
@@ -124,7 +132,8 @@ export function changeState(
 ): Promise<JournalState> {
   return commit(store, async (transaction) => {
     const state = stateOf(name, await findState(transaction));
-    const changed = { ...(await change(state, transaction)), revision: state.revision + 1 };
+    const revision = state.revision + 1;
+    const changed = { ...(await change(state, transaction)), revision, fullRevision: revision };
     journalState.put(transaction, null, changed);
     return changed;
   });
@@ -157,36 +166,38 @@ export async function* asRows(
   for await (const entry of entries) yield { run, entry };
 }
 
-/** Yields between parts. If it fails or is ended early, it deletes its parts. */
+/** Yields between parts. If it fails or is ended early, it deletes its parts. `last` marks the last. */
 export async function* writeRun(
   branch: Branch,
   number: number,
   rows: AsyncIterable<Row>,
+  last: Header = {},
 ): AsyncGenerator<void, Run> {
   const { sideFiles } = branch.blobs;
   const name = runName(branch.name, number, branch.env.random.uuid());
   const run = { name, parts: 0, rows: 0 };
   const lines: string[] = [];
-  async function writePart(): Promise<void> {
+  async function writePart(header?: Header): Promise<void> {
     // Records of a later epoch must not enter this branch.
     await readState(branch);
     const part = partName(name, run.parts++);
     run.rows += lines.length;
-    await sideFiles.write("journal", part, encodeFile(part, lines.splice(0)));
+    await sideFiles.write("journal", part, encodeFile(part, lines.splice(0), header));
   }
   let isWhole = false;
   try {
     let chars = 0;
     for await (const row of rows) {
-      const line = JSON.stringify(row);
+      if (chars >= partChars) {
+        chars = 0;
+        await writePart();
+        yield;
+      }
+      const line = encodeRow(row);
       lines.push(line);
       chars += line.length;
-      if (chars < partChars) continue;
-      chars = 0;
-      await writePart();
-      yield;
     }
-    if (lines.length > 0) await writePart();
+    if (lines.length > 0) await writePart(last);
     isWhole = true;
     return run;
   } finally {
@@ -200,8 +211,8 @@ export function withRun(runs: readonly Run[], run: Run, replaced: readonly Run[]
 }
 
 export async function writeIndex(branch: Branch): Promise<void> {
-  const { runs, fill } = await readState(branch);
+  const index = indexOf(await readState(branch));
   const name = indexName(branch.name);
-  const bytes = encodeFile(name, [JSON.stringify({ runs, fill })]);
+  const bytes = encodeFile(name, [JSON.stringify(index)]);
   await branch.blobs.sideFiles.write("journal", name, bytes);
 }

@@ -1,9 +1,8 @@
 // Finds the objects that have changed. An event only names an object: its entry comes from its
 // current records, so handling an event twice or out of order does no harm.
 
-import type { Key } from "@sampan/kv/txn";
+import type { Key, Reader } from "@sampan/kv/txn";
 import { manifestOutlines } from "../../content/manifests/content-records.ts";
-import { copyChangeIn } from "../../content/manifests/copy-events.ts";
 import { referenceRows } from "../../content/references.ts";
 import { projectOf } from "../../core/project-name.ts";
 import { findCursor } from "../../events/cursors.ts";
@@ -12,56 +11,129 @@ import { readEntry, readHead } from "../../events/log.ts";
 import { loggedEvents, outboxRows } from "../../events/tables.ts";
 import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
-import type { Read } from "../../meta/snapshot.ts";
+import { oneSnapshot, type Read } from "../../meta/snapshot.ts";
 import { listPublicProjects } from "../projects/projects.store.ts";
-import { keyOf, type StoredEntry, type Subject } from "./entries.core.ts";
+import {
+  hasHistory,
+  keyOf,
+  type RuleEntry,
+  type StoredEntry,
+  type Subject,
+  withHistory,
+} from "./entries.core.ts";
+import {
+  type Change,
+  changesAnonymousAccess,
+  changesIn,
+  isJournaled,
+  isPurgeByUser,
+  lacksLabelId,
+  ruleChangedBy,
+} from "./events.store.ts";
 import { pageSubjects, readEntries } from "./records.store.ts";
+import type { JournalState } from "./state.core.ts";
 import { journalCursor } from "./state.store.ts";
-import { journalNotes } from "./tables.store.ts";
+import { journalNotes, type Note } from "./tables.store.ts";
 
 /** The limits of one run. The rest follows at once in another. */
 const eventsMax = 5_000;
 const notesMax = 1_000;
 const paged = { limit: 500 };
 
+/** All changes of one object. */
+interface Changed extends Change {
+  /** The time of its last event. After lost commits, old events are read again. */
+  readonly lastMs?: number;
+}
+
 export interface Changes {
-  readonly subjects: readonly Subject[];
-  /** The time of each subject's last event, by `keyOf`. After lost commits, old events are read again. */
-  readonly times: ReadonlyMap<string, number>;
+  /** By `keyOf`. */
+  readonly objects: ReadonlyMap<string, Changed>;
+  readonly rules: readonly RuleEntry[];
+  /** No change that was committed until this timestamp is left for a later run. Null if one is. */
+  readonly coveredTs: string | null;
   readonly notes: readonly Key[];
   /** The last event that was read. */
   readonly seq: number;
   readonly deletions: number;
-  /** Events were purged or are unreadable. */
+  /** Events were purged, are unreadable or do not name their object. */
   readonly hasGap: boolean;
   /** A user has purged content, so its manifests must leave the files too. */
   readonly hasPurge: boolean;
   readonly hasMore: boolean;
 }
 
-/** `withOutbox` includes the events that no sequencer has moved into the log. */
-export async function findChanges(read: Read, withOutbox: boolean): Promise<Changes> {
-  const subjects: Subject[] = [];
-  const times = new Map<string, number>();
-  let hasAccessChanged = false;
-  function add(event: OutboxEvent): void {
-    hasAccessChanged ||= changesAnonymousAccess(event);
-    for (const subject of subjectsOf(event)) {
-      subjects.push(subject);
-      const keys = [keyOf(subject)];
-      if (subject.type === "manifest") keys.push(keyOf({ ...subject, type: "repository" }));
-      for (const key of keys) times.set(key, Math.max(event.occurredMs, times.get(key) ?? 0));
-    }
+/** Collects changes in the order in which they happened. */
+class Collector {
+  readonly objects = new Map<string, Changed>();
+  readonly rules = new Map<string, RuleEntry>();
+  hasAccessChanged = false;
+  hasUnnamed = false;
+
+  add(change: Change, atMs?: number): void {
+    const key = keyOf(change.subject);
+    const known = this.objects.get(key);
+    this.objects.set(key, {
+      ...known,
+      ...change,
+      history: withHistory(known?.history ?? {}, change.history ?? {}),
+      ...(atMs !== undefined && { lastMs: Math.max(atMs, known?.lastMs ?? 0) }),
+    });
   }
-  if (withOutbox) for (const event of await readOutbox(read)) add(event);
-  const [cursor, head, notes] = await read((reader) =>
-    Promise.all([
-      findCursor(reader, journalCursor),
-      readHead(reader),
-      reader.scan(journalNotes.range(), { limit: notesMax }),
-    ]),
+
+  addEvent(event: OutboxEvent & { readonly seq?: number }): void {
+    const { occurredMs, seq } = event;
+    this.hasAccessChanged ||= changesAnonymousAccess(event);
+    this.hasUnnamed ||= lacksLabelId(event);
+    for (const change of changesIn(event)) this.addWithRepository(change, occurredMs);
+    const rule = ruleChangedBy(event);
+    if (rule !== null) this.addRule(rule, occurredMs, seq);
+  }
+
+  addRule(rule: RuleEntry["rule"], changedMs: number, seq: number | undefined): void {
+    this.rules.set(rule, { type: "rule", rule, changedMs, ...(seq !== undefined && { seq }) });
+  }
+
+  async addNote(read: Read, { labelId, purgedMs, ...subject }: Note, atMs: number): Promise<void> {
+    if (labelId !== undefined) {
+      this.add({ subject: { type: "label", id: labelId }, history: { arrivedMs: atMs } }, atMs);
+    } else if (purgedMs !== undefined) {
+      this.addWithRepository({ subject, ending: { isPermanent: true } }, purgedMs);
+    } else for await (const each of withManifests(read, subject)) this.add({ subject: each });
+  }
+
+  /** A manifest's repository is described with it. If that is absent, it needs a time too. */
+  private addWithRepository(change: Change, atMs: number): void {
+    const { subject } = change;
+    this.add(change, atMs);
+    if (subject.type !== "manifest") return;
+    this.add({ subject: { type: "repository", repository: subject.repository } }, atMs);
+  }
+}
+
+export interface ChangeQuery {
+  readonly state: JournalState;
+  /** Includes the events that no sequencer has moved into the log. */
+  readonly withOutbox: boolean;
+  readonly nowMs: number;
+}
+
+export async function findChanges(read: Read, query: ChangeQuery): Promise<Changes> {
+  const { state, withOutbox, nowMs } = query;
+  const found = new Collector();
+  // One snapshot shows every change that is committed, whether in the log, the outbox or a note.
+  const { cursor, head, notes, outbox, startTs } = await read((reader) =>
+    readWaiting(reader, withOutbox ? eventsMax : paged.limit),
   );
-  const after = Math.min(cursor ?? head.seq, head.seq);
+  const noted = notes.flatMap(({ key, value }) => {
+    const note = readable(value, journalNotes.decode);
+    return note === null ? [] : { note, atMs: Number(journalNotes.idOf(key).startTs >> 18n) };
+  });
+  for (const { note, atMs } of noted) await found.addNote(read, note, atMs);
+
+  // The events that release 0.5.0 has passed are read again, for their labels, rules and purges.
+  const passed = Math.min(cursor ?? head.seq, head.seq);
+  const after = Math.min(passed, state.fullSeq ?? passed);
   let { seq } = head;
   let events = 0;
   let deletions = 0;
@@ -74,24 +146,26 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
       events += 1;
       if (event.type.endsWith(".deleted")) deletions += 1;
       hasPurge ||= isPurgeByUser(event);
-      add(event);
+      found.addEvent(event);
       if (events >= eventsMax) seq = event.seq;
     }
     if (events >= eventsMax) break;
   }
-  if (hasAccessChanged) {
+  if (withOutbox) for (const event of outbox.events) found.addEvent(event);
+  if (found.hasAccessChanged) {
     for (const project of await read(listPublicProjects))
-      subjects.push({ type: "project", project });
+      found.add({ subject: { type: "project", project } });
   }
-  const noted = notes.flatMap(({ value }) => readable(value, journalNotes.decode) ?? []);
-  for (const note of noted) {
-    for await (const subject of withManifests(read, note)) subjects.push(subject);
-  }
-  const hasGap = events < seq - after || noted.length < notes.length || after !== cursor;
+  const hasMissed = events < seq - after || passed !== cursor || state.fullSeq === undefined;
+  // A new branch always has a gap, where the numbers of the lost events were skipped.
+  if (hasMissed && state.fill !== null) found.addRule("unknown", nowMs, seq);
+  const hasGap = hasMissed || found.hasUnnamed || noted.length < notes.length;
   const hasMore = seq < head.seq || notes.length === notesMax;
+  const isOutboxDone = outbox.isWhole && (withOutbox || !outbox.events.some(isJournaled));
   return {
-    subjects,
-    times,
+    objects: found.objects,
+    rules: [...found.rules.values()],
+    coveredTs: isOutboxDone && !hasMore ? String(startTs) : null,
     notes: notes.map(({ key }) => key),
     seq,
     deletions,
@@ -101,49 +175,24 @@ export async function findChanges(read: Read, withOutbox: boolean): Promise<Chan
   };
 }
 
-function changesAnonymousAccess(event: OutboxEvent): boolean {
-  if (event.type !== "managed" || event.resource !== "configuration") return false;
-  return event.name.split(",").includes("anonymous_access");
+async function readWaiting(reader: Reader, outboxMax: number) {
+  const [cursor, head, notes, outbox] = await Promise.all([
+    findCursor(reader, journalCursor),
+    readHead(reader),
+    reader.scan(journalNotes.range(), { limit: notesMax }),
+    readOutbox(reader, outboxMax),
+  ]);
+  return { cursor, head, notes, outbox, startTs: reader.startTs };
 }
 
-function isPurgeByUser(event: OutboxEvent): boolean {
-  return (
-    event.type === "managed" && event.operation === "purge" && event.actor !== "GARBAGE_COLLECTION"
-  );
-}
-
-async function readOutbox(read: Read): Promise<OutboxEvent[]> {
+async function readOutbox(reader: Reader, eventsMax: number) {
   const events: OutboxEvent[] = [];
-  for await (const page of scanPages(read, outboxRows.range(), { ...paged, mayBeSlow: true })) {
+  const options = { ...paged, mayBeSlow: true };
+  for await (const page of scanPages(oneSnapshot(reader), outboxRows.range(), options)) {
     events.push(...page.flatMap(({ value }) => readable(value, outboxRows.decode) ?? []));
-    if (events.length >= eventsMax) break;
+    if (events.length >= eventsMax) return { events, isWhole: false };
   }
-  return events;
-}
-
-function subjectsOf(event: OutboxEvent): Subject[] {
-  switch (event.type) {
-    case "artifact.pushed":
-    case "artifact.deleted": {
-      const { repository, digest } = event;
-      const tags = event.tags.map((tag): Subject => ({ type: "tag", repository, tag }));
-      return [{ type: "manifest", repository, digest }, ...tags];
-    }
-    case "tag.deleted":
-    case "tag.version-raised":
-      return [{ type: "tag", repository: event.repository, tag: event.tag }];
-    case "repository.deleted":
-      return [{ type: "repository", repository: event.repository }];
-    case "project.created":
-    case "project.updated":
-    case "project.deleted":
-      return [{ type: "project", project: event.project }];
-    default: {
-      const change = copyChangeIn(event);
-      if (change === null) return [];
-      return [{ type: "manifest", repository: change.repository, digest: change.copy }];
-    }
-  }
+  return { events, isWhole: true };
 }
 
 async function* withManifests(read: Read, note: Subject): AsyncGenerator<Subject> {
@@ -167,7 +216,7 @@ async function* withManifests(read: Read, note: Subject): AsyncGenerator<Subject
  */
 export async function* describeChanges(
   read: Read,
-  { subjects, times }: Changes,
+  { objects, rules }: Changes,
   nowMs: number,
 ): AsyncGenerator<StoredEntry> {
   const found = new Map<string, Subject>();
@@ -182,11 +231,18 @@ export async function* describeChanges(
     manifests.push(subject);
     add({ type: "repository", repository: subject.repository });
   }
-  const dated = (entry: StoredEntry): StoredEntry =>
-    entry.type === "deletion" ? { ...entry, deletedMs: times.get(keyOf(entry)) ?? nowMs } : entry;
+  function dated(entry: StoredEntry): StoredEntry {
+    if (!hasHistory(entry)) return entry;
+    const { history = {}, ending, lastMs } = objects.get(keyOf(entry)) ?? {};
+    const ended =
+      entry.type === "deletion"
+        ? { ...entry, ...ending, deletedMs: lastMs ?? entry.deletedMs }
+        : entry;
+    return withHistory(ended, history);
+  }
   const sorted = () => [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
 
-  for (const subject of subjects) add(subject);
+  for (const { subject } of objects.values()) add(subject);
   const tagNames = sorted().filter(({ type }) => type === "tag");
   const tags: StoredEntry[] = [];
   for await (const tag of readEntries(read, tagNames, nowMs)) {
@@ -207,9 +263,12 @@ export async function* describeChanges(
     }
   }
   const others = sorted().filter(({ type }) => type !== "tag");
+  const waiting = rules.toSorted((a, b) => (a.rule < b.rule ? -1 : 1));
   for await (const entry of readEntries(read, others, nowMs)) {
+    if (waiting[0] !== undefined && keyOf(waiting[0]) < keyOf(entry)) yield* waiting.splice(0);
     // A foreign layer, or a child of a sparse index, is absent without having been deleted.
     if (entry.type !== "deletion" || named.has(keyOf(entry))) yield dated(entry);
   }
+  yield* waiting;
   yield* tags;
 }

@@ -1,14 +1,32 @@
-// What the journal says about each object, and which of two statements about one object counts.
+// What the journal records about each object. precedence.core.ts combines two rows of one object.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
 import type { ProjectName } from "../../core/project-name.ts";
+import type { AuditResourceType } from "../../schema/event.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
 
-export interface ProjectEntry {
+/** What a branch has seen happen to an object. It shows which of two branches has the newer state. */
+export interface History {
+  /** The last push or restore. Unlike `pushedMs` and `createdMs`, it is never carried over from before. */
+  readonly arrivedMs?: number;
+  /** The last deletion of a manifest that has arrived again. It removed all its labels. */
+  readonly removedMs?: number;
+  /** When each label was last added to a manifest or removed from it, by ID. */
+  readonly labelledMs?: Readonly<Record<number, number>>;
+}
+
+interface Revivable extends History {
+  /** A lost commit had deleted the object. Only the reader sets it. */
+  readonly lostDeletion?: DeletionEntry;
+}
+
+export interface ProjectEntry extends Revivable {
   readonly type: "project";
   readonly project: ProjectName;
   readonly kind: "ordinary" | "proxy-cache" | "virtual";
   readonly hasLocalName?: boolean;
+  /** The proxy cache serves images that its upstream has deleted, so it may have their only copy. */
+  readonly keepsDeleted?: boolean;
   /** Who could pull. A rebuild uses it only to restrict a project of older metadata. */
   readonly visibility?: Visibility;
   readonly createdMs: number;
@@ -24,15 +42,32 @@ export interface BlobEntry {
   readonly otherLocations?: readonly string[];
 }
 
-export interface RepositoryEntry {
+export interface LabelEntry extends Revivable {
+  readonly type: "label";
+  readonly id: number;
+  readonly name: string;
+  readonly description: string;
+  readonly color: string;
+  /** Null for a global label. */
+  readonly project: ProjectName | null;
+  readonly createdMs: number;
+  readonly updatedMs: number;
+}
+
+/** The last change of a kind of rule, account or setting. The journal never has their content. */
+export interface RuleEntry {
+  readonly type: "rule";
+  /** `unknown` stands for events that the journal has missed. */
+  readonly rule: AuditResourceType | "unknown";
+  readonly changedMs: number;
+  /** The number of its event, unless that was still in the outbox. */
+  readonly seq?: number;
+}
+
+export interface RepositoryEntry extends Revivable {
   readonly type: "repository";
   readonly repository: RepositoryName;
   readonly createdMs: number;
-}
-
-interface Revivable {
-  /** A lost commit had deleted the object. Only the reader sets it. */
-  readonly wasDeleted?: boolean;
 }
 
 export interface ManifestEntry extends Revivable {
@@ -48,6 +83,8 @@ export interface ManifestEntry extends Revivable {
   readonly optionalBlobs?: readonly Digest[];
   /** Set for an eStargz copy. `isPushed` means that a user has also pushed it. */
   readonly copyOf?: { readonly original: Digest; readonly isPushed: boolean };
+  /** The IDs of its labels, of which some may have been deleted. Absent if they are unknown. */
+  readonly labels?: readonly number[];
 }
 
 export interface TagEntry extends Revivable {
@@ -64,22 +101,33 @@ export interface TagEntry extends Revivable {
 export type Subject =
   | Pick<ProjectEntry, "type" | "project">
   | Pick<BlobEntry, "type" | "digest">
+  | Pick<LabelEntry, "type" | "id">
   | Pick<RepositoryEntry, "type" | "repository">
   | Pick<ManifestEntry, "type" | "repository" | "digest">
   | Pick<TagEntry, "type" | "repository" | "tag">;
 
 /** The manifests and tags of a deleted repository or project each have a deletion of their own. */
-export interface DeletionEntry {
+export interface DeletionEntry extends History {
   readonly type: "deletion";
   readonly of: Subject;
   /** The time of its event, or else when the journal noticed it. */
   readonly deletedMs: number;
   /** The version of a tag's tombstone, if it is known. */
   readonly tagVersion?: number;
+  /** A user has purged the manifest, at `deletedMs`. Such an entry never expires. */
+  readonly isPermanent?: boolean;
+  /** The tag went with the purge of this manifest. */
+  readonly purgedWith?: Digest;
 }
 
-export type LiveEntry = ProjectEntry | BlobEntry | RepositoryEntry | ManifestEntry | TagEntry;
-export type JournalEntry = LiveEntry | DeletionEntry;
+export type LiveEntry =
+  | ProjectEntry
+  | BlobEntry
+  | LabelEntry
+  | RepositoryEntry
+  | ManifestEntry
+  | TagEntry;
+export type JournalEntry = LiveEntry | DeletionEntry | RuleEntry;
 
 /** An object with an unreadable record keeps its earlier entry. */
 export type StoredEntry = JournalEntry | { readonly type: "unreadable"; readonly of: Subject };
@@ -94,15 +142,27 @@ export interface Row {
 export interface Fill {
   readonly run: number;
   readonly startedMs: number;
+  /**
+   * The fill listed the labels, and the branch has missed no change of a label, rule or purge since.
+   * Release 0.5.0 records none of these.
+   */
+  readonly hasLabels?: boolean;
 }
 
-/** Within a type, keys sort like those of the metadata store. */
+/**
+ * Within a type, keys sort like those of the metadata store. Labels and rules have keys among those of
+ * blobs, because that is how they are stored (format.ts).
+ */
 export function keyOf(entry: Subject | StoredEntry): string {
   switch (entry.type) {
     case "project":
       return `1 ${entry.project}`;
     case "blob":
       return `2 ${entry.digest}`;
+    case "label":
+      return `2 ~label ${String(entry.id).padStart(10, "0")}`;
+    case "rule":
+      return `2 ~rule ${entry.rule}`;
     case "repository":
       return `3 ${entry.repository}`;
     case "manifest":
@@ -114,51 +174,28 @@ export function keyOf(entry: Subject | StoredEntry): string {
   }
 }
 
-/** Combines two rows of one object in one branch. */
-export function newerRow(a: Row, b: Row): Row {
-  const [older, newer] = a.run <= b.run ? [a, b] : [b, a];
-  const { entry } = newer.entry.type === "unreadable" ? older : newer;
-  return { run: newer.run, entry };
-}
-
-/** An object whose newest row is older than the last fill was deleted. A blob then has no row. */
-export function afterFill(row: Row, fill: Fill | null): Row | null {
-  const { entry } = row;
-  if (fill === null || row.run >= fill.run || entry.type === "deletion") return row;
-  if (entry.type === "blob" || entry.type === "unreadable") return null;
-  const version = entry.type === "tag" && { tagVersion: entry.tagVersion + 1 };
-  const of = subjectOf(entry);
-  return { ...row, entry: { type: "deletion", of, deletedMs: fill.startedMs, ...version } };
-}
-
-function subjectOf(entry: Exclude<LiveEntry, BlobEntry>): Subject {
+export function subjectOf(entry: LiveEntry): Subject {
   if (entry.type === "project") return { type: "project", project: entry.project };
+  if (entry.type === "blob") return { type: "blob", digest: entry.digest };
+  if (entry.type === "label") return { type: "label", id: entry.id };
   const { type, repository } = entry;
   if (type === "manifest") return { type, repository, digest: entry.digest };
   return type === "tag" ? { type, repository, tag: entry.tag } : { type, repository };
 }
 
-/**
- * Combines the rows of one object in two branches. The later one counts, but it may have inherited
- * an object, a deletion or a location from before the lost commits.
- */
-export function acrossBranches(earlier: Row, later: Row, futureMs: number): Row {
-  const [was, is] = [earlier.entry, later.entry];
-  if (is.type === "unreadable") return earlier;
-  if (is.type === "deletion")
-    return isDeletedAfter(is.deletedMs, madeMs(was), futureMs) ? later : earlier;
-  if (was.type === "tag" && is.type === "tag" && was.tagVersion > is.tagVersion) return earlier;
-  if (is.type === "tag" || is.type === "manifest") {
-    const wasDeleted =
-      was.type === "deletion"
-        ? was.deletedMs >= is.pushedMs
-        : "wasDeleted" in was && was.pushedMs === is.pushedMs;
-    return wasDeleted ? { ...later, entry: { ...is, wasDeleted } } : later;
-  }
-  if (was.type !== "blob" || is.type !== "blob") return later;
-  const known = [was.location, ...(was.otherLocations ?? [])];
-  const otherLocations = known.filter((location) => location !== is.location);
-  return otherLocations.length === 0 ? later : { ...later, entry: { ...is, otherLocations } };
+/** Returns the deletion that applies to the object, also if the metadata store has lost it. */
+export function deletionOf(entry: StoredEntry): DeletionEntry | null {
+  if (entry.type === "deletion") return entry;
+  return "lostDeletion" in entry ? (entry.lostDeletion ?? null) : null;
+}
+
+/** Returns when the object was last created, pushed or restored, or 0 if that is unknown. */
+export function madeMs(entry: StoredEntry): number {
+  return Math.max(
+    "createdMs" in entry ? entry.createdMs : 0,
+    "pushedMs" in entry ? entry.pushedMs : 0,
+    "arrivedMs" in entry ? (entry.arrivedMs ?? 0) : 0,
+  );
 }
 
 /**
@@ -171,7 +208,24 @@ export function isDeletedAfter(deletedMs: number, createdMs: number, futureMs: n
   );
 }
 
-function madeMs(entry: StoredEntry): number {
-  if ("pushedMs" in entry) return entry.pushedMs;
-  return "createdMs" in entry ? entry.createdMs : 0;
+export function hasHistory(
+  entry: StoredEntry,
+): entry is Exclude<JournalEntry, BlobEntry | RuleEntry> {
+  return entry.type !== "blob" && entry.type !== "rule" && entry.type !== "unreadable";
+}
+
+/** Adds a history to the entry's own. The later of two times counts. */
+export function withHistory<Entry extends History>(entry: Entry, other: History): Entry {
+  const arrivedMs = Math.max(entry.arrivedMs ?? 0, other.arrivedMs ?? 0);
+  const removedMs = Math.max(entry.removedMs ?? 0, other.removedMs ?? 0);
+  const labelledMs = { ...entry.labelledMs };
+  for (const [id, timeMs] of Object.entries(other.labelledMs ?? {})) {
+    labelledMs[Number(id)] = Math.max(timeMs, labelledMs[Number(id)] ?? 0);
+  }
+  return {
+    ...entry,
+    ...(arrivedMs > 0 && { arrivedMs }),
+    ...(removedMs > 0 && { removedMs }),
+    ...(other.labelledMs && { labelledMs }),
+  };
 }

@@ -2,6 +2,7 @@
 
 import { gunzipSync, gzipSync } from "node:zlib";
 import { IoError } from "@sampan/env";
+import { keyOf, type Row, type StoredEntry } from "./entries.core.ts";
 import type { Run } from "./state.core.ts";
 
 const formatVersion = 1;
@@ -41,18 +42,51 @@ export function partsIn(files: readonly string[], branch: string): string[] {
   return files.filter((name) => branchOf(name) === branch && name !== indexName(branch));
 }
 
+/** A row as it is in a file. */
+export interface Line {
+  readonly run: number;
+  readonly entry: StoredEntry & { readonly holds?: StoredEntry };
+}
+
+/**
+ * Release 0.5.0 fails on an unknown type of entry. So an entry about a label or a rule is stored inside
+ * the deletion of a blob that cannot exist. That release sorts it correctly, keeps it when it compacts,
+ * never finds it expired, and ignores it in a rebuild.
+ */
+export function encodeRow({ run, entry }: Row): string {
+  const { type } = "of" in entry ? entry.of : entry;
+  if (type !== "label" && type !== "rule") return JSON.stringify({ run, entry });
+  const of = { type: "blob", digest: keyOf(entry).slice("2 ".length) };
+  const deletedMs = Number.MAX_SAFE_INTEGER;
+  return JSON.stringify({ run, entry: { type: "deletion", of, deletedMs, holds: entry } });
+}
+
+export function decodeRow({ run, entry }: Line): Row {
+  return { run, entry: entry.holds ?? entry };
+}
+
+export interface Header {
+  /** In the last part of a run of changes. See `BranchIndex`. */
+  readonly coveredTs?: string | null;
+}
+
 /** Each line is a JSON value. */
-export function encodeFile(name: string, lines: readonly string[]): Uint8Array {
-  const header = JSON.stringify({ version: formatVersion, name });
+export function encodeFile(name: string, lines: readonly string[], more: Header = {}): Uint8Array {
+  const header = JSON.stringify({ version: formatVersion, name, ...more });
   return gzipSync(`${[header, ...lines].join("\n")}\n`, { level: 1 });
 }
 
 /** Returns null if the file is torn or altered. Throws if a later release wrote it. */
-export function decodeFile<Line>(name: string, bytes: Uint8Array): Line[] | null {
+export function decodeFile<Value>(
+  name: string,
+  bytes: Uint8Array,
+): { readonly header: Header; readonly lines: Value[] } | null {
   const [first, ...lines] = parseLines(bytes);
-  const header = first as { readonly version?: unknown; readonly name?: unknown } | undefined;
+  const header = first as
+    | (Header & { readonly version?: unknown; readonly name?: unknown })
+    | undefined;
   if (header?.name !== name) return null;
-  if (header.version === formatVersion) return lines as Line[];
+  if (header.version === formatVersion) return { header, lines: lines as Value[] };
   throw new IoError("io", `journal file ${name} has format ${header.version}; upgrade Sampan`);
 }
 

@@ -4,8 +4,8 @@ import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { createStallWatch } from "../../meta/health.ts";
-import { journalBehind } from "./journal.health.ts";
 import type { JournalDeps } from "./branch.ts";
+import { journalBehind } from "./journal.health.ts";
 import { createJournalWriter } from "./writer.job.ts";
 
 export function createJournalFeature(

@@ -1,24 +1,21 @@
 // Reads the state that the journal describes. It holds one part of each run in memory.
 
 import type { SideFiles } from "../../blobs/side-files.ts";
-import {
-  acrossBranches,
-  afterFill,
-  type JournalEntry,
-  keyOf,
-  newerRow,
-  type Row,
-} from "./entries.core.ts";
+import { type JournalEntry, keyOf, type Row } from "./entries.core.ts";
 import {
   branchOf,
   decodeFile,
+  decodeRow,
   indexName,
   isJournalFile,
+  type Line,
   partsIn,
   partsOf,
+  runNumberOf,
   runOf,
 } from "./format.ts";
-import type { BranchIndex } from "./state.core.ts";
+import { acrossBranches, afterFill, newerRow } from "./precedence.core.ts";
+import { type BranchIndex, laterTs } from "./state.core.ts";
 
 export interface JournalFault {
   readonly file: string;
@@ -30,17 +27,34 @@ export interface Source {
   onFault(fault: JournalFault): void;
 }
 
+export interface JournalBranch {
+  readonly name: string;
+  /** False if it may lack labels, purges or changes of rules, as when release 0.5.0 has written it. */
+  readonly hasLabels: boolean;
+  /** The branch has every change up to this timestamp of the store. Null if none is known. */
+  readonly coveredTs: string | null;
+  /**
+   * Yields the newest row of each object that a run after `afterRun` has described. A fill describes
+   * every object that exists.
+   */
+  rows(afterRun?: number): AsyncGenerator<Row>;
+}
+
 export interface Journal {
   readonly isEmpty: boolean;
   /** False if no fill has finished, so that content from before the journal may be absent. */
   readonly isFilled: boolean;
-  /** About as many as the entries, or more. */
+  /** True if every branch has labels. */
+  readonly hasLabels: boolean;
+  /** The oldest comes first. */
+  readonly branches: readonly JournalBranch[];
+  /** About as many as the entries. */
   readonly rows: number;
   /** The faults that have been met so far, each once. */
   faults(): JournalFault[];
   /**
-   * Yields one entry for each object: projects, then blobs, repositories, manifests and tags, each by
-   * name and digest. A deletion is in the place of its object. Each call reads the files again.
+   * Yields one entry for each object: projects, then blobs, labels, rules, repositories, manifests and
+   * tags, each by key. A deletion is in the place of its object. Each call reads the files again.
    */
   entries(keep?: EntryFilter): AsyncGenerator<JournalEntry>;
 }
@@ -60,39 +74,26 @@ export async function openJournal(
   const files = await listJournal(sideFiles);
   const faults = new Map<string, JournalFault>();
   const source: Source = { sideFiles, onFault: (fault) => faults.set(fault.file, fault) };
-  const branches: (BranchIndex & { readonly parts: string[] })[] = [];
-  for (const branch of new Set(files.map(branchOf))) {
-    const [index] = await readFile<BranchIndex>(source, indexName(branch));
-    const { runs = [], fill = null } = index ?? {};
-    // A part that the index lacks is just as true: its writer stopped before it wrote the index.
-    const parts = new Set([...partsIn(files, branch), ...runs.flatMap(partsOf)]);
-    branches.push({ runs, fill, parts: [...parts].sort() });
+  const branches: OpenedBranch[] = [];
+  for (const name of new Set(files.map(branchOf))) {
+    branches.push(await openForReading(source, name, partsIn(files, name)));
   }
 
-  async function* readBranch(
-    { parts, fill }: (typeof branches)[number],
-    keep: (entry: JournalEntry) => boolean,
-  ): AsyncGenerator<Row> {
-    let isWhole = true;
-    const onFault = (fault: JournalFault) => {
-      isWhole = false;
-      source.onFault(fault);
-    };
-    for await (const row of readParts({ sideFiles, onFault }, parts)) {
-      // If a part is lost, an object's absence from the fill does not show that it was deleted.
-      const current = isWhole ? afterFill(row, fill) : row;
-      if (current === null) continue;
-      if (current.entry.type === "unreadable" || keep(current.entry)) yield current;
+  async function* kept(branch: JournalBranch, keep: (entry: JournalEntry) => boolean) {
+    for await (const row of branch.rows()) {
+      if (row.entry.type === "unreadable" || keep(row.entry)) yield row;
     }
   }
 
   return {
     isEmpty: files.length === 0,
     isFilled: branches.some(({ fill }) => fill !== null),
+    hasLabels: branches.every(({ hasLabels }) => hasLabels),
+    branches,
     rows: branches.flatMap(({ runs }) => runs).reduce((sum, { rows }) => sum + rows, 0),
     faults: () => [...faults.values()],
     async *entries(keep = () => true) {
-      const streams = branches.map((each, at) => readBranch(each, (entry) => keep(entry, at)));
+      const streams = branches.map((each, at) => kept(each, (entry) => keep(entry, at)));
       for await (const { entry } of merge(streams, (a, b) => acrossBranches(a, b, futureMs))) {
         if (entry.type !== "unreadable") yield entry;
       }
@@ -100,18 +101,59 @@ export async function openJournal(
   };
 }
 
+type OpenedBranch = JournalBranch & BranchIndex;
+
+async function openForReading(
+  source: Source,
+  name: string,
+  stored: readonly string[],
+): Promise<OpenedBranch> {
+  const { sideFiles } = source;
+  const [index] = await readFile<BranchIndex>(source, indexName(name));
+  const { runs = [], fill = null } = index ?? {};
+  const hasLabels = index?.coveredTs !== undefined && fill?.hasLabels === true;
+  // A part that the index lacks is just as true: the index is not written after every run.
+  const listed = new Set(runs.flatMap(partsOf));
+  const parts = [...new Set([...stored, ...listed])].sort();
+  const unlisted = hasLabels ? parts.filter((part) => !listed.has(part)) : [];
+  let coveredTs = hasLabels ? (index?.coveredTs ?? null) : null;
+  for (const part of new Map(unlisted.map((each) => [runOf(each), each])).values()) {
+    const bytes = await sideFiles.read("journal", part);
+    coveredTs = laterTs(coveredTs, bytes && decodeFile(part, bytes)?.header.coveredTs);
+  }
+
+  async function* rows(afterRun = Number.NEGATIVE_INFINITY): AsyncGenerator<Row> {
+    let isWhole = true;
+    const onFault = (fault: JournalFault) => {
+      isWhole = false;
+      source.onFault(fault);
+    };
+    // A merged run has a higher number than any of its rows.
+    const wanted = parts.filter((part) => runNumberOf(part) > afterRun);
+    for await (const row of readParts({ sideFiles, onFault }, wanted)) {
+      // If a part is lost, an object's absence from the fill does not show that it was deleted.
+      const current = isWhole ? afterFill(row, fill) : row;
+      if (current !== null && current.run > afterRun) yield current;
+    }
+  }
+
+  return { name, runs, fill, hasLabels, coveredTs, rows };
+}
+
 /** Returns no lines for a torn or missing file. */
-export async function readFile<Line>(source: Source, file: string): Promise<Line[]> {
+export async function readFile<Value>(source: Source, file: string): Promise<Value[]> {
   const bytes = await source.sideFiles.read("journal", file);
-  const lines = bytes && decodeFile<Line>(file, bytes);
-  if (lines === null) source.onFault({ file, problem: bytes === null ? "missing" : "torn" });
-  return lines ?? [];
+  const decoded = bytes && decodeFile<Value>(file, bytes);
+  if (decoded === null) source.onFault({ file, problem: bytes === null ? "missing" : "torn" });
+  return decoded?.lines ?? [];
 }
 
 /** Yields the newest row of each object in some runs of one branch. */
 export function readParts(source: Source, parts: readonly string[]): AsyncGenerator<Row> {
   async function* readRun(run: string): AsyncGenerator<Row> {
-    for (const part of parts) if (part.startsWith(run)) yield* await readFile<Row>(source, part);
+    for (const part of parts) {
+      if (part.startsWith(run)) yield* (await readFile<Line>(source, part)).map(decodeRow);
+    }
   }
   return merge([...new Set(parts.map(runOf))].map(readRun), newerRow);
 }

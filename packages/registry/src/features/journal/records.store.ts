@@ -7,13 +7,16 @@ import { availableBlobs } from "../../content/blobs/optional-blobs.ts";
 import { manifestContents, manifestOutlines } from "../../content/manifests/content-records.ts";
 import { copyOrigins, originIn } from "../../content/manifests/lazy-copies.ts";
 import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
+import { lastArrivalMs } from "../../content/manifests/presence.ts";
 import { decodeRepository, repositoryRecords } from "../../content/repositories/repositories.ts";
 import { tagStateOf, tombstoneKey } from "../../content/tags/tag-versions.ts";
 import { ignoreUnreadable, readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
 import type { Table } from "../../meta/table.ts";
+import { projectSetting } from "../../schema/project-settings.ts";
 import { allowsAnonymous } from "../configuration/configuration.store.ts";
+import { labelIdsOfMany, labelRecords } from "../labels/tables.store.ts";
 import { effectiveVisibility } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import { findLocalName } from "../routing/local-names.store.ts";
@@ -52,6 +55,7 @@ export async function* scanEntries(read: Read, nowMs: number): AsyncGenerator<St
   }
   yield* entriesOf(projectRecords, (project) => ({ type: "project", project }));
   yield* entriesOf(blobRecords, (digest) => ({ type: "blob", digest }));
+  yield* entriesOf(labelRecords, (id) => ({ type: "label", id }));
   yield* entriesOf(repositoryRecords, (repository) => ({ type: "repository", repository }));
   yield* entriesOf(manifestLinks, (id) => ({ type: "manifest", ...id }));
   yield* entriesOf(tagRecords, (id) => ({ type: "tag", ...id }));
@@ -59,10 +63,16 @@ export async function* scanEntries(read: Read, nowMs: number): AsyncGenerator<St
 
 async function readPage(reader: Reader, page: readonly Subject[], nowMs: number) {
   const wanted = page.map((of) => ({ of, keys: keysOf(of) }));
-  const values = [...(await reader.getMany(wanted.flatMap(({ keys }) => keys)))];
+  const manifests = page.filter((of) => of.type === "manifest");
+  const [[...values], labels] = await Promise.all([
+    reader.getMany(wanted.flatMap(({ keys }) => keys)),
+    labelIdsOfMany(reader, manifests),
+  ]);
   const entries = wanted.map(async ({ of, keys }): Promise<StoredEntry> => {
-    const entry = entryOf(reader, of, values.splice(0, keys.length), nowMs);
-    return (await entry.catch(ignoreUnreadable)) ?? { type: "unreadable", of };
+    const ids = of.type === "manifest" ? labels.shift() : undefined;
+    const reading = entryOf(reader, of, values.splice(0, keys.length), nowMs);
+    const entry = (await reading.catch(ignoreUnreadable)) ?? { type: "unreadable", of };
+    return entry.type === "manifest" && ids !== undefined ? { ...entry, labels: ids } : entry;
   });
   return Promise.all(entries);
 }
@@ -73,6 +83,8 @@ function keysOf(of: Subject): Key[] {
       return [projectRecords.key(of.project)];
     case "blob":
       return [blobRecords.key(of.digest)];
+    case "label":
+      return [labelRecords.key(of.id)];
     case "repository":
       return [repositoryRecords.key(of.repository)];
     case "manifest":
@@ -105,7 +117,10 @@ async function entryOf(
         project,
         project.public && (await allowsAnonymous(reader)),
       );
-      if (registryId !== undefined) return { ...of, kind: "proxy-cache", createdMs, visibility };
+      if (registryId !== undefined) {
+        const keepsDeleted = projectSetting(project.metadata, "proxy_cache_local_on_not_found");
+        return { ...of, kind: "proxy-cache", createdMs, visibility, keepsDeleted };
+      }
       const hasLocalName = (await findLocalName(reader, of.project)) !== null;
       return {
         ...of,
@@ -119,9 +134,25 @@ async function entryOf(
       const { location, bytes } = blobRecords.decode(value);
       return { ...of, location, bytes };
     }
+    case "label": {
+      const { condemned, project, name, description, color, createdMs, updatedMs } =
+        labelRecords.decode(value);
+      if (condemned) return { type: "deletion", of, deletedMs };
+      return {
+        ...of,
+        name,
+        description,
+        color,
+        project: project?.name ?? null,
+        createdMs,
+        updatedMs,
+      };
+    }
     case "repository": {
       const { state, createdMs } = decodeRepository(value);
-      return state.type === "live" ? { ...of, createdMs } : { type: "deletion", of, deletedMs };
+      if (state.type === "live") return { ...of, createdMs };
+      // A new branch can inherit the record, and a later time would hide a lost push to the name.
+      return { type: "deletion", of, deletedMs: Number(state.atTs >> 18n) };
     }
     case "manifest":
       return manifestEntryOf(reader, of, value, others);
@@ -140,11 +171,21 @@ async function manifestEntryOf(
   [stored, origin, outline]: Values,
 ): Promise<ManifestEntry | null> {
   if (stored == null) return null;
-  const { mediaType, bytes, pushedMs } = manifestLinks.decode(link);
+  const record = manifestLinks.decode(link);
+  const { mediaType, bytes, pushedMs } = record;
+  const arrivedMs = lastArrivalMs(record);
   const copyOf = originIn(origin);
   const optional = readable(outline, manifestOutlines.decode)?.optionalBlobs;
   const held = optional && { optionalBlobs: await availableBlobs(reader, of.repository, optional) };
-  const entry = { ...of, mediaType, bytes, pushedMs, ...held, ...(copyOf && { copyOf }) };
+  const entry = {
+    ...of,
+    mediaType,
+    bytes,
+    pushedMs,
+    arrivedMs,
+    ...held,
+    ...(copyOf && { copyOf }),
+  };
   const { content } = manifestContents.decode(stored);
   if (content.type === "location") return { ...entry, content: { location: content.location } };
   if (computeDigest(content.bytes, digestAlgorithm(of.digest)) !== of.digest) return null;

@@ -14,6 +14,11 @@ export interface BranchIndex {
   readonly runs: readonly Run[];
   /** Null until the first fill has finished. */
   readonly fill: Fill | null;
+  /**
+   * A timestamp of the store, in decimal. The branch has every change that was committed until then.
+   * Null if none is known. An index that lacks the property was written by release 0.5.0.
+   */
+  readonly coveredTs?: string | null;
 }
 
 export interface JournalState extends BranchIndex {
@@ -24,6 +29,10 @@ export interface JournalState extends BranchIndex {
   readonly owner: string | null;
   /** Counts the changes of this record, by which the others see that the owner is alive. */
   readonly revision: number;
+  /** The last `revision` that a release after 0.5.0 has written. */
+  readonly fullRevision?: number;
+  /** The last event that such a release has read. Release 0.5.0 moves only the cursor. */
+  readonly fullSeq?: number;
   /** The last number that a run was given. */
   readonly lastRun: number;
   /** A fill with a higher run number is needed. */
@@ -33,10 +42,26 @@ export interface JournalState extends BranchIndex {
 }
 
 export const runsMax = 16;
+/** Every merge replaces the index, and a versioned bucket keeps each copy. */
+const runsMergedMin = 8;
 const deletionsPerFillMin = 1_000;
 
 export function withFillRequest(state: JournalState): JournalState {
   return { ...state, fillAfter: state.lastRun };
+}
+
+/** After changes that the journal may have missed, it claims nothing until the next fill has ended. */
+export function withGap(state: JournalState): JournalState {
+  const fill = state.fill && { run: state.fill.run, startedMs: state.fill.startedMs };
+  return { ...withFillRequest(state), fill, coveredTs: null };
+}
+
+export function indexOf({ runs, fill, coveredTs = null }: JournalState): BranchIndex {
+  return { runs, fill, coveredTs };
+}
+
+export function laterTs(a: string | null = null, b: string | null = null): string | null {
+  return a === null || (b !== null && BigInt(b) > BigInt(a)) ? b : a;
 }
 
 /** Garbage collection causes no events, so only a fill removes the rows of deleted blobs. */
@@ -51,7 +76,7 @@ export function runsToMerge(runs: readonly Run[]): Run[] {
   const chosen: Run[] = [];
   let rows = 0;
   for (const run of runs.toSorted((a, b) => a.rows - b.rows)) {
-    if (chosen.length >= 4 && run.rows > rows) break;
+    if (chosen.length >= runsMergedMin && run.rows > rows) break;
     chosen.push(run);
     rows += run.rows;
   }

@@ -5,7 +5,7 @@ import { findCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { hasRows } from "../../meta/table-scans.ts";
-import { type JournalState, needsFill, runsToMerge } from "./state.core.ts";
+import { type JournalState, needsFill, runsToMerge, withGap } from "./state.core.ts";
 import { journalNotes, journalState } from "./tables.store.ts";
 
 export const journalCursor = "journal";
@@ -13,7 +13,9 @@ export const journalCursor = "journal";
 /** Returns null unless a branch has begun in the store's current epoch. */
 export async function findState(reader: Reader): Promise<JournalState | null> {
   const [state, epoch] = await Promise.all([journalState.get(reader, null), readEpoch(reader)]);
-  return state?.epoch === epoch.id ? state : null;
+  if (state?.epoch !== epoch.id) return null;
+  // Release 0.5.0 has written last, and it passes over labels, rules and purges.
+  return state.fullRevision === state.revision ? state : withGap(state);
 }
 
 export async function readProgress(reader: Reader) {
@@ -23,7 +25,7 @@ export async function readProgress(reader: Reader) {
     readHead(reader),
     hasRows(reader, journalNotes.range()),
   ]);
-  const hasChanges = state === null || cursor !== head.seq || hasNotes;
+  const hasChanges = state === null || cursor !== head.seq || state.fullSeq !== cursor || hasNotes;
   const needsUpkeep = state !== null && (needsFill(state) || runsToMerge(state.runs).length > 0);
   return { state, cursor, head: head.seq, hasChanges, needsUpkeep };
 }

@@ -3,7 +3,7 @@
 import { fields, single, text, u64 } from "../../meta/key-formats.ts";
 import { json, table } from "../../meta/table.ts";
 import type { Subject } from "./entries.core.ts";
-import { type JournalState, withFillRequest } from "./state.core.ts";
+import { type JournalState, withGap } from "./state.core.ts";
 
 /** Without it, a new branch begins. */
 export const journalState = table({
@@ -15,16 +15,26 @@ export const journalState = table({
   repair: "delete",
 });
 
+/**
+ * Release 0.5.0 reads notes too, and fails on a type that it does not know. So a note about a project's
+ * label names the project.
+ */
+export type Note = Exclude<Subject, { readonly type: "label" }> & {
+  readonly labelId?: number;
+  /** An earlier branch has this purge of the manifest. */
+  readonly purgedMs?: number;
+};
+
 /** `key` is the `keyOf` of the object that changed. */
 export const journalNotes = table({
   prefix: ["journal", 2],
   key: fields({ startTs: u64, key: text }),
-  value: json<Subject>(),
+  value: json<Note>(),
   name: "a note for the journal",
   // A fill finds the change that the note was about.
   async repair({ transaction }) {
     const state = await journalState.get(transaction, null);
-    if (state !== null) journalState.put(transaction, null, withFillRequest(state));
+    if (state !== null) journalState.put(transaction, null, withGap(state));
     return null;
   },
 });

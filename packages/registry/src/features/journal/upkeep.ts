@@ -5,8 +5,10 @@ import { IoError, trustedTime } from "@sampan/env";
 import { parseBlobLocation } from "../../blobs/location.ts";
 import { locationOwners } from "../../content/blobs/locations.ts";
 import { cutoffMs } from "../../meta/ages/ages.ts";
-import { readEpoch } from "../../meta/epoch.ts";
+import { readReasonToWait } from "../../meta/hold.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
+import { hasPurgesLeft } from "../comparison/progress.store.ts";
+import { comparisons } from "../comparison/tables.store.ts";
 import {
   asRows,
   type Branch,
@@ -19,17 +21,20 @@ import {
   writeIndex,
   writeRun,
 } from "./branch.ts";
-import { afterFill, type Fill, newerRow, type Row, type Subject } from "./entries.core.ts";
+import { deletionOf, type Fill, keyOf, type Row, type StoredEntry } from "./entries.core.ts";
 import { branchOf, indexName, partsIn, partsOf, runOf } from "./format.ts";
 import { noteForJournal } from "./notes.store.ts";
-import { type JournalFault, merge, readFile, readParts } from "./reader.ts";
+import { afterFill, newerRow } from "./precedence.core.ts";
+import { type JournalFault, merge, openJournal, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
-import { needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
+import { indexOf, needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
+import type { Note } from "./tables.store.ts";
 
 export type Steps = AsyncGenerator<void, void>;
 
 /** A deletion matters only to a rebuild on metadata that is older. */
 const deletionKeptMs = 90 * 24 * 3_600_000;
+const notesTogether = 500;
 /** Compaction leaves the last space of a disk to the metadata store and to new changes. */
 const freeBytesMin = 4 * 1024 * 1024;
 
@@ -38,7 +43,9 @@ export async function* compact(branch: Branch): Steps {
   const { env, blobs } = branch;
   const { sideFiles } = blobs;
   const start = await startRun(branch);
-  const fill = needsFill(start) ? { run: start.lastRun, startedMs: env.clock.now() } : null;
+  const fill = needsFill(start)
+    ? { run: start.lastRun, startedMs: env.clock.now(), hasLabels: true }
+    : null;
   const inputs = fill === null ? runsToMerge(start.runs) : start.runs;
   const faults: JournalFault[] = [];
   const source = { sideFiles, onFault: (fault: JournalFault) => faults.push(fault) };
@@ -53,7 +60,10 @@ export async function* compact(branch: Branch): Steps {
       throw new IoError("unavailable", "another registry has compacted the journal");
     }
     const changed = { ...state, runs: withRun(state.runs, run, inputs) };
-    return fill === null ? changed : { ...changed, fill, deletions: 0 };
+    if (fill === null) return changed;
+    // A gap that has opened since the start requests another fill, and may hide a label from this one.
+    const hasLabels = fill.run > state.fillAfter || state.fill?.hasLabels === true;
+    return { ...changed, fill: { ...fill, hasLabels }, deletions: 0 };
   });
   await writeIndex(branch);
   // This includes the parts that a crashed writer has left.
@@ -77,7 +87,7 @@ async function* filled(
     earlierFiles(branch).length > 0 ? 0 : cutoffMs(branch.env.clock, deletionKeptMs);
   // A tag may have moved to a manifest that the scan had already passed. It keeps its entry here, and
   // the next run writes it together with that manifest.
-  const moved: Subject[] = [];
+  const moved: Note[] = [];
   function combine(old: Row, found: Row): Row {
     const [was, is] = [old.entry, found.entry];
     if (was.type !== "tag" || is.type !== "tag" || was.digest === is.digest) {
@@ -91,7 +101,9 @@ async function* filled(
     if (tag !== undefined) await commit(branch.store, async (to) => noteForJournal(to, tag));
     const row = afterFill(newest, fill);
     if (row === null) continue;
-    if (row.entry.type !== "deletion" || row.entry.deletedMs >= expiredMs) yield row;
+    const { entry } = row;
+    // A backup of any age may have the purged manifest.
+    if (entry.type !== "deletion" || entry.isPermanent || entry.deletedMs >= expiredMs) yield row;
   }
 }
 
@@ -109,11 +121,11 @@ async function* whileSpaceLasts({ blobs }: Branch, rows: AsyncIterable<Row>): As
 /** Reads every file of the branch. It rewrites a wrong index, and requests a fill for a lost part. */
 export async function* verify(branch: Branch): Steps {
   const { sideFiles } = branch.blobs;
-  const { runs, fill } = await readState(branch);
+  const expected = indexOf(await readState(branch));
   const [index] = await readFile({ sideFiles, onFault: () => undefined }, indexName(branch.name));
-  if (!isDeepStrictEqual(index, { runs, fill })) await writeIndex(branch);
+  if (!isDeepStrictEqual(index, expected)) await writeIndex(branch);
   const faults: JournalFault[] = [];
-  for (const part of runs.flatMap(partsOf)) {
+  for (const part of expected.runs.flatMap(partsOf)) {
     await readFile({ sideFiles, onFault: (fault) => faults.push(fault) }, part);
     if (faults[0] !== undefined) return reportFault(branch, faults[0]);
     yield;
@@ -142,19 +154,53 @@ export async function* retire(branch: Branch): AsyncGenerator<void, boolean> {
   if (files.length === 0) return true;
   const mayDelete = async () =>
     !needsFill(await readState(branch)) &&
-    (await withSnapshot(store, readEpoch)).loss === null &&
+    !hasPurgesLeft(await withSnapshot(store, (reader) => comparisons.get(reader, null))) &&
+    (await withSnapshot(store, (reader) => readReasonToWait(reader, "deletes-blobs"))) === null &&
     (await blobs.mayDelete?.()) !== false;
   if (!(await mayDelete())) return false;
   for (const file of files) {
     if (await namesUnknownBlob(branch, file)) return false;
     yield;
   }
+  if (!(yield* carryPurges(branch))) return false;
   for (const file of files) {
     if (!(await mayDelete())) return false;
     await blobs.sideFiles.delete("journal", file);
     yield;
   }
   return true;
+}
+
+/**
+ * Leaves a note for each purge that only earlier branches have, so that the next run writes it. Returns
+ * true if there is none, and if no purged manifest has come back with older metadata.
+ */
+async function* carryPurges(branch: Branch): AsyncGenerator<void, boolean> {
+  const journal = await openJournal(branch.blobs.sideFiles);
+  const own = new Set<string>();
+  const notes: Note[] = [];
+  const writeNotes = (page: readonly Note[]) =>
+    commit(branch.store, async (to) => {
+      for (const note of page) noteForJournal(to, note);
+    });
+  function noticeOwn(entry: StoredEntry, at: number): boolean {
+    const isOwn = journal.branches[at]?.name === branch.name;
+    if (isOwn && deletionOf(entry)?.isPermanent) own.add(keyOf(entry));
+    return true;
+  }
+  let isDone = true;
+  let count = 0;
+  for await (const entry of journal.entries(noticeOwn)) {
+    if (++count % 5_000 === 0) yield;
+    const deletion = deletionOf(entry);
+    if (own.delete(keyOf(entry)) || !deletion?.isPermanent) continue;
+    isDone = false;
+    if (entry.type !== "deletion" || entry.of.type !== "manifest") continue;
+    notes.push({ ...entry.of, purgedMs: entry.deletedMs });
+    if (notes.length === notesTogether) await writeNotes(notes.splice(0));
+  }
+  if (notes.length > 0) await writeNotes(notes);
+  return isDone;
 }
 
 /** Returns true if the file describes a blob that is stored, but has no record. */

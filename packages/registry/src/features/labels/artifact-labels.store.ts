@@ -115,5 +115,5 @@ export async function writeArtifactLabel(
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
   const name = `${what.name} on ${repository}@${digest}`;
   const project = projectOf(repository);
-  outbox.add({ type: "managed", resource: "artifact-label", operation, name, project });
+  outbox.add({ type: "managed", resource: "artifact-label", operation, name, project, labelId });
 }

@@ -12,6 +12,7 @@ import { type Attempt, type CommitFailure, runTransaction } from "../../meta/out
 import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";
 import { idSequences, takeId } from "../imported-ids/ids.store.ts";
+import { noteLabelForJournal } from "../journal/notes.store.ts";
 import { findProject } from "../projects/projects.store.ts";
 import { projectRecords } from "../projects/tables.store.ts";
 import {
@@ -136,6 +137,7 @@ export function restoreLabel(
       condemned: false,
       birthTs: String(transaction.startTs),
     });
+    noteLabelForJournal(transaction, project.name, label.id);
     return ok(null);
   });
 }
@@ -227,7 +229,7 @@ async function condemn(
   return ok(null);
 }
 
-/** Labels removed per transaction when a project is deleted. Each costs two keys. */
+/** Labels removed per transaction when a project is deleted. Each costs three keys. */
 const removedTogetherMax = 200;
 
 /**
@@ -244,7 +246,9 @@ export async function removeProjectLabels(
   });
   const ids = entries.flatMap(({ value }) => readable(value, labelNames.decode)?.id ?? []);
   for (const record of await labelRecords.readable.getMany(transaction, ids)) {
-    if (record !== null && !record.condemned) onRemoved?.(labelIn(record));
+    if (record === null || record.condemned) continue;
+    onRemoved?.(labelIn(record));
+    if (record.project !== null) noteLabelForJournal(transaction, record.project.name, record.id);
   }
   for (const { key } of entries) transaction.delete(key);
   for (const id of ids) labelRecords.delete(transaction, id);
@@ -259,5 +263,12 @@ function addEvent(
   const outbox = createOutbox(transaction, { actor: what.actor, occurredMs: what.nowMs });
   const { operation } = what;
   const project = label.project?.name ?? null;
-  outbox.add({ type: "managed", resource: "label", operation, name: label.name, project });
+  outbox.add({
+    type: "managed",
+    resource: "label",
+    operation,
+    name: label.name,
+    project,
+    labelId: label.id,
+  });
 }

@@ -3,6 +3,7 @@
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../../core/project-name.ts";
 import { digest, fields, repository, text, u32 } from "../../meta/key-formats.ts";
+import { keyAfter } from "../../meta/keys.ts";
 import { empty, json, type Owners, type Table, table } from "../../meta/table.ts";
 import { findRow } from "../../meta/table-scans.ts";
 import { projectIds } from "../projects/tables.store.ts";
@@ -96,6 +97,30 @@ export async function labelIdsOf(reader: Reader, of: Owners["manifest"]): Promis
   const range = manifestLabels.range({ repository: of.repository, digest: of.digest });
   const ids = await manifestLabels.scanIds(reader, range, { limit: artifactLabelsMax });
   return ids.map(({ labelId }) => labelId);
+}
+
+const assignmentsTogether = 1_000;
+
+/** Returns the label IDs of each manifest. This takes one read, unless many labels lie between them. */
+export async function labelIdsOfMany(
+  reader: Reader,
+  manifests: readonly Owners["manifest"][],
+): Promise<number[][]> {
+  const keys = manifests
+    .flatMap((of) => [0, 0xffff_ffff].map((labelId) => manifestLabels.key({ ...of, labelId })))
+    .sort(Buffer.compare);
+  const [start, last] = [keys[0], keys.at(-1)];
+  if (start === undefined || last === undefined) return [];
+  const range = { start, end: keyAfter(last) };
+  const ids = await manifestLabels.scanIds(reader, range, { limit: assignmentsTogether });
+  if (ids.length === assignmentsTogether) {
+    return Promise.all(manifests.map((of) => labelIdsOf(reader, of)));
+  }
+  return manifests.map(({ repository, digest }) =>
+    ids
+      .filter((id) => id.digest === digest && id.repository === repository)
+      .map((id) => id.labelId),
+  );
 }
 
 export function deleteAssignment(transaction: Transaction, id: Assignment): void {

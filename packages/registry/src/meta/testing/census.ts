@@ -6,7 +6,7 @@ import * as tableFiles from "../../content/table-files.ts";
 import { tableOf } from "../../content/tables.ts";
 import { readEntry } from "../../events/log.ts";
 import { eventTermRows, loggedEvents } from "../../events/tables.ts";
-import type { Row } from "../../features/journal/entries.core.ts";
+import type { Line } from "../../features/journal/format.ts";
 import { readFile } from "../../features/journal/reader.ts";
 import { withSnapshot } from "../snapshot.ts";
 import { entriesOf } from "./invariants.ts";
@@ -57,8 +57,8 @@ export async function takeCensus({
     for (const name of await sideFiles.list(folder)) {
       add(`files ${folder}`, name.length + ((await sideFiles.read(folder, name))?.length ?? 0));
       if (folder !== "journal") continue;
-      for (const row of await readFile<Partial<Row>>({ sideFiles, onFault: () => {} }, name)) {
-        if (row.entry?.type === "deletion")
+      for (const row of await readFile<Partial<Line>>({ sideFiles, onFault: () => {} }, name)) {
+        if (row.entry?.type === "deletion" && row.entry.holds === undefined)
           add("journal deletions, unpacked", JSON.stringify(row).length);
       }
     }
