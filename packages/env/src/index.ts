@@ -37,6 +37,7 @@ export {
   timesAgree,
   totalLeapMs,
   withCorrection,
+  withoutUnconfirmed,
 } from "./time/history.core.ts";
 export { isSaveDue, type SavedHistory } from "./time/saving.core.ts";
 export { type TrustedTime, trustedTime } from "./time/trusted-time.ts";

@@ -3,10 +3,14 @@
 // A leap is a step of the wall clock that the monotonic clock does not share. The time between two runs
 // is one too, because a machine that was off looks the same as one that boots with a wrong clock.
 // A leap is in doubt until it has held for a day of running time, is confirmed, or is taken back.
+// A day says nothing about the times from before a leap, because the clock may have been late until then.
+// Where an administrator can confirm the clock, those from before a large leap stay in doubt until then.
 
 /** A smaller step, or a smaller difference between hosts, is ignored. */
 export const skewMsMax = 60_000;
 export const leapHoldMs = 24 * 3_600_000;
+/** A long weekend. */
+export const usualDowntimeMsMax = 4 * 86_400_000;
 /** No installation is older. A clock that shows an earlier time has not been set. */
 export const earliestTimeMs = Date.UTC(2023, 0, 1);
 /** Beyond this, two old leaps are merged, and an old correction is forgotten. */
@@ -30,6 +34,8 @@ export interface Correction {
   readonly atMs: number;
   /** The clock was late by `atMs - endMs` throughout, so each time can be corrected by itself. */
   readonly isSteady?: boolean;
+  /** It stands for a large leap, which may as well have been downtime. A confirmation removes it. */
+  readonly isUnconfirmed?: boolean;
 }
 
 /** Stored as JSON. */
@@ -88,6 +94,27 @@ export function withReading(
       corrections,
     ),
   };
+}
+
+/** Returns the corrections for the large leaps that `elapsedMs` of running time take out of doubt. */
+export function unconfirmedAfter({ leaps }: ClockHistory, elapsedMs: number): Correction[] {
+  return (
+    leaps
+      .filter(({ byMs, heldMs }) => byMs > usualDowntimeMsMax && heldMs + elapsedMs >= leapHoldMs)
+      .map(({ toMs, byMs }) => ({
+        startMs: earliestTimeMs,
+        endMs: toMs - byMs,
+        atMs: toMs,
+        isSteady: true,
+        isUnconfirmed: true,
+      }))
+      // The times of a clock that was not set are corrected anyway.
+      .filter(({ startMs, endMs }) => endMs > startMs + skewMsMax)
+  );
+}
+
+export function withoutUnconfirmed(all: readonly Correction[]): readonly Correction[] {
+  return all.filter(({ isUnconfirmed }) => isUnconfirmed !== true);
 }
 
 /** A leap takes back those in the other direction, newest first. Only what remains is in doubt. */
@@ -158,6 +185,7 @@ export function withCorrection(
   const same = all.find(
     (each) =>
       each.isSteady === added.isSteady &&
+      each.isUnconfirmed === added.isUnconfirmed &&
       timesAgree(lateMsOf(each), lateMsOf(added)) &&
       (each.isSteady === true
         ? covers(each, added.startMs) || covers(added, each.startMs)

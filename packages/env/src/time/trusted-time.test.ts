@@ -59,6 +59,30 @@ test("a leap counts once it has held for a day, or is confirmed", () => {
   assert.equal(time.ageOf(start), 2 * year + day);
 });
 
+for (const how of ["step", "switchOff"] as const) {
+  test(`a large leap (${how}) ages no earlier time until it is confirmed`, () => {
+    const { time, now, run, ...leap } = machine();
+    time.requireConfirmation();
+    run(hour);
+    leap[how](30 * day);
+    const after = now();
+    run(2 * day);
+    leap.switchOff(0);
+    assert.deepEqual([time.ageOf(start), time.ageOf(after)], [2 * day + hour, 2 * day]);
+    assert.equal(time.earliestNow(), now());
+    time.confirm();
+    assert.equal(time.ageOf(start), 32 * day + hour);
+  });
+}
+
+test("a weekend needs no confirmation", () => {
+  const { time, run, switchOff } = machine();
+  time.requireConfirmation();
+  switchOff(3 * day);
+  run(day);
+  assert.equal(time.ageOf(start), 4 * day);
+});
+
 test("a machine that is off each night stays a few days behind at most", () => {
   const { time, run, switchOff } = machine();
   for (let days = 0; days < 100; days += 1) {

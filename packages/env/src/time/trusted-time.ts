@@ -13,6 +13,9 @@ import {
   latestMoment,
   newHistory,
   skewMsMax,
+  unconfirmedAfter,
+  withCorrection,
+  withoutUnconfirmed,
   withReading,
 } from "./history.core.ts";
 
@@ -30,6 +33,8 @@ export interface TrustedTime {
   isDue(deadlineMs: number, waitMsMax: number): boolean;
   /** Ends the doubt, because an administrator or another clock says that the time is right. */
   confirm(): void;
+  /** Makes a large forward leap count in no age until `confirm`, which the caller must offer. */
+  requireConfirmation(): void;
   /** The state to store for the next run. */
   history(): ClockHistory;
   /** Continues from the state of the last run. */
@@ -58,6 +63,7 @@ function createTrustedTime(clock: Clocks): TrustedTime {
   let readAtMs = clock.monotonic();
   /** What the clock of `holdBack` showed at monotonic time 0. */
   let slowestOriginMs = Number.POSITIVE_INFINITY;
+  let isConfirmationRequired = false;
 
   function heldBack(nowMs: number): number {
     const slowestMs = Math.floor(slowestOriginMs + readAtMs);
@@ -66,7 +72,10 @@ function createTrustedTime(clock: Clocks): TrustedTime {
 
   function history(): ClockHistory {
     const monotonicMs = clock.monotonic();
-    known = withReading(known, clock.now(), monotonicMs - readAtMs);
+    const elapsedMs = monotonicMs - readAtMs;
+    const unconfirmed = isConfirmationRequired ? unconfirmedAfter(known, elapsedMs) : [];
+    const corrections = unconfirmed.reduce(withCorrection, known.corrections);
+    known = withReading({ ...known, corrections }, clock.now(), elapsedMs);
     readAtMs = monotonicMs;
     return known;
   }
@@ -84,7 +93,11 @@ function createTrustedTime(clock: Clocks): TrustedTime {
     },
     isDue: (deadlineMs, waitMsMax) => isDueAt(deadlineMs, waitMsMax, clock.now()),
     confirm() {
-      known = { ...history(), leaps: [] };
+      const { seenMs, corrections } = history();
+      known = { seenMs, leaps: [], corrections: withoutUnconfirmed(corrections) };
+    },
+    requireConfirmation() {
+      isConfirmationRequired = true;
     },
     amend(change) {
       known = { ...known, ...change };

@@ -1,11 +1,13 @@
 // The administrator's confirmation that the clock is right. Registries whose clocks agree with this
 // one take it over from its next reading.
 
-import { earliestTimeMs, timesAgree, trustedTime } from "@sampan/env";
+import { earliestTimeMs, ok, timesAgree, trustedTime } from "@sampan/env";
 import { actorOf } from "../../auth/identity.ts";
-import { failed } from "../../management/failure.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
 import { reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
+import { runTransaction } from "../../meta/outcome.ts";
+import { dropUnconfirmed } from "./clocks.store.ts";
 
 export const clocksRoutes = [
   route({
@@ -23,7 +25,7 @@ export const clocksRoutes = [
         properties: { time: { type: "string", maxLength: 64 } },
       },
     },
-    async handle({ env }, { body, identity }) {
+    async handle({ env, store }, { body, identity }) {
       const givenMs = Date.parse(body.time);
       if (Number.isNaN(givenMs))
         return failed("bad-request", "time must have the form 2027-01-31T12:00:00Z");
@@ -34,6 +36,11 @@ export const clocksRoutes = [
         const times = `${isoTime(nowMs)}, not ${isoTime(givenMs)}`;
         return failed("conflict", `the registry's clock shows ${times}; correct the wrong clock`);
       }
+      const dropped = await runTransaction<null, never>(store, async (transaction) => {
+        await dropUnconfirmed(transaction);
+        return ok(null);
+      });
+      if (!dropped.ok) return commitFailed(dropped.error);
       trustedTime(env.clock).confirm();
       env.log.info("the clock was confirmed", { actor: actorOf(identity) });
       return reply(200, null);

@@ -7,6 +7,7 @@ import {
   isClockHistory,
   isFuture,
   newHistory,
+  withoutUnconfirmed,
 } from "@sampan/env";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import { readEvents, readHead } from "../../events/log.ts";
@@ -54,6 +55,14 @@ function isValid({ readings, corrections }: ClocksRecord): boolean {
 
 export function putClocks(transaction: Transaction, { readings, corrections }: ClocksRecord): void {
   clockReadings.put(transaction, null, { readings: readings.slice(-readingsMax), corrections });
+}
+
+/** Every registry drops a correction that the record no longer has. */
+export async function dropUnconfirmed(transaction: Transaction): Promise<void> {
+  const record = await readClocks(transaction);
+  const corrections = withoutUnconfirmed(record.corrections);
+  if (corrections.length < record.corrections.length)
+    putClocks(transaction, { ...record, corrections });
 }
 
 /** For a store without a record: it was in use until its last event. Returns null if it is new. */

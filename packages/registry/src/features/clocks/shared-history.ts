@@ -51,6 +51,7 @@ export class SharedHistory {
   constructor(clock: Clock, self: Self) {
     this.#clock = clock;
     this.#time = trustedTime(clock);
+    this.#time.requireConfirmation();
     this.#self = self;
   }
 
