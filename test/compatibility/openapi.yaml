@@ -1311,6 +1311,8 @@ paths:
                   properties:
                     count:
                       type: integer
+                    hold:
+                      type: string
                     job_type:
                       type: string
                     latency:

@@ -16,6 +16,10 @@ interface HeldPiece {
   isSaved: boolean;
 }
 
+export function logLine(nowMs: number, level: string, message: string): string {
+  return `${new Date(nowMs).toISOString()} [${level}] ${message.slice(0, lineCharsMax)}\n`;
+}
+
 export class JobLog {
   readonly #clock: Clock;
   #next: number;
@@ -55,8 +59,7 @@ export class JobLog {
   }
 
   #add(level: string, message: string): void {
-    const time = new Date(this.#clock.now()).toISOString();
-    const line = `${time} [${level}] ${message.slice(0, lineCharsMax)}\n`;
+    const line = logLine(this.#clock.now(), level, message);
     const last = this.#held.at(-1);
     if (last !== undefined && last.text.length + line.length <= pieceCharsMax) {
       last.text += line;

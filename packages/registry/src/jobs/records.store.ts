@@ -68,6 +68,8 @@ export interface Task {
   /** How many of the runs ended with `JobPostponed`, and whether the last one did. */
   readonly postponements?: number;
   readonly isPostponed?: boolean;
+  /** The hold has put it off since its last run, and `message` says why. */
+  readonly isHeld?: boolean;
   /** When a pending task is due to start. */
   readonly dueMs: number;
   readonly createdMs: number;

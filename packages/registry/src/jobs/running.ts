@@ -1,10 +1,12 @@
 // Runs one task in this process while renewing its lease. The job is aborted if the task is
-// stopped, the process shuts down or the lease is lost.
+// stopped, the process shuts down, the lease is lost or the hold begins.
 
 import { AssertionError, type Env, errorMessage } from "@sampan/env";
 import { type Store, StoreError } from "@sampan/kv/txn";
+import { mayWait, readHold } from "../meta/hold.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { FinalJobError, type JobKind, JobPostponed } from "./job-kind.ts";
+import { whyHeld } from "./held-tasks.ts";
+import { effectsOf, FinalJobError, type JobKind, JobPostponed } from "./job-kind.ts";
 import { JobLog } from "./job-log.ts";
 import { giveUpMs, renewMs, retryWaitMs } from "./jobs.core.ts";
 import type { Attributes, Lease, LogPiece } from "./records.store.ts";
@@ -23,7 +25,7 @@ const pollMs = 1_000;
 /** Attempts to store the outcome. After that the lease is left for another worker to take over. */
 const endTriesMax = 10;
 
-type Why = "stopped" | "closing" | "lost";
+type Why = "stopped" | "closing" | "lost" | "held";
 
 /** Runs the task, stores its outcome and returns how it ended. */
 export async function runTask(
@@ -142,11 +144,21 @@ class Running {
     const beganMs = clock.monotonic();
     const pieces = this.#log.unsaved();
     const isToRenew = pieces.length > 0 || beganMs - this.#renewedMs >= renewMs;
-    const lease = isToRenew ? await this.#renew(pieces) : await this.#read();
+    const [lease] = await Promise.all([
+      isToRenew ? this.#renew(pieces) : this.#read(),
+      this.#abortIfHeld().catch((error: unknown) => this.#complain(error)),
+    ]);
     if (lease === undefined) return;
     if (lease === null) this.abort("lost");
     else if (lease.isStopping) this.abort("stopped");
     if (isToRenew && lease !== null) this.#renewedMs = beganMs;
+  }
+
+  /** The task is then queued again, and its next claim puts it off. */
+  async #abortIfHeld(): Promise<void> {
+    const { store, kind, run } = this.#deps;
+    if (!mayWait(effectsOf(kind, run.task.parameters))) return;
+    if (whyHeld(await withSnapshot(store, readHold), kind, run.task)) this.abort("held");
   }
 
   /** Returns null if the lease is lost, or undefined if the commit failed. */

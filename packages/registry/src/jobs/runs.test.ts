@@ -16,7 +16,10 @@ async function claim(
   owner: string,
   store: Store = calm,
 ): Promise<Run | null> {
-  return value(await claimTask(store, limits, { owner, nowMs: env.clock.now() }));
+  const by = { owner, nowMs: env.clock.now() };
+  const claimed = value(await claimTask(store, { ...limits, effects: "none" }, by));
+  assert.ok(claimed !== "held");
+  return claimed;
 }
 
 test("two that claim different tasks at once do not run more than may run", () =>

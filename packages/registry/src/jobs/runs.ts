@@ -3,7 +3,11 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { readHold } from "../meta/hold.ts";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
+import { putOff, whyHeld } from "./held-tasks.ts";
+import type { JobKind } from "./job-kind.ts";
+import { logLine } from "./job-log.ts";
 import { type LeaseSeen, lossesMax } from "./jobs.core.ts";
 import { isPaused } from "./queues.ts";
 import {
@@ -37,7 +41,7 @@ export async function listLeases(reader: Reader): Promise<Lease[]> {
   return rows.map(({ value }) => value);
 }
 
-export interface QueueLimits {
+export interface QueueLimits extends Pick<JobKind, "effects"> {
   readonly kind: string;
   /** How many of its tasks may run at once, in all processes. */
   readonly runsMax: number;
@@ -45,23 +49,34 @@ export interface QueueLimits {
 
 /**
  * Claims the task of this kind that has been due longest. Returns null if there is none or it may
- * not start.
+ * not start, and "held" if the hold has put it off, after which the next one may start.
  */
 export function claimTask(
   store: Store,
-  { kind, runsMax }: QueueLimits,
+  { kind, runsMax, effects }: QueueLimits,
   by: { readonly owner: string; readonly nowMs: number },
-): Promise<Result<Run | null, CommitFailure>> {
-  return runTransaction<Run | null, never>(store, async (transaction, attempt) => {
+): Promise<Result<Run | "held" | null, CommitFailure>> {
+  return runTransaction<Run | "held" | null, never>(store, async (transaction, attempt) => {
     const leases = (await listLeases(transaction)).filter((lease) => lease.kind === kind);
     const own = leases.find(({ birthTs }) => attempt.isOurs(BigInt(birthTs)));
     if (own !== undefined) return ok(await runOf(transaction, own));
-    const isOpen = !(await isPaused(transaction, kind));
-    if (!isOpen || leases.length >= runsMax) return ok(null);
+    const [isClosed, hold] = await Promise.all([
+      isPaused(transaction, kind),
+      effects === "none" ? [] : readHold(transaction),
+    ]);
+    if (isClosed || leases.length >= runsMax) return ok(null);
     const range = waitingRange(kind, by.nowMs);
     const [first] = await waitingTasks.scanIds(transaction, range, { limit: 1 });
     const task = first && (await jobTasks.get(transaction, first.task));
     if (task === undefined || task === null) return ok(null);
+    const reason = whyHeld(hold, { effects }, task);
+    if (reason !== null) {
+      const line = await putOff(transaction, task, { reason, nowMs: by.nowMs });
+      if (line === null) return ok("held");
+      const text = logLine(by.nowMs, "WARNING", line);
+      putPieces(transaction, task.id, [{ number: await nextPiece(transaction, task.id), text }]);
+      return ok("held");
+    }
     // Serializes concurrent claims, which could otherwise both count the leases and exceed the
     // limit.
     await transaction.lock([pausedQueues.key(kind)]);
@@ -78,6 +93,7 @@ async function begin(
     status: "Running",
     runs: task.runs + 1,
     startMs: task.startMs ?? nowMs,
+    ...(task.isHeld && { isHeld: false, message: "" }),
     updateMs: nowMs,
   });
   const lease: Lease = {
@@ -148,7 +164,7 @@ export type Ending =
   /** The task is retried at `retryAtMs`, or fails for good if that is null. */
   | { readonly type: "failed"; readonly message: string; readonly retryAtMs: number | null }
   | { readonly type: "postponed"; readonly dueMs: number; readonly parameters: Attributes }
-  /** The process is shutting down and leaves the task to another. */
+  /** The process is shutting down and leaves the task to another, or the hold has begun. */
   | { readonly type: "left" }
   /** Another worker found that the task's process is gone. */
   | { readonly type: "lost" };

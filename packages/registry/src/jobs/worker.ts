@@ -5,13 +5,15 @@
 import type { Counter, Env, Result } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
+import { readHold, reasonToWait, scopeKey, waitingText } from "../meta/hold.ts";
 import { LeaseWatch } from "../meta/leases.ts";
 import { type Fail, type Loop, loop, type Next } from "../meta/loop.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import type { Actor } from "./actor.ts";
 import { sweepExecutions } from "./executions.ts";
-import type { JobKind } from "./job-kind.ts";
+import { releaseHeld } from "./held-tasks.ts";
+import { effectsOf, type JobKind } from "./job-kind.ts";
 import { isFinal, takeoverMs } from "./jobs.core.ts";
 import { countedMax, type QueueStatus, queueStatus, stopWaiting } from "./queues.ts";
 import {
@@ -39,6 +41,8 @@ export interface JobWorker {
   readonly kinds: readonly string[];
   /** Counts the pending work of a queue, including the work that does not run as jobs. */
   readQueue(reader: Snapshot, kind: string, nowMs: number): Promise<QueueStatus>;
+  /** Returns why a new task of the queue with default parameters would wait for the hold, or null. */
+  readHeld(reader: Reader, kind: string): Promise<string | null>;
   /** Stops the pending work of a queue. */
   stopQueue(kind: string, by: Actor): Promise<Result<null, CommitFailure>>;
 }
@@ -85,6 +89,8 @@ class QueueWorker implements JobWorker {
   /** Monotonic time. `wake` resets it. */
   #nextPollMs = Number.NEGATIVE_INFINITY;
   #wasQueueUsed = false;
+  /** The scope of the hold for which the held tasks were last examined. */
+  #examinedScope: string | null = null;
   readonly #rewinder: Rewinder;
   readonly loop = loop({
     name: "job scheduling",
@@ -132,6 +138,13 @@ class QueueWorker implements JobWorker {
     return { ...status, count, latencyMs: Math.max(status.latencyMs, other.latencyMs) };
   }
 
+  async readHeld(reader: Reader, kind: string): Promise<string | null> {
+    const job = this.#jobs.find(({ name }) => name === kind);
+    if (job === undefined || job.effects === "none") return null;
+    const reason = reasonToWait(await readHold(reader), effectsOf(job, {}));
+    return reason && waitingText(reason);
+  }
+
   async stopQueue(kind: string, by: Actor): Promise<Result<null, CommitFailure>> {
     const stopped = await stopWaiting(this.#store, kind, by);
     const job = this.#jobs.find(({ name }) => name === kind);
@@ -166,11 +179,19 @@ class QueueWorker implements JobWorker {
     const seen = await this.#poll();
     for (const vendor of seen.moments) await beginScheduled(this.#store, vendor, clock.now());
     await this.#releaseDead(seen.leases);
+    if (this.#wasQueueUsed && seen.scope !== this.#examinedScope)
+      await this.#releaseHeld(seen.scope);
     for (const kind of this.#jobs) {
       if (seen.moments.length === 0 && !seen.waiting.has(kind)) continue;
       for (let isStarted = true; isStarted; ) isStarted = await this.#begin(kind, round);
     }
     if (this.#wasQueueUsed && !round.signal.aborted) await this.#rewinder.runIfDue();
+  }
+
+  async #releaseHeld(scope: string): Promise<void> {
+    const kinds = this.#jobs.filter(({ effects }) => effects !== "none");
+    const released = kinds.map((kind) => releaseHeld(this.#env.clock, this.#store, kind));
+    if ((await Promise.all(released)).every(Boolean)) this.#examinedScope = scope;
   }
 
   /** While the queue has entries, such as schedules, all its parts are read together. */
@@ -180,11 +201,12 @@ class QueueWorker implements JobWorker {
       const isQueueUsed = async () =>
         (await snapshot.scan(queueRange(), { limit: 1, keysOnly: true })).length > 0;
       if (!this.#wasQueueUsed && !(await isQueueUsed())) {
-        return { leases: [], waiting: new Set<JobKind>(), moments: [] };
+        return { leases: [], waiting: new Set<JobKind>(), moments: [], scope: "" };
       }
       const kinds = this.#jobs.filter((kind) => this.#runsOf(kind) < kind.runsMax);
-      const [isUsed, leases, moments, areWaiting] = await Promise.all([
+      const [isUsed, hold, leases, moments, areWaiting] = await Promise.all([
         !this.#wasQueueUsed || isQueueUsed(),
+        readHold(snapshot),
         listLeases(snapshot),
         listMoments(snapshot, nowMs),
         Promise.all(kinds.map((kind) => isWaiting(snapshot, kind, nowMs))),
@@ -193,7 +215,7 @@ class QueueWorker implements JobWorker {
       const hasRoom = ({ name, runsMax }: JobKind) =>
         leases.filter((lease) => lease.kind === name).length < runsMax;
       const waiting = new Set(kinds.filter((kind, index) => areWaiting[index] && hasRoom(kind)));
-      return { leases, waiting, moments };
+      return { leases, waiting, moments, scope: scopeKey(hold) };
     });
   }
 
@@ -220,15 +242,20 @@ class QueueWorker implements JobWorker {
     }
   }
 
-  /** Starts one task of the kind. Returns false if none is due or the limits allow no more. */
+  /** Starts or puts off one task of the kind. Returns false if none is due or the limits allow no more. */
   async #begin(kind: JobKind, { signal, fail }: Round): Promise<boolean> {
     if (signal.aborted || (this.#runs.size >= runsHereMax && this.#runsOf(kind) > 0)) return false;
     const { clock } = this.#env;
     const sinceMs = clock.monotonic();
     const by = { owner: this.owner, nowMs: clock.now() };
-    const claimed = await claimTask(this.#store, { kind: kind.name, runsMax: kind.runsMax }, by);
+    const claimed = await claimTask(this.#store, { ...kind, kind: kind.name }, by);
     if (!claimed.ok || claimed.value === null) return false;
     const run = claimed.value;
+    if (run === "held") {
+      // The hold may have begun after the last poll, and may end before the next.
+      this.#examinedScope = null;
+      return true;
+    }
     this.#follow(run.task.id, kind, this.#do({ kind, run, sinceMs }, signal).catch(fail));
     return true;
   }

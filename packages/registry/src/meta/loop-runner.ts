@@ -2,10 +2,15 @@
 //
 // There is one rule for errors. A failed assertion or a closed store ends the loop, and with it the
 // process. Any other error is logged, and the next round tries again.
+//
+// A loop that waits for the hold (hold.ts) is not failing. Its round follows as soon as the hold ends.
 
+import { setMaxListeners } from "node:events";
 import { AssertionError, type Env, errorCode, errorMessage } from "@sampan/env";
 import { onTicks } from "@sampan/env/async";
 import { backoffMs } from "@sampan/env/backoff";
+import { mayWait, reasonToWait } from "./hold.ts";
+import type { HoldWatch } from "./hold-watch.ts";
 import { whileHolding } from "./leases.ts";
 import type { Fail, Loop, LoopSpec, Next } from "./loop.ts";
 import { withSnapshot } from "./snapshot.ts";
@@ -35,11 +40,14 @@ export class LoopRunner {
     this.#env = env;
   }
 
-  /** Resolves when all the loops have ended, which they do when the signal is aborted. */
-  async run(loops: readonly Loop[], signal: AbortSignal): Promise<void> {
+  /**
+   * Resolves when all the loops have ended, which they do when the signal is aborted. Without `hold`, no
+   * loop waits for its effects.
+   */
+  async run(loops: readonly Loop[], signal: AbortSignal, hold?: HoldWatch): Promise<void> {
     await Promise.all(
-      loops.map(async (each) => {
-        const run = new LoopRun(this.#env, each, signal);
+      (hold ? [hold.loop, ...loops] : loops).map(async (each) => {
+        const run = new LoopRun(this.#env, each, signal, hold);
         this.running.add(run);
         signal.addEventListener("abort", each.wake);
         try {
@@ -102,17 +110,39 @@ class LoopRun implements LoopState {
   readonly #env: Env;
   readonly #loop: Loop;
   readonly #signal: AbortSignal;
+  /** The signal of the rounds. It is aborted at the shutdown and during the hold. */
+  #permit: AbortSignal;
+  /** The hold has skipped or interrupted a round. */
+  #owesRound = false;
   /** The rounds in a row that have thrown. */
   #throws = 0;
   #hasFailed = false;
   #loggedMs = 0;
   #fatal: { readonly error: unknown } | null = null;
 
-  constructor(env: Env, loop: Loop, signal: AbortSignal) {
+  constructor(env: Env, loop: Loop, signal: AbortSignal, hold: HoldWatch | undefined) {
     this.spec = loop.spec;
     this.#env = env;
     this.#loop = loop;
     this.#signal = signal;
+    this.#permit = signal;
+    if (hold !== undefined && mayWait(loop.spec.effects)) this.#follow(hold);
+  }
+
+  /** No round starts before the first read of the hold. */
+  #follow(watch: HoldWatch): void {
+    let held = new AbortController();
+    held.abort();
+    this.#permit = held.signal;
+    watch.onRead((hold) => {
+      if (reasonToWait(hold, this.spec.effects)) held.abort(new Error("the work is on hold"));
+      else if (held.signal.aborted) {
+        held = new AbortController();
+        this.#permit = AbortSignal.any([this.#signal, held.signal]);
+        setMaxListeners(0, this.#permit);
+        if (this.#owesRound) this.#loop.wake();
+      }
+    });
   }
 
   async repeat(): Promise<void> {
@@ -134,17 +164,22 @@ class LoopRun implements LoopState {
   /** Returns the wait before the next round. */
   async #round(): Promise<number> {
     const { clock } = this.#env;
+    const permit = this.#permit;
+    if (permit.aborted) return this.#skip();
+    this.#owesRound = false;
     this.roundMs = clock.monotonic();
     let next: Next;
     try {
-      next = await runRound(this.#env, this.#loop, this.#signal, this.#fail);
+      next = await runRound(this.#env, this.#loop, permit, this.#fail);
       this.#throws = 0;
     } catch (error) {
-      this.#fail(error);
+      if (!permit.aborted || error instanceof AssertionError) this.#fail(error);
       next = { waitMs: retryMsOf(this.spec, this.#throws++) };
     }
     const nowMs = clock.monotonic();
     this.roundMs = null;
+    // The hold may have ended again, in which case the round is repeated now.
+    if (permit.aborted) return 0;
     if (this.#hasFailed || next.isStalled === true) {
       this.failing = { firstMs: this.failing?.firstMs ?? nowMs, lastMs: nowMs };
     } else {
@@ -157,6 +192,15 @@ class LoopRun implements LoopState {
     return next.waitMs ?? this.spec.everyMs;
   }
 
+  #skip(): number {
+    this.#owesRound = true;
+    this.#hasFailed = false;
+    this.#throws = 0;
+    this.failing = null;
+    this.error = null;
+    return this.spec.everyMs;
+  }
+
   readonly #fail: Fail = (error, fields) => {
     const isStopping = this.#signal.aborted;
     if (error instanceof AssertionError || (errorCode(error) === "closed" && !isStopping)) {
@@ -164,8 +208,8 @@ class LoopRun implements LoopState {
       this.#loop.wake();
       return;
     }
-    // A shutdown interrupts a round with errors of all kinds.
-    if (isStopping) return;
+    // A shutdown or the hold interrupts a round with errors of all kinds.
+    if (isStopping || this.#permit.aborted) return;
     const nowMs = this.#env.clock.monotonic();
     const isRepeat = this.error === errorMessage(error) && nowMs - this.#loggedMs < repeatLogMs;
     this.#hasFailed = true;

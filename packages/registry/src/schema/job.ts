@@ -105,6 +105,8 @@ export const jobQueueSchema = {
     /** How many seconds the oldest pending job has waited. */
     latency: { type: "integer" },
     paused: { type: "boolean" },
+    /** Why its jobs wait for the hold, except for dry runs. Absent if they do not. */
+    hold: { type: "string" },
   },
 } as const;
 export type ApiJobQueue = XStatic<typeof jobQueueSchema>;

@@ -27,6 +27,8 @@ export async function warnIfPaused({ server, terminal }: Call, queue: string): P
     throw error;
   });
   const queues = response?.ok && Array.isArray(response.body) ? response.body : [];
-  if (!queues.some(({ job_type, paused }) => paused && job_type?.toLowerCase() === queue)) return;
+  const found = queues.find(({ job_type }) => job_type?.toLowerCase() === queue);
+  if (found?.hold) warn(terminal, `except for dry runs, the ${queue} queue is ${found.hold}`);
+  if (!found?.paused) return;
   warn(terminal, `the ${queue} queue is paused; resume it with: sampan job resume ${queue}`);
 }

@@ -23,7 +23,6 @@ import {
 import { bottom, fullScanMs, raiseFloor } from "../../events/sequencing.core.ts";
 import { isPaused } from "../../jobs/queues.ts";
 import { Ages } from "../../meta/ages/ages.ts";
-import { readEpoch } from "../../meta/epoch.ts";
 import { type Loop, loop, type Next } from "../../meta/loop.ts";
 import { isUnreadable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -140,6 +139,7 @@ class QueueCollector implements Collector {
   #isBusy = false;
   readonly loop = loop({
     name: "garbage collection",
+    // After lost commits, garbage may belong to an image that a rebuild brings back.
     effects: ["deletes-blobs"],
     everyMs: idleMs,
     retry: failedMs,
@@ -168,16 +168,11 @@ class QueueCollector implements Collector {
     const wasBusy = this.#isBusy;
     this.#isBusy = false;
     if (!wasBusy) this.#watchedMs = Number.NEGATIVE_INFINITY;
-    // An operator who pauses the queue expects that nothing is collected. After lost commits, garbage
-    // may belong to an image that a rebuild brings back.
-    const [isHeld, { loss }, hasWork] = await withSnapshot(this.#store, (reader) =>
-      Promise.all([
-        isPaused(reader, garbageCollection),
-        readEpoch(reader),
-        wasBusy || this.#hasWork(reader),
-      ]),
+    // An operator who pauses the queue expects that nothing is collected.
+    const [isQueuePaused, hasWork] = await withSnapshot(this.#store, (reader) =>
+      Promise.all([isPaused(reader, garbageCollection), wasBusy || this.#hasWork(reader)]),
     );
-    this.#isBusy = !isHeld && loss === null && hasWork && (await this.round(signal));
+    this.#isBusy = !isQueuePaused && hasWork && (await this.round(signal));
     return this.#isBusy ? { waitMs: breathMs } : {};
   }
 

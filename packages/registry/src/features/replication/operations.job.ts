@@ -5,6 +5,7 @@ import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { createOutbox } from "../../events/outbox.ts";
 import type { Actor } from "../../jobs/actor.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
+import { readReasonToWait, waitingText } from "../../meta/hold.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { lineUpForNumber } from "../../meta/settings.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
@@ -114,6 +115,9 @@ async function withDelay(
       "the replication queue is paused; resume it with: sampan job resume replication";
     return { ...execution, statusText };
   }
+  const held =
+    execution.trigger === "event_based" ? null : await readReasonToWait(reader, "sends-by-rule");
+  if (held !== null) return { ...execution, statusText: waitingText(held) };
   const error = (await findLease(reader, execution.policyId))?.error;
   return error ? { ...execution, statusText: `waiting for the registry: ${error}` } : execution;
 }

@@ -52,6 +52,8 @@ export interface PolicyStatus {
   readonly isComparing: boolean;
   /** The job queue REPLICATION is paused. */
   readonly isPaused: boolean;
+  /** Why some or all of the queued work waits for the hold, or null. */
+  readonly held: string | null;
   /** Set if a filter is wrong, so that the policy does not run. */
   readonly stopped: string | null;
   /** Why the remote registry is unavailable, or empty. */

@@ -165,7 +165,7 @@ function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
   const { policy, lastExecution: last } = status;
   if (!policy.enabled) return "disabled";
   if (status.stopped !== null) return "failing";
-  if (status.isPaused) return "paused";
+  if (status.isPaused || status.held !== null) return "paused";
   if (status.error !== "") return "waiting_for_registry";
   if (status.failing > 0) return "failing";
   if (status.pending > 0 || status.isComparing || last?.status === "InProgress") return "copying";
@@ -175,12 +175,19 @@ function stateOf(status: PolicyStatus): ApiReplicationStatus["state"] {
 }
 
 /** An unavailable registry comes first, because it explains the other failures. */
-function lastErrorOf({ stopped, error, failures: [first], lastExecution }: PolicyStatus): string {
+function lastErrorOf({
+  stopped,
+  error,
+  held,
+  failures: [first],
+  lastExecution,
+}: PolicyStatus): string {
   if (stopped !== null) return stopped;
   if (error !== "") return error;
   if (first !== undefined) {
     return `${artifactName(first.repository, first.reference)}: ${first.message}`;
   }
+  if (held !== null) return held;
   return lastExecution?.status === "Failed" ? lastExecution.statusText : "";
 }
 

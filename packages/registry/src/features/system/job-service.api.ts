@@ -136,7 +136,9 @@ export const jobServiceRoutes = [
         for (const kind of queuesOf(context)) {
           const status = await context.jobs.readQueue(reader, kind, nowMs);
           const latency = Math.floor(status.latencyMs / 1_000);
-          queues.push({ job_type: kind, count: status.count, latency, paused: status.isPaused });
+          const queue = { job_type: kind, count: status.count, latency, paused: status.isPaused };
+          const hold = await context.jobs.readHeld(reader, kind);
+          queues.push(hold === null ? queue : { ...queue, hold });
         }
         return queues;
       });

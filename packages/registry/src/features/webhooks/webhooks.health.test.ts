@@ -3,6 +3,7 @@ import test from "node:test";
 import { problemsOf } from "../../management/testing/findings.ts";
 import { stuckMs } from "../../meta/health.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { setHold } from "../../meta/testing/holds.ts";
 import { healthPath } from "../../schema/index.ts";
 import { openSite, until } from "../replication/testing/sites.ts";
 import { backlogMax } from "./delivery.core.ts";
@@ -31,6 +32,23 @@ test("a dead target is a finding until the policy is corrected", async (t) => {
   const fixed = policyOf("ci", (await startReceiver(t)).url, "PUSH_ARTIFACT");
   await site.api("PUT", `${library}/1`, fixed);
   await until(async () => (await stuck()) === "");
+});
+
+test("a copy delivers nothing until it is connected, and is not stuck", async (t) => {
+  const site = await openSite(t);
+  const receiver = await startReceiver(t);
+  await site.api("POST", library, policyOf("ci", receiver.url, "PUSH_ARTIFACT"));
+  await site.first.stop();
+  await setHold(site.store, "disconnected", site.env.clock.now());
+  site.startProcess("second");
+  await site.push("library/app:v1", "one");
+  const [policy] = await withSnapshot(site.store, (at) => listPolicies(at, null));
+  const state = () => withSnapshot(site.store, (at) => readQueue(at, policy?.targets[0]?.id ?? 0));
+  await until(async () => (await state()).tail.last === 1);
+  equal(await problemsOf(site, webhookStuck, 2 * stuckMs), "");
+  equal(receiver.received.length, 0);
+  await setHold(site.store, "disconnected", null);
+  await until(() => receiver.received.length === 1);
 });
 
 test("a long queue drops events only while its target is down, which is a finding", async (t) => {

@@ -5,6 +5,7 @@ import { type HealthCheck, type Problem, shellWord } from "@sampan/env/health";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { LogEvent } from "../../events/event.ts";
 import { type CheckDeps, stuckMs } from "../../meta/health.ts";
+import { readReasonToWait } from "../../meta/hold.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import type { Progress } from "./delivery.core.ts";
@@ -32,7 +33,7 @@ export const webhookStuck: HealthCheck<CheckDeps> = {
   run: ({ env, store }) =>
     checkQueues(store, async (reader, queue) => {
       const { policy, number, tail, progress } = queue;
-      if (tail.last === progress.done) return null;
+      if (tail.last === progress.done || (await readReasonToWait(reader, "sends"))) return null;
       const [previous, first] = await Promise.all([
         findAt(reader, queue, progress.done),
         findAt(reader, queue, progress.done + 1),

@@ -5,6 +5,7 @@ import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
 import { findCursor, readLag } from "../../../events/cursors.ts";
 import { readEvents } from "../../../events/log.ts";
 import type { Backlog } from "../../../jobs/queues.ts";
+import { readReasonToWait, waitingText } from "../../../meta/hold.ts";
 import { type Loop, loop } from "../../../meta/loop.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { scanValues } from "../../../meta/table-scans.ts";
@@ -51,8 +52,11 @@ export async function readStatus(
     }
   }
   const [lastExecution = null] = await listExecutions(reader, id, { index: "all", limit: 1 });
+  const held =
+    pending > 0 || comparison !== null ? await readReasonToWait(reader, "sends-by-rule") : null;
   return {
     policy,
+    held: held && waitingText(held),
     pending,
     failing,
     failures,

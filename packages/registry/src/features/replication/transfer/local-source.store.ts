@@ -113,7 +113,7 @@ export async function selectChange(
   return { ...item, pushedMs, isImage, isForEvent, accessoryTags, onlyAdds: change.onlyAdds };
 }
 
-async function readPushTimes(
+export async function readPushTimes(
   reader: Reader,
   repository: RepositoryName,
   references: readonly string[],

@@ -26,6 +26,8 @@ export interface NewChange {
   };
   /** The digest of a tagged push. It matters only if the tag moves on before it is copied. */
   readonly isImplied?: boolean;
+  /** Only a label or an eStargz copy of the artifact has changed. */
+  readonly isIndirect?: boolean;
   /** See `Comparison`. */
   readonly onlyAdds?: boolean | undefined;
 }
@@ -197,6 +199,8 @@ export interface Activity {
   /** Wall clock; 0 for at once. */
   readonly dueMs: number;
   readonly stamp: string;
+  /** Work may be waiting for the hold with this `scopeKey`. It is due when the hold changes. */
+  readonly heldBy?: string;
 }
 
 export const policyActivities = table({
@@ -218,6 +222,19 @@ export const policyActivities = table({
 export function signalWork(transaction: Transaction, policyId: number, dueMs = 0): void {
   const activity: Activity = { policyId, dueMs, stamp: String(transaction.startTs) };
   policyActivities.put(transaction, policyId, activity);
+}
+
+/** Replaces `signalWork` in the transaction in which a worker goes idle during the hold. */
+export function signalHeldWork(
+  transaction: Transaction,
+  policyId: number,
+  wait: { readonly dueMs: number; readonly heldBy: string },
+): void {
+  policyActivities.put(transaction, policyId, {
+    policyId,
+    stamp: String(transaction.startTs),
+    ...wait,
+  });
 }
 
 export const retryWaitMsMax = 3_600_000;

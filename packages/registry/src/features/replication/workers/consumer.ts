@@ -117,7 +117,7 @@ async function changesOf(reader: Reader, event: LogEvent): Promise<NewChange[] |
   const changes = (
     repository: RepositoryName,
     references: readonly string[],
-    details: Pick<NewChange, "deleted" | "isImplied"> = {},
+    details: Pick<NewChange, "deleted" | "isImplied" | "isIndirect"> = {},
   ): NewChange[] =>
     references.map((reference) => ({
       repository,
@@ -154,7 +154,7 @@ async function changesOf(reader: Reader, event: LogEvent): Promise<NewChange[] |
       const tags = await listTagsOf(reader, repository, { digest, limit: labelledTagsMax + 1 });
       return tags.length > labelledTagsMax
         ? "too-many"
-        : changes(repository, copied ? tags : [...tags, digest]);
+        : changes(repository, copied ? tags : [...tags, digest], { isIndirect: true });
     }
   }
 }

@@ -4,6 +4,7 @@
 import { AssertionError, type Env, errorMessage, withAnySignal } from "@sampan/env";
 import { takeoverMs } from "../../../jobs/jobs.core.ts";
 import { Alarm } from "../../../meta/alarm.ts";
+import { readHold, scopeKey } from "../../../meta/hold.ts";
 import { LeaseWatch } from "../../../meta/leases.ts";
 import { type Fail, loop } from "../../../meta/loop.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
@@ -71,10 +72,12 @@ export class Supervisor {
     const all = await withSnapshot(store, (at) =>
       listValues(at, policyActivities, policyActivities.range(), { skipsDamaged: true }),
     );
+    const isAnyHeld = all.some(({ heldBy }) => heldBy !== undefined);
+    const scope = isAnyHeld ? scopeKey(await withSnapshot(store, readHold)) : "";
     const watched: number[] = [];
-    for (const { policyId, dueMs } of all) {
-      if (!isRetryDueAt(dueMs, clock.now()) || this.#workers.has(policyId) || signal.aborted)
-        continue;
+    for (const { policyId, dueMs, heldBy = scope } of all) {
+      const isDue = heldBy !== scope || isRetryDueAt(dueMs, clock.now());
+      if (!isDue || this.#workers.has(policyId) || signal.aborted) continue;
       const seen = await withSnapshot(store, (reader) => findLease(reader, policyId));
       watched.push(policyId);
       if (seen !== null && !this.#watch.mayTake(seen, policyId)) continue;
@@ -111,7 +114,7 @@ export class Supervisor {
     this.#workers.set(policyId, { alarm, ended });
   }
 
-  /** Starts a new worker whenever the policy changes. Resolves after the lease is released. */
+  /** Starts a new worker whenever the policy or the hold changes. Resolves after the lease is released. */
   async #work(
     held: { readonly policyId: number; readonly lease: PolicyLease; readonly alarm: Alarm },
     signal: AbortSignal,
@@ -119,9 +122,11 @@ export class Supervisor {
     const { policyId, lease, alarm } = held;
     const { store } = this.#deps;
     for (;;) {
-      const policy = await withSnapshot(store, (reader) => findPolicy(reader, policyId));
+      const [policy, hold] = await withSnapshot(store, (reader) =>
+        Promise.all([findPolicy(reader, policyId), readHold(reader)]),
+      );
       if (policy === null) break;
-      const worker = new PolicyWorker(await this.#contextOf(policy, lease), alarm);
+      const worker = new PolicyWorker(await this.#contextOf(policy, lease), alarm, hold);
       if ((await worker.run(signal)) === "idle") return;
     }
     await purgePolicy({ store, lease }, policyId);

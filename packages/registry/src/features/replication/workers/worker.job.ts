@@ -1,9 +1,18 @@
 // Does the work of one policy while this process holds its lease: runs its executions, turns queued
 // changes into new ones, and honours stop requests. It ends when the policy is idle or has changed.
+// It also ends when the hold changes, which interrupts its transfers. The next worker skips what waits.
 
 import { setMaxListeners } from "node:events";
 import type { Reader, Transaction } from "@sampan/kv/txn";
 import type { Alarm } from "../../../meta/alarm.ts";
+import {
+  type Effect,
+  type Hold,
+  heldMsMax,
+  readHold,
+  reasonToWait,
+  scopeKey,
+} from "../../../meta/hold.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { listValues, scanValues } from "../../../meta/table-scans.ts";
 import { sweepCopies } from "../deletion/copy-records.ts";
@@ -28,8 +37,10 @@ import {
   type QueueStop,
   queueStops,
   settleChange,
+  signalHeldWork,
   signalWork,
 } from "./changes.store.ts";
+import { isChangeHeld } from "./held-changes.store.ts";
 import { Oldest } from "./oldest.core.ts";
 import { isQueuePaused } from "./queue.ts";
 
@@ -57,6 +68,7 @@ export class PolicyWorker {
   readonly #context: PolicyContext;
   readonly #alarm: Alarm;
   readonly #id: number;
+  readonly #hold: Hold;
   readonly #runs = new Set<Run>();
   /** The changes that belong to a run, by name. */
   readonly #active = new Map<string, Change>();
@@ -71,7 +83,8 @@ export class PolicyWorker {
   #isInterrupted = false;
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(context: PolicyContext, alarm: Alarm) {
+  constructor(context: PolicyContext, alarm: Alarm, hold: Hold) {
+    this.#hold = hold;
     this.#context = context;
     this.#alarm = alarm;
     this.#id = context.sides.policy.id;
@@ -125,39 +138,54 @@ export class PolicyWorker {
     }
   }
 
-  /** Starts and stops runs. Returns false if the policy has changed. */
+  /** Starts and stops runs. Returns false if the policy or the hold has changed. */
   async #turn(reader: Reader): Promise<boolean> {
     const { env, sides, retries } = this.#context;
-    const stamp = (await policyActivities.get(reader, this.#id))?.stamp ?? "";
+    const [activity, hold] = await Promise.all([
+      policyActivities.get(reader, this.#id),
+      readHold(reader),
+    ]);
+    if (scopeKey(hold) !== scopeKey(this.#hold)) return false;
+    const stamp = activity?.stamp ?? "";
     const isRetryDue = isRetryDueAt(this.#retryAtMs, env.clock.now()) && !this.#has("failing");
     if (stamp === this.#seenStamp && !isRetryDue) return true;
     this.#seenStamp = stamp;
     if ((await findPolicy(reader, this.#id))?.changeTs !== sides.policy.changeTs) return false;
     const open = await listExecutions(reader, this.#id, { index: "open" });
     const isPaused = await isQueuePaused(reader);
-    for (const execution of open.reverse()) this.#attend(execution, isPaused);
+    const isFullHeld = this.#isHeld("sends-by-rule");
+    for (const execution of open.reverse()) this.#attend(execution, isPaused || isFullHeld);
     // Resuming the queue does not signal any work, so the worker has to keep looking.
     if (isPaused && open.length > 0) this.#seenStamp = null;
     if (!followsEvents(sides.policy) || sides.refusal !== null) {
       this.#retryAtMs = Number.POSITIVE_INFINITY;
       return true;
     }
-    const comparison = this.#has("comparison")
-      ? null
-      : await comparisons.get(reader, { policy: this.#id });
+    const comparison =
+      isFullHeld || this.#has("comparison")
+        ? null
+        : await comparisons.get(reader, { policy: this.#id });
     if (comparison !== null) this.#compare(comparison);
     const stop = await queueStops.get(reader, { policy: this.#id });
     if (stop !== null) this.#stopChanges(stop);
     // During a pause or an outage the changes stay in the queue instead of piling up as executions. The
     // order of the pushes is known only after a comparison, and a batch must join it before the next.
-    const isHeld = isPaused || stop !== null || retries.isWaiting;
-    if (isHeld || this.#has("comparison") || [...this.#runs].some(isSelecting)) {
+    const mustWait = isPaused || stop !== null || retries.isWaiting;
+    if (mustWait || this.#has("comparison") || [...this.#runs].some(isSelecting)) {
       this.#seenStamp = null;
+      return true;
+    }
+    if (this.#isHeld("sends")) {
+      this.#retryAtMs = Number.POSITIVE_INFINITY;
       return true;
     }
     await this.#startBatch(reader, "pending");
     if (isRetryDue) await this.#startBatch(reader, "failing");
     return true;
+  }
+
+  #isHeld(effect: Effect): boolean {
+    return reasonToWait(this.#hold, [effect]) !== null;
   }
 
   #has(kind: Run["kind"]): boolean {
@@ -259,6 +287,7 @@ export class PolicyWorker {
         (isDigest(change.reference) && change.deleted !== undefined && busy.has(change.repository));
       const dueMs = change.failure === null ? 0 : change.failure.retryAtMs;
       if (dueMs === null) continue;
+      if (await isChangeHeld(reader, this.#context.sides, { change, hold: this.#hold })) continue;
       const isDue = isRetryDueAt(dueMs, nowMs);
       if (isDue && !isDigest(change.reference)) busy.add(change.repository);
       if (!isDue) retryAtMs = Math.min(retryAtMs, dueMs);
@@ -352,7 +381,11 @@ export class PolicyWorker {
     return await this.#context.lease.release(async (transaction: Transaction) => {
       const activity = await policyActivities.get(transaction, this.#id);
       if ((activity?.stamp ?? "") !== stamp) return false;
-      if (Number.isFinite(this.#retryAtMs)) signalWork(transaction, this.#id, this.#retryAtMs);
+      if (this.#hold.length > 0) {
+        const dueMs = Math.min(this.#retryAtMs, this.#context.env.clock.now() + heldMsMax);
+        signalHeldWork(transaction, this.#id, { dueMs, heldBy: scopeKey(this.#hold) });
+      } else if (Number.isFinite(this.#retryAtMs))
+        signalWork(transaction, this.#id, this.#retryAtMs);
       else policyActivities.delete(transaction, this.#id);
       return true;
     });

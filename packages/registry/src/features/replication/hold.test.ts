@@ -1,0 +1,115 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { withSnapshot } from "../../meta/snapshot.ts";
+import { setHold } from "../../meta/testing/holds.ts";
+import { replicationStuck } from "./replication.health.ts";
+import {
+  by,
+  caughtUp,
+  ended,
+  openPeer,
+  openSite,
+  type Site,
+  startPolicy,
+  until,
+} from "./testing/sites.ts";
+import { policyActivities } from "./workers/changes.store.ts";
+
+/** Waits until the worker has left this many changes to the hold, and has given up its lease. */
+function leaves(site: Site, policyId: number, pending: number) {
+  return until(async () => {
+    const status = await site.replication.status(policyId);
+    const activity = await withSnapshot(site.store, (at) => policyActivities.get(at, policyId));
+    return status?.pending === pending && status.unreadEvents === 0 && activity?.heldBy;
+  });
+}
+
+test("after a loss only new pushes and deletions are replicated, until it is settled", async (t) => {
+  const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
+  const tags = ["unsent", "labelled", "deleted-before", "deleted-after", "new"];
+  async function replicated(): Promise<string[]> {
+    const digests = await Promise.all(tags.map((tag) => replica.digestOf("library/app", tag)));
+    return tags.filter((_, index) => digests[index] !== null);
+  }
+  const label = await site.api("POST", "/labels", { name: "other", scope: "g" });
+  await site.api("POST", "/labels", { name: "secret", scope: "g" });
+  const labelled = await site.push("library/app:labelled", "labelled");
+  for (const tag of ["deleted-before", "deleted-after"]) await site.push(`library/app:${tag}`, tag);
+  const { id } = await site.link(replica, {
+    filters: [{ type: "label", value: ["secret"], decoration: "excludes" }],
+  });
+  await caughtUp(site, id);
+  await replica.remove("library/app", labelled.digest);
+
+  await site.first.stop();
+  await site.push("library/app:unsent", "unsent");
+  await site.remove("library/app", "deleted-before");
+  const lostMs = by().nowMs;
+  await setHold(site.store, "loss", lostMs);
+  await until(() => by().nowMs > lostMs);
+  site.startProcess("second");
+  await site.api("POST", "/projects/library/repositories/app/artifacts/labelled/labels", {
+    id: label,
+  });
+  const signature = await site.push("library/app", "signature", { subject: labelled });
+  await site.remove("library/app", "deleted-after");
+  await site.push("library/app:new", "new");
+  const full = await startPolicy(site, id);
+  await until(() => replica.digestOf("library/app", "new"));
+  await leaves(site, id, 4);
+  assert.deepEqual(await replicated(), ["deleted-before", "new"]);
+  assert.equal(await replica.digestOf("library/app", signature.digest), null);
+  assert.match((await site.replication.findExecution(full))?.statusText ?? "", /accept-loss/);
+  assert.match((await site.replication.status(id))?.held ?? "", /accept-loss/);
+  const later = { ...site.env, clock: { ...site.env.clock, now: () => lostMs + 3_600_000 } };
+  assert.deepEqual(await replicationStuck.run({ env: later, store: site.store }, t.signal), []);
+
+  await setHold(site.store, "loss", null);
+  assert.equal((await ended(site, full)).status, "Succeed");
+  await caughtUp(site, id);
+  assert.deepEqual(await replicated(), ["unsent", "labelled", "new"]);
+});
+
+test("after a loss a comparison waits, and a waiting run can be stopped", async (t) => {
+  const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
+  const old = await site.push("library/app:old", "old");
+  await setHold(site.store, "loss", by().nowMs);
+  const { id } = await site.link(replica);
+  const full = await startPolicy(site, id);
+  await leaves(site, id, 0);
+  const queues = await fetch(`${site.url}/api/v2.0/jobservice/queues`);
+  assert.match(await queues.text(), /"job_type":"REPLICATION"[^}]*"hold":"on hold until/);
+  await site.replication.stop(full, by());
+  assert.equal((await ended(site, full)).status, "Stopped");
+  assert.equal(await replica.digestOf("library/app", "old"), null);
+  await setHold(site.store, "loss", null);
+  await caughtUp(site, id);
+  assert.equal(await replica.digestOf("library/app", "old"), old.digest);
+});
+
+test("a copy interrupts its transfers, and sends nothing until it is connected", async (t) => {
+  const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
+  const { id } = await site.link(replica);
+  await caughtUp(site, id);
+  let isHanging = false;
+  replica.faults.intercept = () => {
+    isHanging = true;
+    return true;
+  };
+  await site.push("library/app:running", "running");
+  await until(() => isHanging);
+  await setHold(site.store, "found", by().nowMs);
+  await leaves(site, id, 1);
+  replica.faults.intercept = null;
+  const { digest } = await site.push("library/app:new", "new");
+  await leaves(site, id, 2);
+  const read = () =>
+    Promise.all(["running", "new"].map((tag) => replica.digestOf("library/app", tag)));
+  assert.deepEqual(await read(), [null, null]);
+  await setHold(site.store, "found", null);
+  await caughtUp(site, id);
+  assert.deepEqual(
+    (await read()).map((each) => each && each === digest),
+    [false, true],
+  );
+});

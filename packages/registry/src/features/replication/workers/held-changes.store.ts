@@ -1,0 +1,28 @@
+// Decides which queued changes wait for the hold (meta/hold.ts).
+
+import type { Reader } from "@sampan/kv/txn";
+import { type Hold, reasonToWait } from "../../../meta/hold.ts";
+import type { Filters } from "../policies/filters.core.ts";
+import type { Policy } from "../policies/policy.core.ts";
+import { readPushTimes, selectChange } from "../transfer/local-source.store.ts";
+import type { Change } from "./changes.store.ts";
+
+/**
+ * After lost commits, only new pushes and deletions go on. An older image may have lost the label that
+ * excluded it, so a new label, eStargz copy or accessory does not send anything of it either.
+ */
+export async function isChangeHeld(
+  reader: Reader,
+  sides: { readonly policy: Policy; readonly filters: Filters },
+  { change, hold }: { readonly change: Change; readonly hold: Hold },
+): Promise<boolean> {
+  if (hold.length === 0) return false;
+  const isHeldAt = (ms: number) => reasonToWait(hold, ["sends"], ms) !== null;
+  if (isHeldAt(change.changedMs)) return true;
+  const item = await selectChange(reader, sides, change);
+  if (item?.operation !== "copy") return false;
+  if (!item.root || item.root === item.digest)
+    return change.isIndirect === true && isHeldAt(item.pushedMs ?? 0);
+  const [pushedMs] = await readPushTimes(reader, change.repository, [item.root]);
+  return isHeldAt(pushedMs ?? 0);
+}

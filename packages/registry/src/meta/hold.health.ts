@@ -1,0 +1,26 @@
+// Reports the hold of a copy. That of lost commits is reported by `store-lost-commits`.
+
+import type { HealthCheck } from "@sampan/env/health";
+import type { Store } from "@sampan/kv/txn";
+import { problemOf, readHold } from "./hold.ts";
+import { withSnapshot } from "./snapshot.ts";
+
+export const registryIsCopy: HealthCheck<{ readonly store: Store }> = {
+  name: "registry-is-copy",
+  title: "This registry is a copy",
+  severity: "error",
+  description:
+    "The registry runs on a copy of the metadata of another one that is still running. " +
+    "A copy that was disconnected on purpose is a warning.",
+  remedy: "Restart it with `--disconnected`, or stop the original and run `sampan store connect`.",
+  async run({ store }) {
+    const reason = (await withSnapshot(store, readHold)).find(({ kind }) => kind !== "loss");
+    if (reason === undefined) return [];
+    const problem = { object: "metadata store", ...problemOf(reason) };
+    const replace = `If it is to replace the original, stop the original and run \`${reason.command}\`.`;
+    if (reason.kind === "disconnected")
+      return [{ ...problem, severity: "warning", remedy: replace }];
+    const remedy = `If this copy is for staging, restart it once with \`--disconnected\`. ${replace}`;
+    return [{ ...problem, remedy }];
+  },
+};
