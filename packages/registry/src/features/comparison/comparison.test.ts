@@ -32,6 +32,8 @@ import {
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createImmutableRule, deleteImmutableRule } from "../immutability/immutable-tags.store.ts";
+import { encodeFile } from "../journal/format.ts";
+import { listJournal, readFile } from "../journal/reader.ts";
 import { createJournalWriter } from "../journal/writer.job.ts";
 import { addArtifactLabel } from "../labels/artifact-labels.store.ts";
 import { createLabel } from "../labels/labels.store.ts";
@@ -298,9 +300,17 @@ const doubts: Record<string, (scene: Scene) => Promise<void>> = {
     await goBack();
   },
   async "a file of the journal is torn"(s) {
-    await s.lose(() => s.push(good, "new"));
-    const [file = ""] = (await s.disk.sideFiles.list("journal")).slice(-2);
-    await s.disk.sideFiles.write("journal", file, Buffer.from("torn"));
+    await s.lose(() => s.purge(leaked));
+    const [part = ""] = (await listJournal(s.disk.sideFiles)).slice(-2);
+    await s.disk.sideFiles.write("journal", part, Buffer.from("torn"));
+  },
+  async "release 0.5.0 has written the journal's index"(s) {
+    await s.lose(() => s.purge(leaked));
+    const { sideFiles } = s.disk;
+    const [name = ""] = (await listJournal(sideFiles)).slice(-1);
+    const [index] = await readFile<object>({ sideFiles, onFault: () => assert.fail() }, name);
+    const line = JSON.stringify({ ...index, coveredTs: undefined });
+    await sideFiles.write("journal", name, encodeFile(name, [line]));
   },
 };
 
