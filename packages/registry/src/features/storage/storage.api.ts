@@ -47,6 +47,8 @@ export const storageRoutes = [
     path: "/api/v2.0/system/store/check",
     access: { system: "garbage-collection:create" },
     audit: null,
+    // It changes no content, and a move of the blobs is verified before pushes resume.
+    evenReadOnly: true,
     schema: { query: afterQuery, reply: storeCheckSchema },
     async handle(_context, request, { check }: StorageDeps) {
       const page = await check.page(request.query.after ?? null);
