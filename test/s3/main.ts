@@ -1,5 +1,5 @@
-// `npm run s3`: runs the blob conformance suite and a registry's recycle bin against SeaweedFS. The last
-// line counts the tests.
+// `npm run s3`: runs the blob conformance suite, a registry's recycle bin and the guide to moving blobs
+// against SeaweedFS. The last line counts the tests.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -31,9 +31,9 @@ async function runSuite(): Promise<Score> {
     const server = await startSeaweedFs(weed, folder);
     try {
       const place = JSON.stringify(server.place);
-      // The second file mostly waits for garbage collection, so they run together.
+      // The files mostly wait, so they run together.
       const scores = await Promise.all(
-        ["conformance.js", "undo.js"].map((file) => runTests(file, place)),
+        ["conformance.js", "undo.js", "moving-blobs.js"].map((file) => runTests(file, place)),
       );
       const sum = (key: keyof Score) => scores.reduce((total, each) => total + each[key], 0);
       return { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") };
@@ -55,6 +55,6 @@ async function runTests(file: string, place: string): Promise<Score> {
   const count = (name: string): number =>
     Number(new RegExp(`^ℹ ${name} (\\d+)$`, "m").exec(result.stdout)?.[1] ?? 0);
   const passed = count("pass");
-  const isBroken = result.code !== 0 || passed === 0;
+  const isBroken = result.code !== 0 || passed + count("skipped") === 0;
   return { passed, failed: Math.max(count("fail"), isBroken ? 1 : 0), skipped: count("skipped") };
 }

@@ -21,6 +21,8 @@ export interface SignedImage {
   readonly parts: readonly Content[];
 }
 
+type Sender = Pick<Registry, "send">;
+
 const signatureType = "application/vnd.cncf.notary.signature";
 const manifestTypes: readonly string[] = [mediaTypes.ociManifest, mediaTypes.ociIndex];
 
@@ -39,7 +41,7 @@ export function signedImage(random: RandomSource, repository: string, tag: strin
   };
 }
 
-export async function pushSigned(registry: Registry, image: SignedImage): Promise<void> {
+export async function pushSigned(registry: Sender, image: SignedImage): Promise<void> {
   for (const { mediaType, digest, bytes } of image.parts) {
     const [method, path] = manifestTypes.includes(mediaType)
       ? (["PUT", `manifests/${digest === image.digest ? image.tag : digest}`] as const)
@@ -50,7 +52,7 @@ export async function pushSigned(registry: Registry, image: SignedImage): Promis
 }
 
 /** Throws unless the tag leads to the whole image and its signature. */
-export async function pullSigned(registry: Registry, image: SignedImage): Promise<void> {
+export async function pullSigned(registry: Sender, image: SignedImage): Promise<void> {
   const { repository, tag, digest, parts } = image;
   equal(await pull(registry, repository, tag), digest);
   const signature = parts.at(-1)?.digest ?? "";
@@ -62,7 +64,7 @@ export async function pullSigned(registry: Registry, image: SignedImage): Promis
 
 /** Downloads a manifest and verifies everything that it refers to. Returns its digest. */
 export async function pull(
-  registry: Registry,
+  registry: Sender,
   repository: string,
   reference: string,
 ): Promise<string> {
