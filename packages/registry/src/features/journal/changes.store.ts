@@ -86,6 +86,11 @@ class Collector {
     this.hasAccessChanged ||= changesAnonymousAccess(event);
     this.hasUnnamed ||= lacksLabelId(event);
     for (const change of changesIn(event)) this.addWithRepository(change, occurredMs);
+    if (event.type === "project.deleted") {
+      // A rebuild must see the deletion even if another project has taken the name.
+      const subject = { type: "project", project: event.project } as const;
+      this.add({ subject, history: { removedMs: occurredMs } });
+    }
     const rule = ruleChangedBy(event);
     if (rule !== null) this.addRule(rule, occurredMs, seq);
   }
@@ -97,16 +102,21 @@ class Collector {
   async addNote(read: Read, { labelId, purgedMs, ...subject }: Note, atMs: number): Promise<void> {
     if (labelId !== undefined) {
       this.add({ subject: { type: "label", id: labelId }, history: { arrivedMs: atMs } }, atMs);
-    } else if (purgedMs !== undefined) {
-      this.addWithRepository({ subject, ending: { isPermanent: true } }, purgedMs);
-    } else for await (const each of withManifests(read, subject)) this.add({ subject: each });
+    } else if (purgedMs === undefined) {
+      for await (const each of withManifests(read, subject)) this.add({ subject: each });
+    } else if (purgedMs >= (this.objects.get(keyOf(subject))?.lastMs ?? 0)) {
+      this.add({ subject, ending: { isPermanent: true } }, purgedMs);
+    }
   }
 
-  /** A manifest's repository is described with it. If that is absent, it needs a time too. */
+  /**
+   * A manifest's repository is described with it. If that is absent, it needs a time too, but not that of
+   * a purge: the repository may have been deleted long before.
+   */
   private addWithRepository(change: Change, atMs: number): void {
     const { subject } = change;
     this.add(change, atMs);
-    if (subject.type !== "manifest") return;
+    if (subject.type !== "manifest" || change.ending?.isPermanent) return;
     this.add({ subject: { type: "repository", repository: subject.repository } }, atMs);
   }
 }
@@ -129,7 +139,6 @@ export async function findChanges(read: Read, query: ChangeQuery): Promise<Chang
     const note = readable(value, journalNotes.decode);
     return note === null ? [] : { note, atMs: Number(journalNotes.idOf(key).startTs >> 18n) };
   });
-  for (const { note, atMs } of noted) await found.addNote(read, note, atMs);
 
   // The events that release 0.5.0 has passed are read again, for their labels, rules and purges.
   const passed = Math.min(cursor ?? head.seq, head.seq);
@@ -152,6 +161,8 @@ export async function findChanges(read: Read, query: ChangeQuery): Promise<Chang
     if (events >= eventsMax) break;
   }
   if (withOutbox) for (const event of outbox.events) found.addEvent(event);
+  // A noted purge follows the events of the deletion into the recycle bin.
+  for (const { note, atMs } of noted) await found.addNote(read, note, atMs);
   if (found.hasAccessChanged) {
     for (const project of await read(listPublicProjects))
       found.add({ subject: { type: "project", project } });
@@ -266,8 +277,13 @@ export async function* describeChanges(
   const waiting = rules.toSorted((a, b) => (a.rule < b.rule ? -1 : 1));
   for await (const entry of readEntries(read, others, nowMs)) {
     if (waiting[0] !== undefined && keyOf(waiting[0]) < keyOf(entry)) yield* waiting.splice(0);
-    // A foreign layer, or a child of a sparse index, is absent without having been deleted.
-    if (entry.type !== "deletion" || named.has(keyOf(entry))) yield dated(entry);
+    // A foreign layer, or a child of a sparse index, is absent without having been deleted. So is the
+    // repository or project of a purged manifest, whose deletion must not get a later time.
+    const isContainer = "of" in entry && ["project", "repository"].includes(entry.of.type);
+    const isChanged = isContainer
+      ? objects.get(keyOf(entry))?.lastMs !== undefined
+      : named.has(keyOf(entry));
+    if (entry.type !== "deletion" || isChanged) yield dated(entry);
   }
   yield* waiting;
   yield* tags;

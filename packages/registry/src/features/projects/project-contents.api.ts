@@ -78,7 +78,7 @@ export async function removeProject(
     isPermanent && isRecursive ? await read(context, (reader) => blobsOf(reader, request)) : [];
   let report: ApiPurged | null = null;
   const purge = async () => {
-    const by = { project: name, actor, nowMs: env.clock.now(), blobs };
+    const by = { project: name, actor, nowMs: env.clock.now(), blobs, isNew: true };
     const purged = await purgeEntries(store, { projectId: id }, by);
     if (purged.ok) report ??= purged.value;
     return purged;

@@ -339,7 +339,7 @@ async function removeLeftovers(run: Run): Promise<Stage> {
   if (!pending.ok) return pending;
   const { id: projectId, actor, isPermanent } = pending.value;
   if (!isPermanent) return ok("done");
-  const purge = { project: name, actor, nowMs: env.clock.now() };
+  const purge = { project: name, actor, nowMs: env.clock.now(), isNew: true };
   const purged = await purgeEntries(store, { projectId }, purge);
   return purged.ok ? ok("done") : purged;
 }

@@ -76,6 +76,7 @@ export async function purgeReply(
     project: name,
     actor: actorOf(request.identity),
     nowMs: env.clock.now(),
+    isNew: true,
     ...deleted,
   };
   const purged = await purgeEntries(store, { ...filter, projectId }, purge);

@@ -14,10 +14,11 @@ import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
 import type { ProjectName } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
-import type { CommitFailure } from "../../../meta/outcome.ts";
+import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
+import { noteForJournal } from "../../journal/notes.store.ts";
 import { holderOf } from "./keys.store.ts";
 import {
   findEntry,
@@ -27,7 +28,7 @@ import {
   type TrashMember,
 } from "./records.store.ts";
 import { removeEntry, removeUnlistedEntries } from "./removal.store.ts";
-import { type EntryFilter, listEntries } from "./search.store.ts";
+import { type EntryFilter, findNewestEntry, listEntries } from "./search.store.ts";
 
 export interface Purge {
   readonly project: ProjectName;
@@ -40,6 +41,8 @@ export interface Purge {
   readonly blobs?: Iterable<Digest>;
   /** The manifests that a permanent deletion has removed from the repository. Their entries go too. */
   readonly manifests?: readonly Digest[];
+  /** Set unless the purge repeats a lost one. The journal then records the children and accessories too. */
+  readonly isNew?: boolean;
 }
 
 /** The most blobs that a report covers. */
@@ -107,7 +110,9 @@ export async function purgeEntries(
   const leased = await listLeasedLayers(store, projectId);
   let entries = 0;
   for await (const entry of entriesToPurge(store, filter, purge)) {
+    const dependants: Digest[] = [];
     await eachMember(store, entry, (member) => {
+      if (purge.isNew && member.digest !== entry.digest) dependants.push(member.digest);
       // The limit is for the report. A lease must end however large the purge is.
       const isFull = blobs.size > checkedBlobsMax;
       for (const blob of [...member.blobs, member.digest])
@@ -116,6 +121,8 @@ export async function purgeEntries(
     const removed = await purgeEntry(store, entry, purge);
     if (!removed.ok) return removed;
     if (removed.value) entries += 1;
+    const noted = await noteDependants(store, entry, dependants, purge);
+    if (!noted.ok) return noted;
   }
   const isPurged = (entry: TrashEntry) => entry.projectId === projectId && blobs.has(entry.digest);
   while (await removeUnlistedEntries(store, purge.nowMs, isPurged));
@@ -165,6 +172,31 @@ function purgeEntry(store: Store, entry: TrashEntry, purge: Purge) {
     isUrgent: true,
     onUnlist: (transaction) => auditPurge(transaction, purge, { resource: "artifact", name }),
   });
+}
+
+const notedTogether = 100;
+
+/** The purge's event names only the entry's own artifact. A member that another entry has is not purged. */
+async function noteDependants(
+  store: Store,
+  entry: TrashEntry,
+  digests: readonly Digest[],
+  { project, nowMs: purgedMs }: Purge,
+): Promise<Result<null, CommitFailure>> {
+  const { projectId, path } = entry;
+  const repository = repositoryOf({ name: project }, entry);
+  for (let start = 0; start < digests.length; start += notedTogether) {
+    const noted = await runTransaction<null, never>(store, async (transaction) => {
+      for (const digest of digests.slice(start, start + notedTogether)) {
+        const filter = { projectId, path, digest, orChild: true, orAccessory: true };
+        if ((await findNewestEntry(transaction, filter)) === null)
+          noteForJournal(transaction, { type: "manifest", repository, digest, purgedMs });
+      }
+      return ok(null);
+    });
+    if (!noted.ok) return noted;
+  }
+  return ok(null);
 }
 
 /** Logs a purge or a permanent deletion. The name starts with the project's. */

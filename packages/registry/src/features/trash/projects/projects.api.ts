@@ -74,6 +74,7 @@ export const deletedProjectRoutes = [
         ...requestActor(context, request.identity),
         project: name,
         isProjectDeleted: true,
+        isNew: true,
       };
       const purged = await purgeEntries(context.store, { projectId: id }, by);
       if (!purged.ok) return commitFailed(purged.error);
