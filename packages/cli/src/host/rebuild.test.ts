@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { cp, mkdir, rm, symlink } from "node:fs/promises";
+import { cp, mkdir, readdir, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { computeDigest, mediaTypes } from "@sampan/oci/model";
@@ -80,6 +80,16 @@ test("sampan store rebuild", async (t) => {
     assert.match((await rebuild(data)).err, /Pass --yes/);
     assert.match((await rebuild(at("typo"), "--yes")).err, /has no journal/);
     assert.deepEqual([at("data/kv"), at("typo")].filter(existsSync), []);
+  });
+
+  await t.test("says that rules wait if the journal does not show that it has labels", async () => {
+    const warning = /Labels are unknown.*rules wait/s;
+    assert.doesNotMatch((await rebuild(data, "--dry-run")).out, warning);
+    await copy("data/blobs", "unlabelled/blobs");
+    const journal = at("unlabelled/blobs/sampan.journal");
+    for (const name of await readdir(journal))
+      if (name.endsWith(".index.gz")) await rm(join(journal, name));
+    assert.match((await rebuild(at("unlabelled"), "--dry-run")).out, warning);
   });
 
   await t.test("needs only blobs/", async (t) => {

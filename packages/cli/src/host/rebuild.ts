@@ -21,8 +21,8 @@ export function addRebuild(store: Command, terminal: Terminal): void {
     .command("rebuild")
     .summary("bring back images after the metadata was lost")
     .description(
-      "Bring back projects, repositories, manifests and tags from the journal in the blob store. " +
-        "Stop all registries first. No metadata or blob is deleted. " +
+      "Bring back projects, repositories, manifests, tags and labels from the journal in the blob store, " +
+        "and repeat the deletions and purges that the metadata has lost. Stop all registries first. " +
         "To resume an interrupted rebuild, run it again. The exit code is 1 if content is missing.",
     )
     .option("--dry-run", "show what would come back, and change nothing")
@@ -71,7 +71,7 @@ async function runRebuild(terminal: Terminal, options: RebuildOptions): Promise<
     confirm: (blobStore) =>
       confirm(
         { terminal, options },
-        `This adds the images in ${blobStore} to the metadata. No other installation can use it afterwards.`,
+        `This adds the images in ${blobStore} to the metadata, and repeats lost deletions. No other installation can use the blob store afterwards.`,
       ),
     showPassword: (password) => progress.warn(`the new password of admin is ${password}`),
     onProgress: (done, total) =>
@@ -91,19 +91,25 @@ async function runRebuild(terminal: Terminal, options: RebuildOptions): Promise<
 const shownNamesMax = 10;
 
 const notInJournal = `The journal has no users, members, robots, tokens, settings, quotas, policies,
-labels, scan results, audit log or recycle bin. Added projects are private.`;
+scan results, audit log or recycle bin. Added projects are private.`;
+
+const unknownLabels = `Labels are unknown: release 0.5.0 wrote all or part of the journal, or it has a gap.
+Retention and replication rules wait, because they may depend on labels.
+Add the missing labels before you accept the loss.`;
 
 const nextSteps = `Next, start the registry with the same storage settings, and check your images.
-Unused blobs are kept, and the health check reports lost commits, until you run:
+While the health check reports lost commits, unused blobs are kept and rules wait. To end that, run:
   sampan store accept-loss`;
 
 function reportText(
-  { added, omissions, isJournalFilled }: Rebuilt,
+  { added, purged, omissions, isJournalFilled, hasLabels }: Rebuilt,
   reasons: Readonly<Record<OmissionReason, string>>,
   isDryRun: boolean,
 ): string {
   const counts = Object.entries(added).map(([kind, count]) => `  ${kind.padEnd(14)}${count}`);
   const paragraphs = [[isDryRun ? "Would add:" : "Added:", ...counts].join("\n")];
+  if (purged > 0)
+    paragraphs.push(`${isDryRun ? "Would purge" : "Purged"} again: ${purged} manifests`);
   for (const [reason, { count, names }] of Object.entries(omissions)) {
     const more = count > shownNamesMax ? ["… (--json lists more)"] : [];
     const title = `Found ${reasons[reason as OmissionReason]} (${count}):`;
@@ -111,6 +117,7 @@ function reportText(
   }
   if (!isJournalFilled)
     paragraphs.push("The journal was still being filled, so it may lack older images.");
+  if (!hasLabels) paragraphs.push(unknownLabels);
   paragraphs.push(notInJournal, isDryRun ? "Nothing was changed." : nextSteps);
   return `${paragraphs.join("\n\n")}\n`;
 }

@@ -18,6 +18,7 @@ import { projectOf } from "../../core/project-name.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
 import type { BlobTable } from "./blob-table.ts";
+import type { Deletions } from "./deletions.store.ts";
 import { type Found, type Item, linkBlobs, recordBlobs, writeItems } from "./manifests.store.ts";
 import { addOutcome, omit, type RebuildReport } from "./report.core.ts";
 import type { Target } from "./target.store.ts";
@@ -29,7 +30,9 @@ const lookupsTogether = 64;
 
 function weightOf({ entry, outline, tags }: Item): number {
   const blobs = outline.blobs.length + (outline.optionalBlobs?.length ?? 0);
-  return 20 + entry.bytes / 500 + 7 * blobs + 10 * outline.children.length + 16 * tags.length;
+  const labels = (entry.labels?.length ?? 0) + Object.keys(entry.labelledMs ?? {}).length;
+  const references = 7 * blobs + 10 * outline.children.length + 16 * tags.length + 5 * labels;
+  return 20 + entry.bytes / 500 + references;
 }
 
 export function* pagesOf<T>(all: readonly T[], size: number): Generator<T[]> {
@@ -41,6 +44,9 @@ export interface BatchDeps {
   readonly target: Target;
   readonly blobs: BlobStore;
   readonly table: BlobTable;
+  readonly deletions: Deletions;
+  /** The stored ID of each label of the journal that has come back. */
+  readonly labelIds: Map<number, number>;
   readonly report: RebuildReport;
   readonly isSilent: boolean;
   readonly signal: AbortSignal;
@@ -124,7 +130,7 @@ export class Batches {
   }
 
   async #write(items: readonly Item[], found: readonly Found[], isLarge: boolean): Promise<void> {
-    const { clock, target, report, isSilent } = this.#deps;
+    const { clock, target, report, isSilent, labelIds, deletions } = this.#deps;
     const [first] = items;
     if (first === undefined) return;
     if (isLarge) {
@@ -133,7 +139,13 @@ export class Batches {
       for (const page of pagesOf(first.outline.blobs, blobsTogether))
         await target.write((transaction) => linkBlobs(transaction, first.entry.repository, page));
     }
-    const options = { nowMs: clock.now(), isSilent, isDryRun: target.isDryRun };
+    const options = {
+      nowMs: clock.now(),
+      isSilent,
+      isDryRun: target.isDryRun,
+      labelIds,
+      deletions,
+    };
     const outcome = await target.write(async (transaction) => {
       if (!isLarge) await recordBlobs(transaction, found);
       return writeItems(transaction, items, options);

@@ -1,5 +1,6 @@
 // The deletions that hide a live entry of the journal: those of its project or repository in a later
-// branch, and those that the store has committed but not yet written to the journal.
+// branch, and those that the store has committed but not yet written to the journal. The store's
+// newest changes of labels count in the same way.
 
 import { findCursor, lowestCursor } from "../../events/cursors.ts";
 import type { OutboxEvent } from "../../events/event.ts";
@@ -7,12 +8,17 @@ import { readEntry } from "../../events/log.ts";
 import { eventsAfter, outboxRows } from "../../events/tables.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
-import { isDeletedAfter, keyOf, type Subject } from "../journal/entries.core.ts";
+import { lostPurgeActor } from "../comparison/purges.ts";
+import { isDeletedAfter, keyOf, type LabelEntry, type Subject } from "../journal/entries.core.ts";
+import { changesIn } from "../journal/events.store.ts";
 import { journalCursor } from "../journal/state.store.ts";
 import { projectIn } from "./owners.core.ts";
+import { rebuildActor } from "./projects.store.ts";
 
 export class Deletions {
   readonly #times = new Map<string, number>();
+  /** When each label was last added or removed, by its ID and the `keyOf` of the manifest. */
+  readonly #assignments = new Map<number, Map<string, number>>();
   readonly #futureMs: number;
 
   constructor(futureMs: number) {
@@ -24,11 +30,31 @@ export class Deletions {
     this.#times.set(key, Math.max(deletedMs, this.#times.get(key) ?? 0));
   }
 
+  addAssignment(manifest: Subject, labelId: number, changedMs: number): void {
+    const times = this.#assignments.get(labelId) ?? new Map<string, number>();
+    times.set(keyOf(manifest), Math.max(changedMs, this.assignedMs(manifest, labelId)));
+    this.#assignments.set(labelId, times);
+  }
+
+  /** Returns 0 unless the store has added or removed the label since the journal's last run. */
+  assignedMs(manifest: Subject, labelId: number): number {
+    return this.#assignments.get(labelId)?.get(keyOf(manifest)) ?? 0;
+  }
+
+  /** Like `assignedMs`, for any manifest. */
+  lastAssignedMs(labelId: number): number {
+    return [...(this.#assignments.get(labelId)?.values() ?? [])].reduce(
+      (a, b) => Math.max(a, b),
+      0,
+    );
+  }
+
   /** Returns true if the object, its repository or its project was deleted at or after `madeMs`. */
-  covers(subject: Subject, madeMs: number): boolean {
+  covers(subject: Subject | LabelEntry, madeMs: number): boolean {
+    if (this.#times.size === 0) return false;
     const project = projectIn(subject);
-    if (this.#times.size === 0 || project === null) return false;
-    const scopes: Subject[] = [subject, { type: "project", project }];
+    const scopes: Subject[] =
+      project === null ? [subject] : [subject, { type: "project", project }];
     if ("repository" in subject)
       scopes.push({ type: "repository", repository: subject.repository });
     return scopes.some((scope) =>
@@ -40,7 +66,13 @@ export class Deletions {
 export async function readRecentDeletions(read: Read, futureMs: number): Promise<Deletions> {
   const deletions = new Deletions(futureMs);
   const note = (event: OutboxEvent) => {
+    // These only repeat what the journal has.
+    if (event.actor === rebuildActor || event.actor === lostPurgeActor) return;
     for (const subject of deletedBy(event)) deletions.add(subject, event.occurredMs);
+    for (const { subject, history } of changesIn(event)) {
+      for (const [id, changedMs] of Object.entries(history?.labelledMs ?? {}))
+        deletions.addAssignment(subject, Number(id), changedMs);
+    }
   };
   const cursor =
     (await read((reader) => findCursor(reader, journalCursor))) ?? (await read(lowestCursor));
@@ -72,6 +104,11 @@ function deletedBy(event: OutboxEvent): Subject[] {
         { ...event, type: "manifest" },
         ...event.tags.map((tag) => ({ ...event, type: "tag" as const, tag })),
       ];
+    case "managed": {
+      const { resource, operation, labelId: id } = event;
+      const isDeletion = resource === "label" && operation === "delete" && id !== undefined;
+      return isDeletion ? [{ type: "label", id }] : [];
+    }
     default:
       return [];
   }

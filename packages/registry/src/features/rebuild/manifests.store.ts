@@ -21,6 +21,8 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { live } from "../../meta/record-state.ts";
 import type { ManifestEntry, TagEntry } from "../journal/entries.core.ts";
+import { labelIdsOfMany } from "../labels/tables.store.ts";
+import { type LabelOptions, rebuildAssignments } from "./labels.store.ts";
 import { rebuildActor } from "./projects.store.ts";
 import type { Outcome } from "./report.core.ts";
 
@@ -46,10 +48,8 @@ export interface Found {
   readonly replaces: BlobLocation | undefined;
 }
 
-export interface WriteOptions {
-  readonly nowMs: number;
+export interface WriteOptions extends LabelOptions {
   readonly isSilent: boolean;
-  readonly isDryRun: boolean;
 }
 
 export async function recordBlobs(
@@ -99,9 +99,19 @@ export async function writeItems(
       keysOfPush({ ...entry, tags: tags.map(({ tag }) => tag) }, project, outline),
     ).flat(),
   );
-  await transaction.getMany(keys);
+  const entries = items.map(({ entry }) => entry);
+  const [labels] = await Promise.all([
+    labelIdsOfMany(transaction, entries),
+    transaction.getMany(keys),
+  ]);
   const outcome: Outcome = { added: [], omitted: [] };
-  for (const item of items) await writeItem(transaction, item, options, outcome);
+  for (const [index, item] of items.entries()) {
+    const { entry, isRepeat } = item;
+    await writeItem(transaction, item, options, outcome);
+    if (isRepeat || !(options.isDryRun || (await transaction.get(manifestLinks.key(entry)))))
+      continue;
+    await rebuildAssignments(transaction, { entry, stored: labels[index] ?? [] }, options, outcome);
+  }
   return outcome;
 }
 

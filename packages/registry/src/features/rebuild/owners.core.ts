@@ -1,28 +1,48 @@
 // Decides which project gets an entry of the journal. After lost commits, two projects can have had one
 // name, and their creation times tell them apart. The one that does not have the name now is displaced:
-// its images go to a new project, so that the members of the other cannot read them.
+// its images go to a new project, so that the members of the other cannot read them. A project
+// that the lost commits had deleted is not displaced: older metadata only seems to have it still.
 
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
-import type { JournalEntry, ProjectEntry, Subject } from "../journal/entries.core.ts";
+import {
+  type JournalEntry,
+  type LabelEntry,
+  madeMs,
+  type ProjectEntry,
+  type Subject,
+} from "../journal/entries.core.ts";
 
 /** The creation time of a project whose entry was in a lost file. */
 export const unknownMs = 0;
 
-export function projectIn(subject: Subject): ProjectName | null {
-  if (subject.type === "blob") return null;
-  return subject.type === "project" ? subject.project : projectOf(subject.repository);
+export function projectIn(subject: Subject | LabelEntry): ProjectName | null {
+  if ("project" in subject) return subject.project;
+  return "repository" in subject ? projectOf(subject.repository) : null;
 }
 
 export const displacedInfix = "-lost-";
 
-function displacedName(name: ProjectName, createdMs: number): ProjectName {
-  return `${name}${displacedInfix}${Math.floor(createdMs).toString(36)}` as ProjectName;
+/** Returns the ordinary project that takes the images of one that cannot have its name. */
+export function displace(entry: ProjectEntry): ProjectEntry {
+  const suffix = Math.floor(entry.createdMs).toString(36);
+  return {
+    ...entry,
+    kind: "ordinary",
+    project: `${entry.project}${displacedInfix}${suffix}` as ProjectName,
+  };
+}
+
+/** A proxy cache can fetch its images again, unless it keeps those that the upstream has deleted. */
+export function takesImages({ kind, keepsDeleted }: ProjectEntry): boolean {
+  return kind === "ordinary" || keepsDeleted === true;
 }
 
 export class Owners {
   /** Each name's entries, by branch. */
   readonly #entries = new Map<ProjectName, ProjectEntry[]>();
+  /** When each branch deleted the last project of a name. */
+  readonly #deletions = new Map<ProjectName, number[]>();
   readonly #stored = new Map<ProjectName, number>();
   readonly #displaced = new Map<ProjectName, number[]>();
 
@@ -30,10 +50,31 @@ export class Owners {
     const entries = this.#entries.get(entry.project) ?? [];
     entries[branch] = entry;
     this.#entries.set(entry.project, entries);
+    if (entry.removedMs !== undefined) this.addDeletion(entry.project, entry.removedMs, branch);
+  }
+
+  addDeletion(name: ProjectName, deletedMs: number, branch: number): void {
+    const times = this.#deletions.get(name) ?? [];
+    times[branch] = deletedMs;
+    this.#deletions.set(name, times);
   }
 
   addStored(name: ProjectName, createdMs: number): void {
     this.#stored.set(name, createdMs);
+  }
+
+  removeStored(name: ProjectName): void {
+    this.#stored.delete(name);
+  }
+
+  /** Returns the stored projects that the journal shows to be gone, each with a time by which it was. */
+  endedProjects() {
+    return [...this.#stored].flatMap(([project, createdMs]) => {
+      const own = this.#entries.get(project)?.filter((each) => each.createdMs === createdMs) ?? [];
+      const deletedMs = this.#endMs(project, createdMs);
+      const isEnded = deletedMs > Math.max(createdMs, ...own.map(madeMs));
+      return isEnded ? [{ of: { type: "project", project } as const, deletedMs }] : [];
+    });
   }
 
   firstEntry(name: ProjectName): ProjectEntry | undefined {
@@ -50,8 +91,14 @@ export class Owners {
     const createdMs = pass === 0 ? this.#ownerMs(name) : this.#displaced.get(name)?.[pass - 1];
     if (createdMs === undefined) return null;
     const entry = this.#entries.get(name)?.findLast((each) => each?.createdMs === createdMs);
-    const project = pass === 0 ? name : displacedName(name, createdMs);
-    return { type: "project", kind: "ordinary", ...entry, project, createdMs };
+    const found = {
+      type: "project",
+      kind: "ordinary",
+      ...entry,
+      project: name,
+      createdMs,
+    } as const;
+    return pass === 0 ? found : displace(found);
   }
 
   /** The latest branch is not enough: it may have inherited the visibility of older metadata. */
@@ -62,23 +109,41 @@ export class Owners {
   }
 
   isInPass(entry: JournalEntry, branch: number, pass: number): boolean {
-    const name = projectIn(entry.type === "deletion" ? entry.of : entry);
-    if (name === null) return pass === 0;
+    if (entry.type === "rule") return false;
+    const subject = entry.type === "deletion" ? entry.of : entry;
+    const name = projectIn(subject);
+    // The deletion of a label does not name its project.
+    if (name === null) return pass === 0 || (entry.type === "deletion" && subject.type === "label");
     const ownerMs = this.#ownerMs(name);
     const displaced = this.#displaced.get(name) ?? [];
     if (entry.type === "deletion") return pass <= displaced.length;
-    const madeMs =
-      "pushedMs" in entry ? entry.pushedMs : "createdMs" in entry ? entry.createdMs : 0;
     const known = this.#entries.get(name)?.[branch];
-    const createdMs = known?.createdMs ?? (madeMs >= ownerMs ? ownerMs : unknownMs);
+    const createdMs = known?.createdMs ?? (madeMs(entry) >= ownerMs ? ownerMs : unknownMs);
     if (createdMs === ownerMs) return pass === 0;
-    const hasImages = entry.type === "manifest" && (known?.kind ?? "ordinary") === "ordinary";
+    const deletedMs = Math.max(0, ...(this.#deletions.get(name)?.filter(Boolean) ?? []));
+    if (known && madeMs(entry) < Math.max(deletedMs, this.#endMs(name, createdMs, branch)))
+      return false;
+    const hasImages = entry.type === "manifest" && (known === undefined || takesImages(known));
     if (hasImages && !displaced.includes(createdMs))
       this.#displaced.set(name, [...displaced, createdMs]);
     return displaced[pass - 1] === createdMs;
   }
 
+  /** Returns the last time at which a branch before `untilBranch` freed the name or gave it to another project. */
+  #endMs(name: ProjectName, createdMs: number, untilBranch?: number): number {
+    const entries = this.#entries.get(name)?.slice(0, untilBranch) ?? [];
+    const others = entries.filter((each) => each.createdMs !== createdMs).map(madeMs);
+    const deletions = this.#deletions.get(name)?.slice(0, untilBranch).filter(Boolean) ?? [];
+    return Math.max(0, ...others, ...deletions);
+  }
+
   #ownerMs(name: ProjectName): number {
-    return this.#stored.get(name) ?? this.#entries.get(name)?.at(-1)?.createdMs ?? unknownMs;
+    // A later branch may have inherited a project that was gone, and then does not count.
+    const last = this.#entries
+      .get(name)
+      ?.findLast(
+        (each, branch) => each && madeMs(each) >= this.#endMs(name, each.createdMs, branch),
+      );
+    return this.#stored.get(name) ?? last?.createdMs ?? unknownMs;
   }
 }

@@ -2,31 +2,31 @@
 // second reader supplies them. One repository's tags and indexes are in memory at a time.
 
 import { type Digest, parseRepositoryName, type RepositoryName } from "@sampan/oci/model";
-import { manifestLinks, tagRecords } from "../../content/manifests/manifest-records.ts";
 import { type ProjectName, parseProjectName } from "../../core/project-name.ts";
-import type {
-  DeletionEntry,
-  JournalEntry,
-  ManifestEntry,
-  ProjectEntry,
-  RepositoryEntry,
-  Subject,
-  TagEntry,
+import {
+  type DeletionEntry,
+  deletionOf,
+  type JournalEntry,
+  type LabelEntry,
+  type ManifestEntry,
+  madeMs,
+  type ProjectEntry,
+  type RepositoryEntry,
+  type TagEntry,
 } from "../journal/entries.core.ts";
 import type { Journal } from "../journal/reader.ts";
 import { noteCount } from "../quotas/tables.store.ts";
 import { type BatchDeps, Batches, loadItem, pagesOf } from "./batches.ts";
-import type { Deletions } from "./deletions.store.ts";
-import { displacedInfix, type Owners, projectIn } from "./owners.core.ts";
+import { rebuildLabel } from "./labels.store.ts";
+import { displace, displacedInfix, type Owners, projectIn, takesImages } from "./owners.core.ts";
 import { narrowProject, rebuildProject, rebuildRepositories } from "./projects.store.ts";
-import { omit } from "./report.core.ts";
+import { nameOf, omit } from "./report.core.ts";
 
 const entriesTogether = 1_000;
 
 export interface PassDeps extends BatchDeps {
   readonly journal: Journal;
   readonly owners: Owners;
-  readonly deletions: Deletions;
   onProgress(done: number, total: number): void;
 }
 
@@ -36,6 +36,8 @@ interface OpenRepository {
   readonly tags: Map<Digest, TagEntry[]>;
   /** Indexes and eStargz copies, which are written after the manifests that they refer to. */
   readonly waiting: Map<Digest, ManifestEntry>;
+  /** The manifests with a lost deletion. One comes back only if a later index or tag needs it. */
+  readonly deleted: Map<Digest, ManifestEntry>;
 }
 
 export class Pass {
@@ -45,7 +47,7 @@ export class Pass {
   /** The name that each project gets, or null if it takes no images. */
   readonly #projects = new Map<ProjectName, ProjectName | null>();
   readonly #repositories: RepositoryEntry[] = [];
-  readonly #deleted: Extract<Subject, { type: "tag" | "manifest" }>[] = [];
+  readonly #labels = new Map<number, LabelEntry>();
   #manifestsTotal = 0;
   #manifestsDone = 0;
 
@@ -60,6 +62,7 @@ export class Pass {
     const tags = this.#readAhead();
     let next = await tags.next();
     await this.#writeRepositories();
+    await this.#writeLabels();
     if (this.#number === 0 && !target.isDryRun && journal.faults().length > 0) {
       await table.hashUnnamed(blobs, target.read, signal);
     }
@@ -71,7 +74,7 @@ export class Pass {
         else if (own.has(digest)) own.get(digest)?.push(next.value);
         else own.set(digest, [next.value]);
       }
-      return { name, tags: own, waiting: new Map() };
+      return { name, tags: own, waiting: new Map(), deleted: new Map() };
     };
     try {
       let open: OpenRepository | undefined;
@@ -84,8 +87,15 @@ export class Pass {
           if (open) await this.#closeRepository(open);
           open = await openRepository(subject.repository);
         }
-        if (entry.type === "manifest") await this.#addManifest(open, entry, { mayWait: true });
-        else open.tags.delete(subject.digest);
+        const deletion = deletionOf(entry);
+        const own = open.tags.get(subject.digest) ?? [];
+        if (entry.type !== "manifest" || deletion?.isPermanent) open.tags.delete(subject.digest);
+        else if (deletion === null || own.some((tag) => arrivalMs(tag) > deletion.deletedMs)) {
+          await this.#addManifest(open, entry, { mayWait: true });
+        } else {
+          open.tags.delete(entry.digest);
+          open.deleted.set(entry.digest, entry);
+        }
       }
       if (open) await this.#closeRepository(open);
       for (; !next.done; next = await tags.next()) await this.#omitTag(next.value);
@@ -93,7 +103,6 @@ export class Pass {
     } finally {
       await this.#batches.settle();
     }
-    await this.#reportDeleted();
     for (const page of pagesOf([...this.#projects.values()], entriesTogether)) {
       await target.write(async (transaction) => {
         for (const project of page) if (project) noteCount(transaction, project);
@@ -110,15 +119,17 @@ export class Pass {
   async *#readAhead(): AsyncGenerator<TagEntry> {
     for await (const entry of this.#entries()) {
       this.#deps.signal.throwIfAborted();
-      if ("wasDeleted" in entry && !this.#deps.deletions.covers(entry, entry.pushedMs))
-        omit(this.#deps.report, "not-deleted", nameOf(entry));
-      if (entry.type === "blob") this.#deps.table.add(entry);
+      const deletion = deletionOf(entry);
+      if (deletion !== null) this.#noteDeletion(deletion);
+      else if (entry.type === "blob") this.#deps.table.add(entry);
       else if (entry.type === "manifest") this.#manifestsTotal += 1;
       else if (entry.type === "tag") yield entry;
-      else if (entry.type === "deletion") await this.#noteDeletion(entry);
-      else if (entry.type === "project") await this.#projectFor(entry.project);
-      else {
-        const placed = await this.#place(entry, entry.createdMs);
+      else if (entry.type === "label") this.#labels.set(entry.id, entry);
+      else if (entry.type === "project") {
+        if (!this.#deps.deletions.covers(entry, madeMs(entry)))
+          await this.#projectFor(entry.project);
+      } else if (entry.type === "repository") {
+        const placed = await this.#place(entry);
         if (placed && this.#repositories.push(placed) >= entriesTogether)
           await this.#writeRepositories();
       }
@@ -131,14 +142,24 @@ export class Pass {
     if (known !== undefined) return known;
     const { owners, deletions, target, report, clock } = this.#deps;
     this.#projects.set(name, null);
-    const entry = owners.target(name, this.#number);
-    if (entry === null || deletions.covers(entry, entry.createdMs)) return null;
-    const state =
-      parseProjectName(entry.project) === null
-        ? "taken"
-        : await target.write((transaction) => rebuildProject(transaction, entry, clock.now()));
-    if (state === "present" || state === "closed") await this.#narrow(entry);
+    const found = owners.target(name, this.#number);
+    if (found === null) return null;
+    let entry = found;
+    const write = async () => {
+      // A user has deleted the project that an earlier rebuild made for these images.
+      if (entry.project !== name && deletions.covers(entry, madeMs(entry))) return null;
+      if (parseProjectName(entry.project) === null) return "taken";
+      return target.write((transaction) => rebuildProject(transaction, entry, clock.now()));
+    };
+    let state = await write();
     if (state === "routed") omit(report, "routed", name);
+    if (state === "routed" && takesImages(entry)) {
+      // The journal lacks the cache's endpoint, and may have the only copies of its images.
+      entry = displace(entry);
+      state = await write();
+    }
+    if (state === null) return null;
+    if (state === "present" || state === "closed") await this.#narrow(entry);
     if (state === "taken" && !target.isDryRun)
       omit(report, "refused", `all of ${name} (the name ${entry.project} is not available)`);
     if (state === "routed" || state === "closed" || (state === "taken" && !target.isDryRun))
@@ -163,10 +184,10 @@ export class Pass {
   /** Returns the entry with the repository that gets it, or null if it does not come back. */
   async #place<Entry extends RepositoryEntry | ManifestEntry | TagEntry>(
     entry: Entry,
-    madeMs: number,
+    arrivedMs = arrivalMs(entry),
   ): Promise<Entry | null> {
     const { deletions, report } = this.#deps;
-    if (deletions.covers(entry, madeMs)) {
+    if (deletions.covers(entry, arrivedMs)) {
       if (entry.type !== "repository") omit(report, "changed-later", nameOf(entry));
       return null;
     }
@@ -177,7 +198,23 @@ export class Pass {
     const renamed = parseRepositoryName(project + entry.repository.slice(name.length));
     if (!renamed.ok) omit(report, "refused", `${nameOf(entry)} (its new name is too long)`);
     const placed = renamed.ok ? { ...entry, repository: renamed.value } : null;
-    return placed && deletions.covers(placed, madeMs) ? null : placed;
+    return placed && deletions.covers(placed, arrivedMs) ? null : placed;
+  }
+
+  async #writeLabels(): Promise<void> {
+    const { target, deletions, labelIds, report, clock } = this.#deps;
+    const waiting = this.#labels;
+    for (const entry of waiting.values()) {
+      waiting.delete(entry.id);
+      if (deletions.covers(entry, madeMs(entry))) continue;
+      const project = entry.project && (await this.#projectFor(entry.project));
+      if (entry.project !== null && project === null) continue;
+      const { id, isAdded } = await target.write((transaction) =>
+        rebuildLabel(transaction, { ...entry, project }, { waiting, nowMs: clock.now() }),
+      );
+      labelIds.set(entry.id, id);
+      if (isAdded) report.added.labels += 1;
+    }
   }
 
   async #writeRepositories(): Promise<void> {
@@ -190,11 +227,17 @@ export class Pass {
   async #addManifest(
     open: OpenRepository,
     entry: ManifestEntry,
-    { mayWait }: { readonly mayWait: boolean },
+    { mayWait, neededMs = 0 }: { readonly mayWait: boolean; readonly neededMs?: number },
   ): Promise<void> {
     const { blobs, report } = this.#deps;
     open.waiting.delete(entry.digest);
-    const placed = await this.#place(entry, entry.pushedMs);
+    open.deleted.delete(entry.digest);
+    const own = open.tags.get(entry.digest) ?? [];
+    const arrivedMs = own.reduce(
+      (ms, tag) => Math.max(ms, arrivalMs(tag)),
+      Math.max(neededMs, madeMs(entry)),
+    );
+    const placed = await this.#place(entry, arrivedMs);
     const item = placed && (await loadItem(blobs, placed));
     if (placed && !item) omit(report, "manifest-missing", nameOf(entry));
     if (item) {
@@ -204,18 +247,21 @@ export class Pass {
         return;
       }
       for (const digest of needed) {
-        const earlier = open.waiting.get(digest);
-        if (earlier) await this.#addManifest(open, earlier, { mayWait: false });
+        const deleted = open.deleted.get(digest);
+        const isRevived = arrivedMs > (deleted?.lostDeletion?.deletedMs ?? arrivedMs);
+        const earlier = isRevived ? deleted : open.waiting.get(digest);
+        if (earlier)
+          await this.#addManifest(open, earlier, { mayWait: false, neededMs: arrivedMs });
       }
-      const own = open.tags.get(entry.digest) ?? [];
-      const tags = await Promise.all(own.map((tag) => this.#place(tag, tag.tagVersion)));
+      const tags = await Promise.all(own.map((tag) => this.#place(tag)));
       await this.#batches.add(
         item,
         tags.filter((tag) => tag !== null),
       );
     }
     if (item || !placed) open.tags.delete(entry.digest);
-    this.#deps.onProgress(++this.#manifestsDone, this.#manifestsTotal);
+    if (entry.lostDeletion === undefined)
+      this.#deps.onProgress(++this.#manifestsDone, this.#manifestsTotal);
   }
 
   async #closeRepository(open: OpenRepository): Promise<void> {
@@ -225,31 +271,19 @@ export class Pass {
   }
 
   async #omitTag(entry: TagEntry): Promise<void> {
-    if (await this.#place(entry, entry.tagVersion))
-      omit(this.#deps.report, "manifest-missing", nameOf(entry));
+    if (await this.#place(entry)) omit(this.#deps.report, "manifest-missing", nameOf(entry));
   }
 
-  async #noteDeletion({ of, deletedMs }: DeletionEntry): Promise<void> {
-    if (this.#number > 0 || of.type === "blob") return;
+  #noteDeletion({ of, deletedMs }: DeletionEntry): void {
+    if (this.#number > 0 || of.type === "blob" || of.type === "label") return;
     const isContainer = of.type === "project" || of.type === "repository";
     // The reader cannot match a deletion in a renamed project with the entry under the old name.
     if (isContainer || of.repository.includes(displacedInfix))
       this.#deps.deletions.add(of, deletedMs);
-    if (!isContainer && this.#deleted.push(of) >= entriesTogether) await this.#reportDeleted();
-  }
-
-  /** A rebuild only adds, so it names what older metadata has too much. */
-  async #reportDeleted(): Promise<void> {
-    const page = this.#deleted.splice(0);
-    const keys = page.map((of) => (of.type === "tag" ? tagRecords.key(of) : manifestLinks.key(of)));
-    const values = await this.#deps.target.read((reader) => reader.getMany(keys));
-    for (const [index, of] of page.entries()) {
-      if (values[index]) omit(this.#deps.report, "not-deleted", nameOf(of));
-    }
   }
 }
 
-function nameOf(of: Extract<Subject, { repository: RepositoryName }>): string {
-  if (of.type === "repository") return of.repository;
-  return of.type === "tag" ? `${of.repository}:${of.tag}` : `${of.repository}@${of.digest}`;
+/** A tag's version is the time of its last write, also if a restore has kept its push time. */
+function arrivalMs(entry: RepositoryEntry | ManifestEntry | TagEntry): number {
+  return entry.type === "tag" ? entry.tagVersion : madeMs(entry);
 }

@@ -2,7 +2,11 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import { admissionKeys, refusalIn } from "../../content/project-admission.ts";
-import { repositoriesRange, repositoryRecords } from "../../content/repositories/repositories.ts";
+import {
+  decodeRepository,
+  repositoriesRange,
+  repositoryRecords,
+} from "../../content/repositories/repositories.ts";
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { live } from "../../meta/record-state.ts";
@@ -36,7 +40,7 @@ export async function rebuildProject(
   if (stored !== null) {
     if (stored.createdMs !== createdMs) return "taken";
     const isOrdinary = stored.registryId === undefined && stored.virtualOf === undefined;
-    return isOrdinary ? "present" : "closed";
+    return isOrdinary || entry.keepsDeleted === true ? "present" : "closed";
   }
   if (entry.kind !== "ordinary") {
     // Clients still pull from this name, so only an administrator may take it.
@@ -98,7 +102,11 @@ export async function rebuildRepositories(
   const stored = await transaction.getMany(
     entries.map(({ repository }) => repositoryRecords.key(repository)),
   );
-  const missing = entries.filter((_, index) => stored[index] === null);
+  // The lost commits may have revived a deleted repository.
+  const missing = entries.filter((_, index) => {
+    const value = stored[index];
+    return value == null || decodeRepository(value).state.type !== "live";
+  });
   for (const { repository, createdMs } of missing) {
     const project = projectOf(repository);
     if (project === null || refusalIn(await transaction.getMany(admissionKeys(project)))) continue;

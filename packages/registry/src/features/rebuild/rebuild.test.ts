@@ -10,6 +10,7 @@ import { deleteManifest, deleteTag } from "../../content/manifests/manifest-remo
 import { readTagState } from "../../content/tags/tag-versions.ts";
 import { uploadRecords } from "../../content/uploads/uploads.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { readReasonToWait } from "../../meta/hold.ts";
 import { brokenInvariants } from "../../meta/testing/invariants.ts";
 import {
   blobBytes,
@@ -27,8 +28,18 @@ import {
 } from "../../meta/testing/meta-world.ts";
 import { createImmutableRule } from "../immutability/immutable-tags.store.ts";
 import { type JournalEntry, keyOf, type ManifestEntry } from "../journal/entries.core.ts";
-import { branchName, encodeFile, indexName, partName, runName } from "../journal/format.ts";
+import {
+  branchName,
+  encodeFile,
+  encodeRow,
+  indexName,
+  partName,
+  runName,
+} from "../journal/format.ts";
+import { createLabel, listLabels } from "../labels/labels.store.ts";
+import { labelIdsOf } from "../labels/tables.store.ts";
 import { createProject, effectiveVisibility, findProject } from "../projects/projects.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { readPullLoss } from "../pulls/counters.store.ts";
 import { quotaRecords } from "../quotas/tables.store.ts";
 import { findLocalName } from "../routing/local-names.store.ts";
@@ -40,7 +51,7 @@ const project = { type: "project", project: team, kind: "ordinary", createdMs: 1
 const creation = { name: team, public: true, actor: "ann", nowMs: project.createdMs };
 const options = { signal: new AbortController().signal, onProgress: () => undefined };
 const [one, two] = [testImage("one"), testImage("two")];
-const nothing = { projects: 0, repositories: 0, manifests: 0, tags: 0 };
+const nothing = { projects: 0, repositories: 0, manifests: 0, tags: 0, labels: 0, assignments: 0 };
 
 function createScene(meta: MetaWorld) {
   const blobs = createMemoryBlobs(meta.env);
@@ -80,27 +91,23 @@ function createScene(meta: MetaWorld) {
       for (const name of tags) add({ type: "tag", ...of, tag: tag(name), tagVersion: of.pushedMs });
     },
     /** Writes the added entries as a branch, with a file for each. */
-    async save(isTorn: (entry: JournalEntry) => boolean = () => false) {
+    async save(isTorn: (entry: JournalEntry) => boolean = () => false, hasLabels = false) {
       branch = branchName(branch, "00000000", "00000000");
       const name = runName(branch, 1, "00000000");
-      const write = (file: string, line: object, end?: number) =>
-        blobs.sideFiles.write(
-          "journal",
-          file,
-          encodeFile(file, [JSON.stringify(line)]).subarray(0, end),
-        );
+      const write = (file: string, line: string, end?: number) =>
+        blobs.sideFiles.write("journal", file, encodeFile(file, [line]).subarray(0, end));
       const sorted = [...entries.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
       for (const [part, entry] of sorted.entries()) {
         await write(
           partName(name, part),
-          { run: 1, isChange: true, entry },
+          encodeRow({ run: 1, entry }),
           isTorn(entry) ? 20 : undefined,
         );
       }
-      await write(indexName(branch), {
-        runs: [{ name, parts: entries.size, rows: entries.size }],
-        fill: null,
-      });
+      const runs = [{ name, parts: entries.size, rows: entries.size }];
+      const fill = { run: 1, startedMs: 0, hasLabels };
+      const index = hasLabels ? { runs, fill, coveredTs: "1" } : { runs, fill: null };
+      await write(indexName(branch), JSON.stringify(index));
       entries.clear();
     },
     rebuild: (given = {}) => rebuild(meta.env, stores, { ...options, ...given }),
@@ -133,7 +140,13 @@ scenario("indexes, referrers and copies come back once, as the dry run predicts"
   await s.addImage(copy, [], { copyOf: { original: one.digest, isPushed: false } });
   await s.save();
   const preview = await s.preview();
-  assert.deepEqual(preview.added, { projects: 1, repositories: 1, manifests: 6, tags: 1 });
+  assert.deepEqual(preview.added, {
+    ...nothing,
+    projects: 1,
+    repositories: 1,
+    manifests: 6,
+    tags: 1,
+  });
   assert.deepEqual(await s.rebuild(), preview);
   assert.deepEqual((await s.rebuild()).added, nothing);
   assert.equal(await s.tagged("v1"), outer.digest);
@@ -299,28 +312,114 @@ scenario("a repository gets only the optional blobs that it had", async (s) => {
   assert.equal(await s.read((reader) => findBlob(reader, app, foreign)), null);
 });
 
-scenario("lost deletions are listed after registries have run on the older metadata", async (s) => {
-  value(await createProject(s.calm, creation));
-  await s.addImage(one, ["secret"], { pushedMs: nowMs });
-  await s.save();
-  await s.rebuild();
-  s.add(project);
-  const deletion = { type: "deletion", deletedMs: nowMs + 5 } as const;
-  for (const { digest } of [one, two])
-    s.add({ ...deletion, of: { type: "manifest", repository: app, digest } });
-  s.add({ ...deletion, of: { type: "tag", repository: app, tag: tag("secret") } });
-  await s.save();
-  for (let branches = 0; branches < 2; branches += 1) {
+for (const isImmutable of [false, true]) {
+  scenario(`an inherited image is deleted again (immutable: ${isImmutable})`, async (s) => {
+    value(await createProject(s.calm, creation));
+    await pushImage(s.calm, app, one, ["secret"]);
+    const all = { pattern: "**", excludes: false };
+    const rule = { disabled: !isImmutable, repositories: all, tags: all };
+    value(await createImmutableRule(s.calm, { project: team, actor: "ann", nowMs, rule }));
+    const deletion = { type: "deletion", deletedMs: nowMs + 5 } as const;
+    for (const { digest } of [one, two])
+      s.add({ ...deletion, of: { type: "manifest", repository: app, digest } });
+    await s.save();
     s.add(project);
     await s.addImage(one, ["secret"], { pushedMs: nowMs });
     await s.addImage(two, ["pushed-again"]);
     await s.save();
+    const found = { count: 1, names: [`team/app@${one.digest}`] };
+    assert.deepEqual((await s.preview()).omissions, { "deleted-again": found });
+    assert.equal(await s.tagged("secret"), one.digest);
     const { omissions } = await s.rebuild();
-    assert.deepEqual(omissions["not-deleted"]?.names, [
-      `team/app@${one.digest}`,
-      "team/app:secret",
-    ]);
-  }
+    assert.deepEqual(omissions, { [isImmutable ? "not-deleted" : "deleted-again"]: found });
+    assert.equal(await s.tagged("secret"), isImmutable ? one.digest : null);
+    assert.equal(await s.tagged("pushed-again"), two.digest);
+  });
+}
+
+scenario("a lost deletion spares a project that has had a push since", async (s) => {
+  value(await createProject(s.calm, creation));
+  await pushImage(s.calm, app, one, ["v1"]);
+  s.add({ type: "deletion", of: { type: "project", project: team }, deletedMs: nowMs - 5 });
+  await s.save();
+  await s.rebuild();
+  assert.equal(await s.tagged("v1"), one.digest);
+});
+
+const label = {
+  type: "label",
+  description: "",
+  color: "",
+  project: null,
+  createdMs: nowMs,
+} as const;
+
+scenario("labels come back with their IDs, also if two have swapped their names", async (s) => {
+  const create = async (name: string) =>
+    value(await createLabel(s.calm, { ...label, name, actor: "ann", nowMs })).id;
+  const [first, second] = [await create("a"), await create("b")];
+  const names = new Map([
+    [first, "b"],
+    [second, "a"],
+    [7, "production"],
+  ]);
+  for (const [id, name] of names) s.add({ ...label, id, name, updatedMs: nowMs + 1 });
+  await s.addImage(one, ["v1"], { labels: [first, 7, 8] });
+  await s.save();
+  const { added } = await s.rebuild();
+  assert.deepEqual([added.labels, added.assignments], [1, 2]);
+  const labels = await s.read((reader) => listLabels(reader, null));
+  assert.deepEqual(new Map(labels.map(({ id, name }) => [id, name])), names);
+  const of = { repository: app, digest: one.digest };
+  assert.deepEqual(await s.read((reader) => labelIdsOf(reader, of)), [first, 7]);
+  assert.ok((await create("next")) > 7);
+  assert.deepEqual((await s.rebuild()).added, nothing);
+});
+
+scenario("a lost label is merged into a new one of its name", async (s) => {
+  const name = "production";
+  const { id } = value(await createLabel(s.calm, { ...label, name, actor: "ann", nowMs }));
+  s.add({ ...label, id: 7, name, updatedMs: nowMs });
+  await s.addImage(one, ["v1"], { labels: [7] });
+  await s.save();
+  await s.rebuild();
+  const of = { repository: app, digest: one.digest };
+  assert.deepEqual(await s.read((reader) => labelIdsOf(reader, of)), [id]);
+});
+
+for (const hasLabels of [false, true]) {
+  scenario(`rules wait only if labels are unknown (labels: ${hasLabels})`, async (s) => {
+    await s.addImage(one, ["v1"]);
+    await s.save(undefined, hasLabels);
+    assert.equal((await s.rebuild()).hasLabels, hasLabels);
+    assert.equal(await s.tagged("v1"), one.digest);
+    const reason = await s.read((reader) => readReasonToWait(reader, "deletes-by-rule"));
+    assert.equal(reason === null, hasLabels);
+  });
+}
+
+scenario("the kept images of a lost proxy cache go to a private project", async (s) => {
+  s.add({ ...project, kind: "proxy-cache", keepsDeleted: true, visibility: "public" });
+  await s.addImage(one, ["v1"]);
+  await s.save();
+  assert.deepEqual((await s.rebuild()).omissions.renamed?.names, ["team is now team-lost-rs"]);
+  assert.equal(await s.tagged("v1", repository("team-lost-rs/app")), one.digest);
+  await s.read(async (reader) => {
+    assert.equal(await findLocalName(reader, team), "routed");
+    assert.equal((await findProject(reader, "team-lost-rs" as ProjectName))?.public, false);
+  });
+});
+
+scenario("a proxy cache of older metadata gets its kept images back", async (s) => {
+  const stored = value(await createProject(s.calm, creation));
+  await s.calm.transact(async (transaction) => {
+    projectRecords.put(transaction, team, { ...stored, registryId: 1, birthTs: "0" });
+  });
+  s.add({ ...project, kind: "proxy-cache", keepsDeleted: true });
+  await s.addImage(one, ["v1"]);
+  await s.save();
+  await s.rebuild();
+  assert.equal(await s.tagged("v1"), one.digest);
 });
 
 for (const [stored, lost, expected] of [

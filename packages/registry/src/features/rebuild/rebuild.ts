@@ -1,15 +1,18 @@
-// Adds what the journal of the blob store describes to the metadata:
+// Makes the metadata what the journal of the blob store describes, and keeps what users have changed since:
 //
 //   `beginRebuild` → the installation or migration of a start → `rebuild`
 //
+// `rebuild` first repeats the lost purges and deletions, which frees their names, and then adds.
 // Every step can be repeated, so an interrupted rebuild resumes when it is run again. It deletes no blob,
 // and leaves a loss of commits undecided, because the journal may lack the last minute.
 
 import { type Env, skewMsMax } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
+import type { Store, Transaction } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
+import { readEpoch } from "../../meta/epoch.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
+import { applyLostPurges } from "../comparison/purges.ts";
 import { type EntryFilter, type Journal, openJournal } from "../journal/reader.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
 import { enterEpoch } from "../lost-commits/entry.ts";
@@ -17,6 +20,7 @@ import { projectRecords } from "../projects/tables.store.ts";
 import { putLoss as putPullLoss } from "../pulls/counters.store.ts";
 import { BlobTable } from "./blob-table.ts";
 import { readRecentDeletions } from "./deletions.store.ts";
+import { finishBegunDeletions, LostDeletions } from "./lost-deletions.ts";
 import { isRebuilding, markIfEmpty, rebuildMarker } from "./marker.store.ts";
 import { Owners, unknownMs } from "./owners.core.ts";
 import { Pass, type PassDeps } from "./pass.ts";
@@ -31,6 +35,8 @@ export interface Rebuilt extends RebuildReport {
   readonly wasEmpty: boolean;
   /** False if the journal had not yet described the content from before an upgrade. */
   readonly isJournalFilled: boolean;
+  /** False if the journal may lack labels, as when release 0.5.0 has written it. Rules then wait. */
+  readonly hasLabels: boolean;
 }
 
 export async function beginRebuild(store: Store): Promise<void> {
@@ -56,9 +62,11 @@ export async function rebuild(
       });
   });
   await enterEpoch(env, stores);
-  const rebuilt = await addJournal(env, { target, blobs: stores.blobs, wasEmpty }, options);
+  const purged = await applyLostPurges(env, stores, options.signal);
+  await finishBegunDeletions(env, stores.store, target);
+  const rebuilt = await addJournal(env, { ...stores, target, wasEmpty }, options);
   await target.write(async (transaction) => rebuildMarker.delete(transaction, null));
-  return rebuilt;
+  return { ...rebuilt, purged };
 }
 
 /** Returns what `rebuild` would do, and writes nothing. `store` is null if there is no metadata. */
@@ -68,17 +76,26 @@ export async function previewRebuild(
   options: RebuildOptions,
 ): Promise<Rebuilt> {
   const target = dryRunTarget(store);
-  return addJournal(env, { target, blobs, wasEmpty: await target.write(markIfEmpty) }, options);
+  const wasEmpty = await target.write(markIfEmpty);
+  return addJournal(env, { store: null, target, blobs, wasEmpty }, options);
+}
+
+interface Destination extends Pick<PassDeps, "target" | "blobs">, Pick<Rebuilt, "wasEmpty"> {
+  /** Null in a dry run. */
+  readonly store: Store | null;
 }
 
 async function addJournal(
-  { clock }: Env,
-  { target, blobs, wasEmpty }: Pick<PassDeps, "target" | "blobs"> & Pick<Rebuilt, "wasEmpty">,
+  env: Env,
+  { store, target, blobs, wasEmpty }: Destination,
   options: RebuildOptions,
 ): Promise<Rebuilt> {
+  const { clock } = env;
   const report = emptyReport();
   const futureMs = clock.now() + skewMsMax;
   const journal = await openJournal(blobs.sideFiles, futureMs);
+  const { hasLabels } = journal;
+  if (!hasLabels) await target.write((transaction) => holdRules(transaction, clock.now()));
   const owners = await readOwners(journal, target);
   const libraryMs = owners.firstEntry(library)?.createdMs ?? (wasEmpty ? unknownMs : null);
   if (
@@ -99,18 +116,33 @@ async function addJournal(
     owners,
     deletions,
     table,
+    labelIds: new Map<number, number>(),
     report,
     isSilent: wasEmpty,
   };
+  if (!wasEmpty) await new LostDeletions({ ...deps, env, store, futureMs }).run();
   for (let pass = 0; owners.hasPass(pass); pass += 1) await new Pass(deps, pass).run();
   for (const { file, problem } of journal.faults()) omit(report, `journal-${problem}`, file);
-  return { ...report, wasEmpty, isJournalFilled: journal.isFilled };
+  return { ...report, wasEmpty, isJournalFilled: journal.isFilled, hasLabels };
+}
+
+/**
+ * Rules must not act on images without their labels, even if an administrator has accepted the loss. A
+ * loss without the time of its last commit never ends by itself.
+ */
+async function holdRules(transaction: Transaction, noticedMs: number): Promise<void> {
+  const { loss } = await readEpoch(transaction);
+  if (loss !== null && loss.lastTs === undefined) return;
+  const evidence = "it was rebuilt from a journal without labels";
+  await recordLoss(transaction, { noticedMs, evidence });
 }
 
 async function readOwners(journal: Journal, target: Target): Promise<Owners> {
   const owners = new Owners();
   const takeProjects: EntryFilter = (entry, branch) => {
     if (entry.type === "project") owners.addEntry(entry, branch);
+    if (entry.type === "deletion" && entry.of.type === "project")
+      owners.addDeletion(entry.of.project, entry.deletedMs, branch);
     return (entry.type === "deletion" ? entry.of : entry).type !== "project";
   };
   // Projects come first, so each branch has shown all of them when another entry arrives.

@@ -1,5 +1,7 @@
 // What a rebuild has added, and what it has left out.
 
+import type { Subject } from "../journal/entries.core.ts";
+
 export const omissionReasons = {
   "journal-torn": "torn files of the journal",
   "journal-missing": "missing files of the journal",
@@ -8,9 +10,11 @@ export const omissionReasons = {
   refused: "manifests that the registry refused",
   immutable: "immutable tags that were not moved",
   "changed-later": "tags and manifests that were changed or deleted later",
-  "not-deleted": "deleted tags and manifests that the metadata still has",
+  "deleted-again": "lost deletions that the rebuild repeats, without a purge",
+  "not-deleted": "lost deletions that the rebuild cannot repeat",
+  "not-purged": "lost purges that you must repeat",
   routed: "proxy caches and virtual projects that you must create again",
-  renamed: "projects that were renamed, because another project has their name",
+  renamed: "projects that were renamed, because their name is taken or reserved",
   restricted: "projects that were more open than before the loss",
 } as const;
 
@@ -21,10 +25,15 @@ export interface Counts {
   repositories: number;
   manifests: number;
   tags: number;
+  labels: number;
+  /** The labels that were added to manifests. */
+  assignments: number;
 }
 
 export interface RebuildReport {
   readonly added: Counts;
+  /** The manifests whose lost purge was repeated. */
+  purged: number;
   readonly omissions: Partial<Record<OmissionReason, { count: number; names: string[] }>>;
 }
 
@@ -32,7 +41,14 @@ export interface RebuildReport {
 const namesMax = 1_000;
 
 export function emptyReport(): RebuildReport {
-  return { added: { projects: 0, repositories: 0, manifests: 0, tags: 0 }, omissions: {} };
+  const added = { projects: 0, repositories: 0, manifests: 0, tags: 0, labels: 0, assignments: 0 };
+  return { added, purged: 0, omissions: {} };
+}
+
+export function nameOf(of: Exclude<Subject, { readonly type: "blob" | "label" }>): string {
+  if (of.type === "project") return of.project;
+  if (of.type === "repository") return of.repository;
+  return of.type === "tag" ? `${of.repository}:${of.tag}` : `${of.repository}@${of.digest}`;
 }
 
 export function omit({ omissions }: RebuildReport, reason: OmissionReason, name: string): void {
