@@ -168,6 +168,7 @@ export const soakTests = [
   "packages/sim/src/kv-node/without.test.ts",
   "packages/sim/src/simulations.test.ts",
   "packages/sim/src/simulations/features.test.ts",
+  "packages/sim/src/simulations/rebuild.test.ts",
   "packages/sim/src/simulations/recovery.test.ts",
   "packages/sim/src/seed-workers.test.ts",
   "packages/sim/src/simulations/registry.test.ts",

@@ -16,17 +16,23 @@ import type { Distribution } from "./workloads/registry-client.ts";
 
 export const installedName = "installed";
 
+interface InstallOptions extends Pick<Parameters<typeof initialise>[2], "trash"> {
+  /** Runs on the empty store. */
+  readonly before?: (store: Store) => Promise<void>;
+}
+
 /**
  * Returns an engine with an initialised registry and whatever `fill` writes. Hashing the admin
  * password takes real time, so this runs once for all seeds.
  */
 export async function installRegistry(
   fill: (store: Store) => Promise<void> = async () => undefined,
-  options: Pick<Parameters<typeof initialise>[2], "trash"> = {},
+  { before, ...options }: InstallOptions = {},
 ): Promise<MemoryEngine> {
   const { env } = createSimulatedWorld(0);
   const engine = createMemoryEngine(env, {});
   const store = await openEmbeddedStore(env, { engine }, {});
+  await before?.(store);
   const made = await initialise(env, store, { ...options, adminPassword: "not asked for in here" });
   if (!made.ok) throw new Error(`cannot initialise the registry: ${made.error.code}`);
   await fill(store);

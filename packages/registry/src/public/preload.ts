@@ -5,5 +5,6 @@ import "../features/proxy-cache/proxy-cache.api.ts";
 import "../features/retention/execution.job.ts";
 import "../features/trash/plans/deletions.store.ts";
 import "../features/trash/plans/restore.job.ts";
+import "../features/trash/projects/revival.ts";
 import "../features/trash/restore/artifact.ts";
 import "../features/trash/restore/warnings.ts";

@@ -10,6 +10,7 @@ import { kvCluster } from "./kv-cluster.ts";
 import { kvNode } from "./kv-node.ts";
 import { pushPullSimulation } from "./push-pull.ts";
 import { quota } from "./quota.ts";
+import { rebuild } from "./rebuild.ts";
 import { recovery } from "./recovery.ts";
 import { registry } from "./registry.ts";
 import { replication } from "./replication.ts";
@@ -28,6 +29,7 @@ export const simulations: readonly Simulation[] = [
   replication,
   features,
   recovery,
+  rebuild,
   clocks,
   swarmClocks,
   swarmAccess,

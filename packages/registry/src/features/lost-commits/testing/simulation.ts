@@ -7,6 +7,8 @@ import { commitCounters } from "../tables.store.ts";
 
 export { readEpoch } from "../../../meta/epoch.ts";
 export { openJournal } from "../../journal/reader.ts";
+export { type Alteration, withAlteredJournal } from "../../rebuild/testing/altered-journal.ts";
+export { type Inventory, readInventory } from "../../rebuild/testing/inventory.ts";
 
 /** Returns true for the key of a commit counter. The name is a released export. */
 export function isProcessMark(key: Key): boolean {

@@ -1,0 +1,86 @@
+// What a registry must have after a rebuild: all that it had before the loss, with the changes that
+// users have made since. Facts use names, because a rebuild may give out new IDs.
+
+import type { Inventory } from "@sampan/registry/recovery/testing";
+
+interface ManifestOf {
+  readonly repository: string;
+  readonly digest: string;
+}
+
+export const nameOf = ({ repository, digest }: ManifestOf) => `${repository}@${digest}`;
+
+export function factsOf(inventory: Inventory): Map<string, string> {
+  const labels = new Map(
+    inventory.labels.map(({ id, name, project }) => [id, `${project?.name ?? "global"}/${name}`]),
+  );
+  return new Map<string, string>([
+    ...inventory.projects.map(({ name, createdMs }) => fact(`project ${name}`, createdMs)),
+    ...inventory.labels.map(({ id, description }) => fact(`label ${labels.get(id)}`, description)),
+    ...inventory.repositories.map((name) => fact(`repository ${name}`)),
+    ...inventory.manifests.map((of) => fact(`manifest ${nameOf(of)}`)),
+    ...inventory.tags.map((of) => fact(`tag ${of.repository}:${of.tag}`, of.digest)),
+    ...inventory.assignments.map((of) => fact(`${nameOf(of)} with ${labels.get(of.labelId)}`)),
+  ]);
+}
+
+function fact(name: string, value: string | number = "present"): [string, string] {
+  return [name, String(value)];
+}
+
+function heldBy({ manifests, binned }: Inventory): Map<string, ManifestOf> {
+  return new Map([...manifests, ...binned].map((of) => [nameOf(of), of]));
+}
+
+export class Model {
+  readonly #facts: Map<string, string>;
+  /** What the older metadata holds although it was purged. Nothing expires within a run. */
+  readonly purged = new Map<string, ManifestOf>();
+  /** What the older metadata holds, and users could still pull or restore before the loss. */
+  readonly #recoverable = new Set<string>();
+
+  constructor(beforeLoss: Inventory, older: Inventory) {
+    this.#facts = factsOf(beforeLoss);
+    const held = heldBy(beforeLoss);
+    for (const [name, of] of heldBy(older)) {
+      if (held.has(name)) this.#recoverable.add(name);
+      else this.purged.set(name, of);
+    }
+  }
+
+  has(name: string): boolean {
+    return this.#facts.has(name);
+  }
+
+  /** Takes over what a change after the loss has done to the older metadata. */
+  follow(before: Inventory, after: Inventory): void {
+    const [was, is] = [factsOf(before), factsOf(after)];
+    for (const name of was.keys()) if (!is.has(name)) this.#facts.delete(name);
+    for (const [name, value] of is) if (was.get(name) !== value) this.#facts.set(name, value);
+  }
+
+  /** A push counts even if the older metadata had all of it. */
+  notePush(repository: string, tag: string, digests: readonly string[]): void {
+    const facts = [fact(`repository ${repository}`), fact(`tag ${repository}:${tag}`, digests[0])];
+    for (const digest of digests) {
+      facts.push(fact(`manifest ${nameOf({ repository, digest })}`));
+      this.purged.delete(nameOf({ repository, digest }));
+    }
+    for (const [name, value] of facts) this.#facts.set(name, value);
+  }
+
+  differences(inventory: Inventory): string[] {
+    const found = factsOf(inventory);
+    const held = heldBy(inventory);
+    const problems: string[] = [];
+    for (const name of new Set([...this.#facts.keys(), ...found.keys()])) {
+      const [expected = "absent", actual = "absent"] = [this.#facts.get(name), found.get(name)];
+      if (expected !== actual) problems.push(`${name} is ${actual} instead of ${expected}`);
+    }
+    for (const name of this.purged.keys())
+      if (held.has(name)) problems.push(`purged ${name} is held`);
+    for (const name of this.#recoverable)
+      if (!held.has(name)) problems.push(`${name} cannot be restored`);
+    return problems;
+  }
+}
