@@ -54,7 +54,10 @@ The exit code is 0 if nothing is damaged, and 1 otherwise.`,
         "Let a copy act as an installation of its own. It resumes replication, preheats, " +
         "webhooks, scheduled backups and the deletion of blobs. Requires an administrator.",
       notes: `First stop the original for good, or change the copy's policies and backup
-destination. Also remove --disconnected from its settings.`,
+destination. Also remove --disconnected from its settings.
+
+If the registry is no copy, this ends the wait for deletions that follows a new
+PostgreSQL address.`,
       options: [yesOption],
       examples: ["sampan store connect"],
       run: connectCopy,
@@ -83,7 +86,8 @@ async function acceptLoss(call: Call<{ readonly yes?: boolean }>): Promise<void>
 async function connectCopy(call: Call<{ readonly yes?: boolean }>): Promise<void> {
   await confirm(
     call,
-    "This sends the copy's changes, including those that are queued, to the targets of its policies.",
+    "A copy then sends its changes, including those that are queued, to the targets of its policies. " +
+      "A clone of the database deletes blobs that a stopped original may need.",
   );
   await call.server.demand("POST /system/store/connect");
   printDone(call, { text: "connected this installation", json: { connected: true } });

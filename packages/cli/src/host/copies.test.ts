@@ -90,7 +90,9 @@ test("copies and moves of a data directory", async (t) => {
   }
 
   await t.test("a disconnected copy needs no original, and remembers the setting", async () => {
-    await (await start("disconnected", { SAMPAN_DISCONNECTED: "true" })).stop();
+    const marked = await start("disconnected", { SAMPAN_DISCONNECTED: "true" });
+    await marked.stop();
+    assert.match(marked.terminal.logs(), /is marked as a copy.*If it is the original/);
     const copy = await start("disconnected");
     production = await start("production");
     await assertHarmless(copy, "disconnected");

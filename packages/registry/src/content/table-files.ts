@@ -68,7 +68,6 @@ export * as secondFactorRefusals from "../features/second-factor/refusals.store.
 export * as securityHubExportFiles from "../features/security-hub/export-files.store.ts";
 export * as signingSigners from "../features/signing/signers.store.ts";
 export * as signingVerdicts from "../features/signing/verdicts.store.ts";
-export * as storageBlobOwnership from "../features/storage/blob-ownership.store.ts";
 export * as storageDamage from "../features/storage/damage.store.ts";
 export * as storageDenied from "../features/storage/denied.store.ts";
 export * as storageScrub from "../features/storage/scrub/scrub.store.ts";
@@ -90,6 +89,7 @@ export * as webhooksQueues from "../features/webhooks/queues.store.ts";
 export * as workloadIdentity from "../features/workload-identity/tables.store.ts";
 export * as jobsRecords from "../jobs/records.store.ts";
 export * as metaAges from "../meta/ages/ages.ts";
+export * as metaBlobOwnership from "../meta/blob-ownership.ts";
 export * as metaCopy from "../meta/copy.ts";
 export * as metaEpoch from "../meta/epoch.ts";
 export * as metaFormat from "../meta/format.ts";

@@ -9,6 +9,7 @@
 
 import type { Problem } from "@sampan/env/health";
 import type { Reader } from "@sampan/kv/txn";
+import { type CloneDoubt, findBlobOwnership } from "./blob-ownership.ts";
 import { type Copy, readCopy } from "./copy.ts";
 import { type Epoch, type Loss, readEpoch } from "./epoch.ts";
 
@@ -38,7 +39,7 @@ interface Scope {
 }
 
 export interface HoldReason extends Scope {
-  readonly kind: "loss" | Copy["kind"];
+  readonly kind: "loss" | "new-database" | Copy["kind"];
   /** A sentence without its full stop. */
   readonly cause: string;
   /** The command that ends it. */
@@ -54,10 +55,16 @@ export const heldMsMax = 30 * 60_000;
 
 /** Its reads share one request with those that the caller begins at the same time. */
 export async function readHold(reader: Reader): Promise<Hold> {
-  const [epoch, copy] = await Promise.all([readEpoch(reader), readCopy(reader)]);
+  const [epoch, copy, ownership] = await Promise.all([
+    readEpoch(reader),
+    readCopy(reader),
+    findBlobOwnership(reader),
+  ]);
+  const doubt = ownership?.current?.doubt;
   return [
     ...(copy ? [copyReason(copy)] : []),
     ...(epoch.loss ? [lossReason(epoch, epoch.loss)] : []),
+    ...(doubt ? [newDatabaseReason(doubt)] : []),
   ];
 }
 
@@ -127,6 +134,19 @@ function copyReason({ kind, original, sinceMs }: Copy): HoldReason {
     waiting:
       "No blobs are deleted. Replication, preheats, webhooks, audit forwarding, the refresh of OIDC " +
       "tokens, and scheduled backups with their pruning wait.",
+    command: "sampan store connect",
+    sinceMs,
+  };
+}
+
+/** A physical clone differs from its original only in the address. The check of the claims ends this. */
+function newDatabaseReason({ sinceMs, untilMs }: CloneDoubt): HoldReason {
+  const until = new Date(untilMs).toISOString();
+  return {
+    kind: "new-database",
+    cause: "The database has a new address, so it may be a clone whose original needs the blobs",
+    effects: ["deletes-blobs"],
+    waiting: `No blobs are deleted before ${until}, or while another installation claims them.`,
     command: "sampan store connect",
     sinceMs,
   };

@@ -146,7 +146,6 @@ export {
   findRobotByName,
   listRobots,
 } from "../features/robots/robots.store.ts";
-export type { BlobOwnership, CurrentClaim } from "../features/storage/blob-ownership.store.ts";
 export {
   changeBlobOwnership,
   readBlobOwnership,
@@ -176,6 +175,8 @@ export {
   listUsers,
   userNameCharsMax,
 } from "../features/users/users.store.ts";
+export type { BlobOwnership, CurrentClaim } from "../meta/blob-ownership.ts";
+export { copyRecord } from "../meta/copy.ts";
 export { exclusiveFormat, formatVersion } from "../meta/format.ts";
 export type {
   CommitFailure,
@@ -183,4 +184,3 @@ export type {
   CommitFailure as Unsettled,
 } from "../meta/outcome.ts";
 export { probeWrite } from "../meta/write-probe.ts";
-export { copyRecord } from "../meta/copy.ts";

@@ -114,6 +114,8 @@ type Addresses = Pick<CurrentClaim, "databases" | "doubt">;
 
 /** An original that is stopped for longer than this loses its claim to a physical clone. */
 export const doubtMs = 7 * 86_400_000;
+/** Each further address prolongs a doubt, but one that changes at every start must not do so for ever. */
+export const doubtMsMax = 4 * doubtMs;
 /** Older addresses are forgotten. */
 const databasesMax = 8;
 
@@ -135,12 +137,14 @@ export function addressesAfter(
   if (databases.includes(database))
     return advanceDoubt(current, database, nowMs) ?? { databases, doubt };
   if (doubt?.databases.includes(database)) return { databases, doubt };
+  const sinceMs = doubt !== undefined && doubt.claims.length > 0 ? doubt.sinceMs : nowMs;
   return {
     databases,
     doubt: {
       databases: [database, ...(doubt?.databases ?? [])].slice(0, databasesMax),
       claims: [...(doubt?.claims ?? []), current.id].slice(0, databasesMax),
-      untilMs: nowMs + doubtMs,
+      sinceMs,
+      untilMs: Math.min(nowMs + doubtMs, sinceMs + doubtMsMax),
     },
   };
 }
@@ -148,24 +152,28 @@ export function addressesAfter(
 /** A running original has this long to notice that its claim was removed, and to write another. */
 export const reclaimMs = 60_000;
 
-/** Returns the addresses once the claims of the doubt may be removed, and otherwise null. */
+/** Returns the addresses after the next step of a doubt, or null if none is due. */
 export function advanceDoubt(
   { databases = [], doubt }: Addresses,
   database: string | undefined,
   nowMs: number,
 ): Addresses | null {
-  if (doubt === undefined || doubt.claims.length === 0) return null;
+  if (doubt === undefined) return null;
+  const hasClaims = doubt.claims.length > 0;
   const all = [...doubt.databases, ...databases].slice(0, databasesMax);
   // The record of the doubt is readable at an old address, so both lead to one database.
-  if (database !== undefined && databases.includes(database)) {
+  if (hasClaims && database !== undefined && databases.includes(database)) {
     return { databases: all, doubt: undefined };
   }
+  const waitMs = hasClaims ? doubtMs : reclaimMs;
+  // A wait that ends too far ahead began under a wrong clock, and begins again.
+  if (doubt.untilMs > nowMs + 2 * waitMs) {
+    return { databases, doubt: { ...doubt, untilMs: nowMs + waitMs } };
+  }
   if (nowMs < doubt.untilMs) return null;
-  return { databases: all, doubt: { databases: [], claims: [], untilMs: nowMs + reclaimMs } };
-}
-
-export function isInDoubt({ doubt }: Addresses, nowMs: number): boolean {
-  return doubt !== undefined && (doubt.claims.length > 0 || nowMs < doubt.untilMs);
+  if (!hasClaims) return { databases, doubt: undefined };
+  const last = { ...doubt, databases: [], claims: [], untilMs: nowMs + reclaimMs };
+  return { databases: all, doubt: last };
 }
 
 /** Returns true if the database is a standby that was promoted after the current claim was made. */

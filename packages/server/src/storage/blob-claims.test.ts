@@ -19,7 +19,7 @@ import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { commitBlob, install, readBlobOwnership } from "@sampan/registry/meta";
 import { readEnvironment, resolveConfig } from "../config/config.ts";
 import { openDataDirectory } from "../data-directory/data-directory.ts";
-import { doubtMs, reclaimMs } from "./blob-claims.core.ts";
+import { doubtMs, doubtMsMax, reclaimMs } from "./blob-claims.core.ts";
 import { type ClaimOptions, claimBlobs } from "./blob-claims.ts";
 import { type BlobStoreOptions, openBlobStore } from "./blob-store.ts";
 import { directoryClaims } from "./directory-claims.ts";
@@ -642,11 +642,12 @@ test("a database at a new address deletes again without a person", async (t) => 
   equal(await moved.mayDelete(), false);
   pass(reclaimMs);
   equal(await moved.mayDelete(), true);
+  equal((await readBlobOwnership(store)).current?.doubt, undefined, "the hold ends with it");
   equal(await (await startAt("standby", store)).mayDelete(), true);
 });
 
-test("a registry at the old address, or a take-over, ends the doubt at once", async (t) => {
-  const { loggedCode, newStore, startAt } = await databaseWorld(t);
+test("a registry at the old address ends the doubt at once", async (t) => {
+  const { newStore, startAt } = await databaseWorld(t);
   const store = await newStore();
   const direct = await startAt("direct", store);
   const pooled = await startAt("pooler", store);
@@ -654,5 +655,40 @@ test("a registry at the old address, or a take-over, ends the doubt at once", as
   equal(await pooled.mayDelete(), true);
   equal(await (await startAt("pooler", store)).mayDelete(), true);
   equal(await (await startAt("third", store)).mayDelete(), false);
-  equal(await (await startAt("third", store, { takeOverCode: loggedCode() })).mayDelete(), true);
+});
+
+test("the first start after a release that recorded no address has no doubt", async (t) => {
+  const { newStore, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  await startAt("db", store, { database: undefined });
+  equal(await (await startAt("db", store)).mayDelete(), true);
+});
+
+test("an address that changes at every start does not stop deletions for ever", async (t) => {
+  const { newStore, pass, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  let held = await startAt("first", store);
+  for (let passedMs = 0; passedMs < doubtMsMax; passedMs += doubtMs / 2) {
+    held = await startAt(`tunnel-${passedMs}`, store);
+    pass(doubtMs / 2);
+    equal(await held.mayDelete(), false);
+  }
+  pass(reclaimMs);
+  equal(await held.mayDelete(), true);
+});
+
+test("a clock that was a year ahead does not stop deletions for a year", async (t) => {
+  const { newStore, pass, startAt } = await databaseWorld(t);
+  const store = await newStore();
+  const yearMs = 365 * 86_400_000;
+  await startAt("primary", store);
+  pass(yearMs);
+  const moved = await startAt("standby", store);
+  // The clock is corrected once in each of the two waits.
+  for (const ms of [-yearMs, yearMs, -yearMs]) {
+    pass(ms);
+    equal(await moved.mayDelete(), false);
+  }
+  pass(reclaimMs);
+  equal(await moved.mayDelete(), true);
 });

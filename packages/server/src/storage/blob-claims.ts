@@ -37,7 +37,6 @@ import {
   claimId,
   type Findings,
   hasFailedOver,
-  isInDoubt,
   takeOverCode,
 } from "./blob-claims.core.ts";
 
@@ -208,22 +207,24 @@ function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: Current
   }
 
   /** The claims go before their record, so that a crash in between only repeats this. */
-  async function endDoubt(): Promise<void> {
+  async function advance(): Promise<void> {
     const before = own;
-    const isOver = () => advanceDoubt(before, claimant.database, env.clock.now());
-    if (isOver() === null) return;
-    for (const id of before.doubt?.claims ?? []) await deps.claims.remove(id);
-    const current = { ...before, ...isOver() };
+    const next = advanceDoubt(before, claimant.database, env.clock.now());
+    if (next === null) return;
+    const spared = next.doubt?.claims ?? [];
+    const removed = before.doubt?.claims.filter((id) => !spared.includes(id)) ?? [];
+    for (const id of removed) await deps.claims.remove(id);
+    // The original's time to notice begins after the removal.
+    const current = { ...before, ...advanceDoubt(before, claimant.database, env.clock.now()) };
     const ended = await changeBlobOwnership(deps.store, own.id, (found) => ({ ...found, current }));
     if (ended.ok) own = current;
   }
 
-  function reportDoubt(ownership: BlobOwnership): "doubted" {
-    const until = new Date(own.doubt?.untilMs ?? 0).toISOString();
+  function reportDoubt(untilMs: number): "doubted" {
     report(
       `the database has a new address, so it may be a clone whose original needs the blobs in ${name}. ` +
-        `Deletions resume at ${until}. If it is not a clone, you can instead restart once with ` +
-        `--blobs-take-over ${takeOverCode(name, ownership, [])}`,
+        `Deletions resume after ${new Date(untilMs).toISOString()}. If it is not a clone, you can ` +
+        "instead run sampan store connect",
     );
     return "doubted";
   }
@@ -234,7 +235,7 @@ function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: Current
       report(`this installation's claim is missing from ${name}; check it, then restart`);
       return "contested";
     }
-    if (listed.length > 1 || listed[0] !== own.id || isInDoubt(own, env.clock.now())) {
+    if (listed.length > 1 || listed[0] !== own.id || own.doubt !== undefined) {
       const ownership = await readBlobOwnership(deps.store);
       own = ownership.current ?? own;
       const foreign = listed.filter((id) => !ownership.claims.includes(id));
@@ -242,8 +243,8 @@ function holdClaim(env: Env, deps: ClaimDeps, claimant: Claimant, first: Current
         if (foreign.length === listed.length) await reclaim(ownership, foreign);
         return reportForeign(takeOverCode(name, ownership, foreign));
       }
-      await endDoubt();
-      if (isInDoubt(own, env.clock.now())) return reportDoubt(ownership);
+      await advance();
+      if (own.doubt !== undefined) return reportDoubt(own.doubt.untilMs);
     }
     report(null);
     return "alone";

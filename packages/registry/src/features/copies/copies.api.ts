@@ -40,7 +40,7 @@ export const copiesRoutes = [
     evenReadOnly: true,
     schema: {},
     async handle({ env, store }, { identity }) {
-      const connected = await connect(store);
+      const connected = await connect(env, store);
       if (!connected.ok) return commitFailed(connected.error);
       env.log.info("this installation no longer counts as a copy", { actor: actorOf(identity) });
       return reply(200, null);

@@ -1,7 +1,8 @@
 // Records where the registries of a store run, and whether the store is a copy.
 
 import { type Env, ok, type Result } from "@sampan/env";
-import type { Store } from "@sampan/kv/txn";
+import type { Store, Transaction } from "@sampan/kv/txn";
+import { blobOwnership, findBlobOwnership } from "../../meta/blob-ownership.ts";
 import { type Copy, copyRecord, readCopy } from "../../meta/copy.ts";
 import { single } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
@@ -14,6 +15,7 @@ import {
   afterArrival,
   type Change,
   changeOf,
+  type Keys,
   type Whereabouts,
 } from "./whereabouts.core.ts";
 
@@ -50,7 +52,7 @@ export function recordArrival(
   store: Store,
   arrival: Arrival,
 ): Promise<Result<Change, CommitFailure>> {
-  const fresh = { storeKey: env.random.uuid(), placeKey: env.random.uuid() };
+  const fresh = freshKeys(env);
   return runTransaction<Change, never>(store, async (transaction) => {
     const known = await whereabouts.get(transaction, null);
     const change = changeOf(known, arrival);
@@ -92,12 +94,32 @@ export function disconnect(env: Env, store: Store): Promise<Result<null, CommitF
   });
 }
 
-/** Also ends the search, which would otherwise undo the administrator's decision. */
-export function connect(store: Store): Promise<Result<null, CommitFailure>> {
+/**
+ * Ends the mark of a copy, or else the wait after a new database address: a known copy may share its blobs
+ * with a stopped original. Also ends the search, which would otherwise undo the administrator's decision.
+ */
+export function connect(env: Env, store: Store): Promise<Result<null, CommitFailure>> {
   return runTransaction<null, never>(store, async (transaction) => {
     const known = await whereabouts.get(transaction, null);
-    if (known !== null) whereabouts.put(transaction, null, { ...known, search: null });
-    copyRecord.delete(transaction, null);
+    const isCopy = (await readCopy(transaction)) !== null;
+    // A snapshot still has keys of its original, and would stop the original by proving them.
+    const keys = isCopy ? freshKeys(env) : {};
+    if (known !== null) whereabouts.put(transaction, null, { ...known, ...keys, search: null });
+    if (isCopy) copyRecord.delete(transaction, null);
+    else await endWaitForOriginal(transaction, env.clock.now());
     return ok(null);
   });
+}
+
+/** The check of the claims then removes the old ones, which a running original still has time to notice. */
+async function endWaitForOriginal(transaction: Transaction, nowMs: number): Promise<void> {
+  const ownership = await findBlobOwnership(transaction);
+  const current = ownership?.current;
+  if (!ownership || current?.doubt === undefined || current.doubt.claims.length === 0) return;
+  const doubt = { ...current.doubt, untilMs: nowMs };
+  blobOwnership.put(transaction, null, { ...ownership, current: { ...current, doubt } });
+}
+
+function freshKeys({ random }: Env): Keys {
+  return { storeKey: random.uuid(), placeKey: random.uuid() };
 }

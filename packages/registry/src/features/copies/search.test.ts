@@ -9,6 +9,9 @@ import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Entry, Store } from "@sampan/kv/txn";
 import type { HttpClient, HttpRequest } from "@sampan/oci/remote";
+import { blobOwnership } from "../../meta/blob-ownership.ts";
+import { registryIsCopy } from "../../meta/hold.health.ts";
+import { readReasonToWait } from "../../meta/hold.ts";
 import { under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { isBackedUp } from "../backup/backed-up.store.ts";
@@ -228,7 +231,7 @@ scenario("a copy stays disconnected until it is connected, for good", async (sit
   await (await sites.start(copy, "staging", { isDisconnected: true }))();
   const stop = await sites.start(copy, "staging");
   assert.equal(await kindOf(copy), "disconnected");
-  await connect(copy);
+  await connect(sites.env, copy);
   await stop();
   await sites.start(copy, "staging");
   assert.deepEqual(await sites.settled(copy), ["acts"]);
@@ -248,3 +251,43 @@ scenario("backups get a new incarnation with the store, not with the pod", async
     assert.equal(moved?.from, first.incarnation);
   }
 });
+
+scenario("a replica that began as a snapshot does not stop its source", async (sites, original) => {
+  const externalUrl = "https://registry";
+  const stop = await sites.start(original, "production", { externalUrl });
+  const replica = await sites.clone(original);
+  await sites.start(replica, "replica", { externalUrl });
+  await connect(sites.env, replica);
+  await stop();
+  sites.listening.set(externalUrl, replica);
+  await sites.start(original, "production", { externalUrl, database: "pooler" });
+  assert.deepEqual(await sites.settled(original, replica), ["acts", "acts"]);
+});
+
+scenario(
+  "the hold shows a new database address, and connect ends the wait",
+  async (sites, store) => {
+    const doubt = { databases: ["new"], claims: ["old"], sinceMs: 0, untilMs: 7 * 86_400_000 };
+    const claim = { id: "own", place: "filesystem", owner: null, fingerprint: "first" };
+    const current = { ...claim, isConfirmed: true, inherited: null, doubt };
+    await store.transact(async (to) => blobOwnership.put(to, null, { claims: ["own"], current }));
+    const untilMs = async () =>
+      (await withSnapshot(store, (at) => blobOwnership.get(at, null)))?.current?.doubt?.untilMs;
+    const waits = await withSnapshot(store, (at) =>
+      Promise.all([readReasonToWait(at, "deletes-blobs"), readReasonToWait(at, "sends")]),
+    );
+    assert.deepEqual([waits[0]?.kind, waits[1]], ["new-database", null]);
+    const [problem] = await registryIsCopy.run({ store }, new AbortController().signal);
+    assert.equal(problem?.severity, "warning");
+    assert.match(
+      `${problem?.message} ${problem?.remedy}`,
+      /before 1970-01-08.*sampan store connect/,
+    );
+
+    await sites.start(store, "staging", { isDisconnected: true });
+    await connect(sites.env, store);
+    assert.equal(await untilMs(), doubt.untilMs, "a copy leaves its stopped original the claim");
+    await connect(sites.env, store);
+    assert.ok(((await untilMs()) ?? Number.NaN) <= sites.env.clock.now());
+  },
+);

@@ -47,6 +47,11 @@ export async function searchForOriginal(
   if (options.isDisconnected) {
     const done = await disconnect(env, store).catch(asFailure);
     if (!done.ok) return err(`cannot disconnect this copy (${done.error.code}); start again`);
+    env.log.warn(
+      `the metadata store ${options.place.store} is marked as a copy, so none of its registries ` +
+        "replicates, sends webhooks, makes scheduled backups or deletes blobs. If it is the " +
+        "original, remove --disconnected and run sampan store connect",
+    );
   }
   // A full disk must not stop pulls, or the deletions that free it. The search repeats this write.
   let change: Change | null = null;

@@ -12,6 +12,7 @@ import { createMemoryBlobs } from "../../blobs/memory.ts";
 import { overriding } from "../../blobs/overriding.ts";
 import { commitBlob } from "../../content/blobs/blob-links.ts";
 import { manifestContents } from "../../content/manifests/content-records.ts";
+import { tieCopy } from "../../content/manifests/lazy-copies.ts";
 import { tagRecords } from "../../content/manifests/manifest-records.ts";
 import { deleteManifest, deleteTag } from "../../content/manifests/manifest-removal.ts";
 import { lowerPushTime } from "../../content/manifests/push-times.ts";
@@ -23,6 +24,7 @@ import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { createSequencer } from "../../events/sequencer.ts";
+import { blobOwnership } from "../../meta/blob-ownership.ts";
 import { epochRecord } from "../../meta/epoch.ts";
 import { under } from "../../meta/keys.ts";
 import type { Loop } from "../../meta/loop.ts";
@@ -50,9 +52,11 @@ import {
   removeProjectLabels,
 } from "../labels/labels.store.ts";
 import { artifactLabelsMax, labelRecords, manifestLabels } from "../labels/tables.store.ts";
-import { changeProject, findProject } from "../projects/projects.store.ts";
-import { blobOwnership, changeBlobOwnership } from "../storage/blob-ownership.store.ts";
-import { auditPurge } from "../trash/entries/purge.store.ts";
+import { deleteCopy } from "../lazy-pull/removal.ts";
+import { deleteProject } from "../projects/project-removal.store.ts";
+import { changeProject, createProject, findProject } from "../projects/projects.store.ts";
+import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
+import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
 import { openBranch } from "./branch.ts";
 import { deletionOf, hasHistory, keyOf, type StoredEntry } from "./entries.core.ts";
 import { encodeFile, indexName, type Line } from "./format.ts";
@@ -61,9 +65,8 @@ import { listJournal, openJournal, readFile } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
 import { runsMax, withFillRequest } from "./state.core.ts";
 import { findState, journalCursor } from "./state.store.ts";
-import { journalState } from "./tables.store.ts";
-
-import { compact } from "./upkeep.ts";
+import { journalNotes, journalState } from "./tables.store.ts";
+import { compact, retire } from "./upkeep.ts";
 import { createJournalWriter } from "./writer.job.ts";
 
 const app = repository("library/app");
@@ -596,6 +599,69 @@ scenario("a purge outlives other deletions, and the branch that had it", async (
   for (let round = 0; round < 2; round += 1) await write(scene);
   assert.equal((await openJournal(scene.blobs.sideFiles)).branches.length, 1);
   assert.equal(await isPurged(scene, "purged"), true);
+});
+
+scenario("the removal of an eStargz copy is no purge, and needs no fill", async (scene) => {
+  await scene.push("a");
+  await pushImage(scene.calm, app, testImage("copy"), []);
+  const origin = { original: on("a").digest, isPushed: false };
+  await scene.calm.transact(async (to) => tieCopy(to, on("copy"), origin));
+  await write(scene);
+  const before = (await scene.read(findState))?.fill;
+  value(await deleteCopy(scene.calm, on("copy")));
+  await write(scene);
+  assert.equal((await scene.manifest("copy"))?.type, "deletion");
+  assert.equal(await isPurged(scene, "copy"), false);
+  assert.deepEqual((await scene.read(findState))?.fill, before);
+});
+
+scenario("the purge of a deleted project spares the bin of its successor", async (scene) => {
+  const name = "library" as ProjectName;
+  const names = ["only old", "in both"];
+  await scene.catchUp();
+  for (const each of names) await scene.push(each, "latest");
+  const { id } = (await scene.read((reader) => findProject(reader, name))) ?? assert.fail();
+  value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
+  value(await createProject(scene.calm, { ...by, name, public: false }));
+  await scene.push("in both", "latest");
+  value(await deleteManifest(scene.calm, on("in both")));
+  await write(scene);
+  const purge = { actor: by.actor, nowMs: scene.env.clock.now() + nowMs, project: name };
+  const how = { ...purge, isProjectDeleted: true, isNew: true };
+  assert.equal(value(await purgeEntries(scene.calm, { projectId: id }, how)).entries, 2);
+  await write(scene);
+  assert.deepEqual(await Promise.all(names.map((each) => isPurged(scene, each))), [true, false]);
+});
+
+scenario("purges that wait to be carried over are not noted twice", async (scene) => {
+  await scene.push("a");
+  await write(scene);
+  value(await deleteManifest(scene.calm, { ...on("a", 1), isPermanent: true }));
+  await write(scene);
+  await scene.setEpoch("second", { isLost: false });
+  await collect(compact(await openBranch(scene)));
+  for (let round = 0; round < 2; round += 1) await collect(retire(await openBranch(scene)));
+  const notes = await scene.read((reader) => reader.scan(journalNotes.range(), { limit: 10 }));
+  assert.equal(notes.length, 1);
+});
+
+scenario("a new branch has an index after its first run", async (scene) => {
+  const written: string[] = [];
+  const files = { ...scene.blobs.sideFiles };
+  files.write = (folder, name, bytes) => {
+    written.push(name.endsWith(".index.gz") ? "index" : "part");
+    return scene.blobs.sideFiles.write(folder, name, bytes);
+  };
+  const registry = scene.start("one", files);
+  await scene.pass(10);
+  await registry.stop();
+  await scene.setEpoch("second", { isLost: true });
+  await scene.push("a");
+  await scene.pass(30);
+  written.length = 0;
+  // The fill, which would also write the index, can take hours.
+  await registry.loops?.[0]?.run(new AbortController().signal, () => assert.fail());
+  assert.deepEqual(written.slice(0, 2), ["part", "index"]);
 });
 
 scenario("the branch with a lost purge stays while the store has the image", async (scene) => {

@@ -4,14 +4,13 @@ import assert from "node:assert/strict";
 import type { Store } from "@sampan/kv/txn";
 import { copyRecord } from "../copy.ts";
 import { epochRecord, readEpoch } from "../epoch.ts";
-import type { HoldReason } from "../hold.ts";
 
 export const reasonKinds = ["loss", "found", "disconnected"] as const;
 
 /** Ends the reason if `sinceMs` is null. */
 export async function setHold(
   store: Store,
-  kind: HoldReason["kind"],
+  kind: (typeof reasonKinds)[number],
   sinceMs: number | null,
 ): Promise<void> {
   const outcome = await store.transact(async (transaction) => {
