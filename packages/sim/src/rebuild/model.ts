@@ -32,6 +32,15 @@ function heldBy({ manifests, binned }: Inventory): Map<string, ManifestOf> {
   return new Map([...manifests, ...binned].map((of) => [nameOf(of), of]));
 }
 
+/** Returns the name of each held manifest, under a key that includes the ID of its project. */
+function holdingsOf({ projects, manifests, binned }: Inventory): Map<string, string> {
+  const live = manifests.map((of) => ({
+    ...of,
+    projectId: projects.find(({ name }) => of.repository.startsWith(`${name}/`))?.id,
+  }));
+  return new Map([...live, ...binned].map((of) => [`${of.projectId} ${nameOf(of)}`, nameOf(of)]));
+}
+
 export class Model {
   readonly #facts: Map<string, string>;
   /** What the older metadata holds although it was purged. Nothing expires within a run. */
@@ -42,10 +51,10 @@ export class Model {
   constructor(beforeLoss: Inventory, older: Inventory) {
     this.#facts = factsOf(beforeLoss);
     const held = heldBy(beforeLoss);
-    for (const [name, of] of heldBy(older)) {
-      if (held.has(name)) this.#recoverable.add(name);
-      else this.purged.set(name, of);
-    }
+    for (const [name, of] of heldBy(older)) if (!held.has(name)) this.purged.set(name, of);
+    // The journal has no recycle bin, so an entry of a later project with the same name is lost.
+    const kept = holdingsOf(beforeLoss);
+    for (const [key, name] of holdingsOf(older)) if (kept.has(key)) this.#recoverable.add(name);
   }
 
   has(name: string): boolean {
