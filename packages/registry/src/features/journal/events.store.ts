@@ -44,7 +44,10 @@ export function isJournaled(event: OutboxEvent): boolean {
 export function ruleChangedBy(event: OutboxEvent): AuditResourceType | null {
   if (event.type === "project.updated") return "project";
   if (event.type === "user.password-changed") return "user";
-  if (event.type !== "managed" || notRules.has(event.resource)) return null;
+  if (event.type !== "managed") return null;
+  // Work that was stopped or paused goes on if that is lost, and it may delete or send.
+  const isStop = ["job", "replication"].includes(event.resource) && event.operation === "update";
+  if (notRules.has(event.resource) && !isStop) return null;
   return ["purge", "warn", "fail"].includes(event.operation) ? null : event.resource;
 }
 
@@ -54,7 +57,8 @@ export function changesAnonymousAccess(event: OutboxEvent): boolean {
 }
 
 export function isPurgeByUser(event: OutboxEvent): boolean {
-  return event.type === "managed" && event.operation === "purge" && !evictors.includes(event.actor);
+  if (event.type !== "managed" || event.operation !== "purge") return false;
+  return event.withdrawsNothing !== true && !evictors.includes(event.actor);
 }
 
 /** Release 0.5.0 names a label only by its name, so only a fill finds what has changed. */
