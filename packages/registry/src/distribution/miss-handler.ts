@@ -23,13 +23,7 @@ export function dispatch(
 ): Reply | Promise<Reply> {
   const passing = context.purges?.pass(call.repository) ?? null;
   if (passing === null) return handleUnlessDeleted(context, route, call);
-  return passing.then((hasPassed) =>
-    hasPassed
-      ? handleUnlessDeleted(context, route, call)
-      : tryAgainReply(
-          "the registry is repeating the purges that its metadata store has lost; try again",
-        ),
-  );
+  return passing.then(() => handleUnlessDeleted(context, route, call));
 }
 
 function handleUnlessDeleted(

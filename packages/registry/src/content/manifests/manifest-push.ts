@@ -22,6 +22,8 @@ import type { ProjectName } from "../../core/project-name.ts";
 import { projectOf } from "../../core/project-name.ts";
 import type { EventSource } from "../../events/event.ts";
 import { createOutbox } from "../../events/outbox.ts";
+import { sparePush } from "../../features/comparison/pushes.store.ts";
+import { comparisons } from "../../features/comparison/tables.store.ts";
 import type { TagImmutable } from "../../features/immutability/immutable-tags.store.ts";
 import { immutableRules } from "../../features/immutability/immutable-tags.store.ts";
 import { noteImportOf } from "../../features/imported-content/tables.store.ts";
@@ -343,7 +345,8 @@ async function runPush(
     // The grace periods of garbage collection and retention count from the arrival.
     putRepush(transaction, push, push.nowMs);
   }
-  addEvents(transaction, plan, { isNew: !linked || isClaimed, moved, raised });
+  const isSpared = await sparePush(transaction, push, seen.comparison[0] ?? null);
+  addEvents(transaction, plan, { isNew: !linked || isClaimed || isSpared, moved, raised });
   addQuotaWarning(transaction, plan, { tag: moved[0], charged: charged.value });
   return ok({ subject: outline.subject, surplus });
 }
@@ -410,6 +413,7 @@ export function keysOfPush(
     project: admissionKeys(project),
     quota: [quotaRecords.key(project)],
     rules: [immutableRules.key(project), policyMinimums.key(null)],
+    comparison: [comparisons.key(null)],
     repository: [repositoryRecords.key(repository)],
     manifest: [manifestLinks.key({ repository, digest })],
     pull: [pullTimes.key({ repository, digest })],

@@ -78,6 +78,8 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
     found =
       (await findManifest(reader, call.repository, reference.value)) ??
       (await findByLazyTag(reader, call.repository, reference.value, findManifest));
+    const hiding = found !== null && context.purges?.hides(reader, call.repository, found);
+    if (hiding && (await hiding)) found = null;
     if (isCounted && scannedRepositoryOf(call.identity) !== null) {
       isCounted = !(await readConfiguration(reader)).scanner_skip_update_pulltime;
     }
@@ -171,6 +173,8 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
     found =
       (await statUndamagedManifest(reader, call.repository, reference.value)) ??
       (await findByLazyTag(reader, call.repository, reference.value, statUndamagedManifest));
+    const hiding = found !== null && context.purges?.hides(reader, call.repository, found);
+    if (hiding && (await hiding)) found = null;
     const checking = found === null ? null : context.pullPolicy.check(reader, call, found);
     const denial = checking === null ? null : await checking;
     if (denial !== null) return pullDeniedReply(context, call, denial);

@@ -3,19 +3,22 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
+import { readCopy } from "../../meta/copy.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import { type Loop, longRounds, loop, type Next } from "../../meta/loop.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { readConfiguration } from "../configuration/configuration.store.ts";
 import { endHarmlessLoss } from "./harmless-loss.ts";
 import type { ComparisonDeps } from "./lost-rows.ts";
-import { hasPurgesLeft } from "./progress.store.ts";
-import { applyLostPurges } from "./purges.ts";
+import { advance, hasPurgesLeft } from "./progress.store.ts";
+import { listPurges, purgeListed } from "./purges.ts";
 import { comparisonLease, comparisons } from "./tables.store.ts";
 
 /** Other registries have this long to add their evidence to a loss. */
 const evidenceWaitMs = 10_000;
 /** Users may push or delete again what was lost. A rebuild is followed by a start, which compares too. */
 const againMs = 3_600_000;
+const readOnlyMs = 10_000;
 const never: Next = { waitMs: Number.POSITIVE_INFINITY };
 
 export function createComparison(env: Env, deps: ComparisonDeps): Loop {
@@ -24,20 +27,28 @@ export function createComparison(env: Env, deps: ComparisonDeps): Loop {
   let loggedReason: string | null = null;
 
   async function prepare(): Promise<"take" | Next> {
-    const { epoch, comparison } = await withSnapshot(store, readState);
+    const { epoch, comparison, isReadOnly } = await withSnapshot(store, readState);
+    // The listed manifests are hidden meanwhile.
+    if (comparison?.phase === "purging" && isReadOnly) return { waitMs: readOnlyMs };
     if (hasPurgesLeft(comparison)) return "take";
-    if (comparison === null || epoch.loss === null) return never;
+    if (comparison?.phase !== "comparing" || epoch.loss === null) return never;
     const waitMs = evidenceDueMs - env.clock.monotonic();
     return waitMs > 0 ? { waitMs } : "take";
   }
 
   async function run(signal: AbortSignal): Promise<Next> {
-    const { epoch, comparison } = await withSnapshot(store, readState);
-    if (hasPurgesLeft(comparison)) {
-      await applyLostPurges(env, deps, signal);
+    const { epoch, comparison, isCopy, isReadOnly } = await withSnapshot(store, readState);
+    if (comparison?.phase === "finding") {
+      // The journal of a copy may be the original's.
+      if (isCopy) await advance(store, comparison, async () => ({ phase: "unasked" }));
+      else await listPurges(env, deps, comparison, { signal, isAsked: false });
+      return { waitMs: 0 };
+    }
+    if (comparison?.phase === "purging") {
+      if (!isReadOnly) await purgeListed(env, store, comparison, signal);
       return {};
     }
-    if (comparison === null || env.clock.monotonic() < evidenceDueMs) return {};
+    if (comparison?.phase !== "comparing" || env.clock.monotonic() < evidenceDueMs) return {};
     const reason = await endHarmlessLoss(env, deps, { epoch, comparison }, signal);
     if (reason === null) return never;
     if (reason !== loggedReason) env.log.warn("the lost commits need an administrator", { reason });
@@ -57,6 +68,11 @@ export function createComparison(env: Env, deps: ComparisonDeps): Loop {
 }
 
 async function readState(reader: Reader) {
-  const [epoch, comparison] = await Promise.all([readEpoch(reader), comparisons.get(reader, null)]);
-  return { epoch, comparison };
+  const [epoch, comparison, copy] = await Promise.all([
+    readEpoch(reader),
+    comparisons.get(reader, null),
+    readCopy(reader),
+  ]);
+  const isReadOnly = comparison?.phase === "purging" && (await readConfiguration(reader)).read_only;
+  return { epoch, comparison, isCopy: copy !== null, isReadOnly };
 }

@@ -10,8 +10,11 @@ import { overriding } from "../../blobs/overriding.ts";
 import { tieCopy } from "../../content/manifests/lazy-copies.ts";
 import { manifestLinks } from "../../content/manifests/manifest-records.ts";
 import { deleteTag } from "../../content/manifests/manifest-removal.ts";
+import { createTag } from "../../content/tags/tag-creation.ts";
 import type { ProjectName } from "../../core/project-name.ts";
+import { createOutbox } from "../../events/outbox.ts";
 import { createSequencer } from "../../events/sequencer.ts";
+import { copyRecord } from "../../meta/copy.ts";
 import { readEpoch } from "../../meta/epoch.ts";
 import type { Loop } from "../../meta/loop.ts";
 import { runLoops } from "../../meta/loop-runner.ts";
@@ -34,6 +37,7 @@ import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createImmutableRule, deleteImmutableRule } from "../immutability/immutable-tags.store.ts";
 import { encodeFile } from "../journal/format.ts";
 import { listJournal, readFile } from "../journal/reader.ts";
+import { journalState } from "../journal/tables.store.ts";
 import { createJournalWriter } from "../journal/writer.job.ts";
 import { addArtifactLabel } from "../labels/artifact-labels.store.ts";
 import { createLabel } from "../labels/labels.store.ts";
@@ -41,11 +45,12 @@ import { settleLoss } from "../lost-commits/decision.ts";
 import { watchStores } from "../lost-commits/index.ts";
 import { skipLostNumbers } from "../numbers/skipping.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
+import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
 import { mayRepair } from "../storage/repair/references.store.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { saveTrashSettings } from "../trash/period/period.store.ts";
 import { createComparisonFeature, createPurgeGate } from "./index.ts";
-import { isStored } from "./purge.store.ts";
+import { isStored, purgeAgain } from "./purge.store.ts";
 import { applyLostPurges } from "./purges.ts";
 
 const app = repository("library/app");
@@ -120,6 +125,16 @@ function createScene({ env, calm }: MetaWorld) {
       withSnapshot(scene.store, (reader) =>
         Promise.all(images.map(({ digest }) => isStored(reader, { repository: app, digest }))),
       ),
+    async waitMs(name = app): Promise<number> {
+      const startMs = env.clock.monotonic();
+      await scene.gate.pass(name);
+      return Math.round((env.clock.monotonic() - startMs) / 1_000) * 1_000;
+    },
+    hides: ({ digest }: TestManifest): Promise<boolean> =>
+      withSnapshot(scene.store, async (it) => scene.gate.hides(it, app, { digest })),
+    async setReadOnly(read_only: boolean): Promise<void> {
+      value(await changeConfiguration(scene.store, { ...by, change: { read_only } }));
+    },
     mayRepair: ({ blobs: [, digest = assert.fail()] }: TestManifest): Promise<boolean> =>
       withSnapshot(scene.store, (reader) => mayRepair(reader, { kind: "blob", digest })),
   };
@@ -144,8 +159,9 @@ function scenario(name: string, body: (scene: Scene) => Promise<void>): void {
 scenario("a lost purge is neither served nor repaired until it is repeated", async (s) => {
   await s.lose(() => s.purge(leaked));
   await settleLoss(s.env, s);
-  assert.deepEqual([await s.gate.pass(app), await s.mayRepair(leaked)], [false, false]);
-  assert.deepEqual(await Promise.all([s.gate.pass(app), s.compare()]), [true, undefined]);
+  assert.equal(await s.mayRepair(leaked), false);
+  const passing = s.gate.pass(app)?.then(() => s.has(leaked));
+  assert.deepEqual(await Promise.all([passing, s.compare()]), [[false], undefined]);
   assert.deepEqual(await s.has(good, leaked), [true, false]);
   assert.deepEqual([await s.mayRepair(good), await s.mayRepair(leaked)], [true, false]);
   assert.equal(s.gate.pass(app), null);
@@ -197,10 +213,7 @@ scenario("the purge of a repository resumes after a failure, beside other reques
   const stores = { store: overriding(s.store, { transact }), blobs: s.blobs };
   await assert.rejects(applyLostPurges(s.env, stores, new AbortController().signal), /crashed/);
   s.restart();
-  assert.deepEqual(
-    [await s.gate.pass(app), await s.gate.pass(repository("library/b"))],
-    [false, true],
-  );
+  assert.equal(await s.waitMs(repository("library/b")), 0);
   await s.compare();
   assert.deepEqual(new Set(await s.has(good, leaked, ...images)), new Set([false]));
 });
@@ -226,6 +239,27 @@ const pushesAgain: Record<string, (scene: Scene) => Promise<void>> = {
     await s.push(leaked, "again");
     await s.sequence();
   },
+  async "after the loss, without any change"(s) {
+    await s.lose(() => s.purge(leaked, nowMs + hourMs));
+    await s.push(leaked, "leaked");
+  },
+  async "after the loss, as the child of an index"(s) {
+    await s.lose(() => s.purge(leaked, nowMs + hourMs));
+    await s.push(testIndex([good, leaked]), "index");
+  },
+  async "behind many events in the outbox"(s) {
+    await s.lose(() => s.purge(leaked, nowMs + hourMs));
+    for (let at = 0; at < 300; at += 1) await s.push(good, `tag-${at}`);
+    await s.push(leaked, "again");
+  },
+  async "between the listing and the deletion"(s) {
+    await s.lose(() => s.purge(leaked, nowMs + hourMs));
+    await s.setReadOnly(true);
+    await s.compare();
+    await s.push(leaked, "leaked");
+    assert.equal(await purgeAgain(s.store, { ...by, digest: leaked.digest }, nowMs), false);
+    await s.setReadOnly(false);
+  },
   async "between two losses"(s) {
     await s.lose(() => s.purge(leaked, nowMs + hourMs));
     await s.compare();
@@ -243,6 +277,77 @@ for (const [when, lose] of Object.entries(pushesAgain)) {
     assert.deepEqual([await s.has(leaked), await s.mayRepair(leaked)], [[true], true]);
   });
 }
+
+scenario("an image stays that was pushed again before the same loss recurred", async (s) => {
+  await s.journal();
+  const [goBack, goBackAgain] = [await s.copy(), await s.copy()];
+  await s.purge(leaked);
+  await s.journal();
+  await goBack();
+  const tagged = { ...by, digest: leaked.digest, tag: tag("again"), nowMs: nowMs + hourMs };
+  value(await createTag(s.store, tagged));
+  await s.compare();
+  await s.journal();
+  await goBackAgain();
+  await s.compare();
+  assert.deepEqual(await s.has(leaked), [true]);
+});
+
+scenario("without a comparison, only the first requests wait, and repairs stay held", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  assert.deepEqual([await s.waitMs(), await s.waitMs()], [5_000, 0]);
+  assert.deepEqual([await s.hides(good), await s.mayRepair(leaked)], [false, false]);
+});
+
+scenario("read-only mode hides a purged image, and deletes it when it ends", async (s) => {
+  await s.lose(() => s.purge(leaked));
+  await s.setReadOnly(true);
+  await s.compare();
+  assert.deepEqual(await s.has(leaked), [true]);
+  assert.deepEqual([await s.hides(good), await s.hides(leaked)], [false, true]);
+  await s.setReadOnly(false);
+  await s.compare();
+  assert.deepEqual(await s.has(good, leaked), [true, false]);
+});
+
+const leftToRebuild: Record<string, (scene: Scene) => Promise<unknown>> = {
+  "a copy": async (s) => {
+    await s.lose(() => s.purge(leaked));
+    await s.store.transact(async (it) => copyRecord.put(it, null, { kind: "disconnected" }));
+  },
+  "the metadata of a backup": async (s) => {
+    await s.journal();
+    const state = await withSnapshot(s.store, (it) => journalState.get(it, null));
+    await s.store.transact(async (it) => journalState.delete(it, null));
+    const goBack = await s.copy();
+    await s.store.transact(async (it) => journalState.put(it, null, state ?? assert.fail()));
+    await s.purge(leaked);
+    await s.journal();
+    await goBack();
+  },
+};
+
+for (const [what, lose] of Object.entries(leftToRebuild)) {
+  scenario(`${what} keeps a purged image and the hold until a rebuild`, async (s) => {
+    await lose(s);
+    await s.compare();
+    assert.deepEqual([await s.has(leaked), await s.isHeld(), await s.waitMs()], [[true], true, 0]);
+    assert.equal(await applyLostPurges(s.env, s, new AbortController().signal), 1);
+    assert.deepEqual(await s.has(good, leaked), [true, false]);
+  });
+}
+
+scenario("the purge of another store that has used the same blobs is not repeated", async (s) => {
+  await s.lose(async () => {
+    const claim = { id: "1", place: "filesystem", owner: null, isConfirmed: true, inherited: null };
+    const current = { ...claim, fingerprint: "staging" };
+    value(await changeBlobOwnership(s.store, null, () => ({ claims: [], current })));
+    await s.store.transact(async (it) => journalState.delete(it, null));
+    await s.purge(leaked);
+  });
+  await s.compare();
+  assert.deepEqual([await s.has(leaked), await s.isHeld()], [[true], true]);
+});
 
 scenario("a push that was in the outbox before its lost purge is no new push", async (s) => {
   await s.journal();
@@ -291,6 +396,14 @@ const doubts: Record<string, (scene: Scene) => Promise<void>> = {
     s.lose(async () =>
       value(await changeConfiguration(s.store, { ...by, change: { read_only: true } })),
     ),
+  "a run was stopped": (s) =>
+    s.lose(() =>
+      s.store.transact(async (it) => {
+        const stop = { resource: "job", operation: "update", name: "RETENTION" } as const;
+        const outbox = createOutbox(it, { actor: "ann", occurredMs: nowMs });
+        outbox.add({ type: "managed", ...stop, project: null });
+      }),
+    ),
   async "the journal lacks the last commit"(s) {
     await s.journal();
     const goBack = await s.copy();
@@ -318,6 +431,6 @@ for (const [doubt, lose] of Object.entries(doubts)) {
   scenario(`the hold stays if ${doubt}`, async (s) => {
     await lose(s);
     await s.compare();
-    assert.deepEqual([await s.isHeld(), await s.gate.pass(app)], [true, true]);
+    assert.deepEqual([await s.isHeld(), await s.waitMs()], [true, 0]);
   });
 }

@@ -18,8 +18,12 @@ export interface LostRows {
   readonly branches: readonly JournalBranch[];
   /** Returns true if a file of the journal has been found torn or missing so far. */
   hasFaults(): boolean;
-  /** Yields the rows whose keys follow `after`, in key order. */
-  pages(after: string, combine: (earlier: Row, later: Row) => Row): AsyncGenerator<Row[]>;
+  /** Yields the rows whose keys follow `after`, in key order. `keep` sees them before they are combined. */
+  pages(
+    after: string,
+    combine: (earlier: Row, later: Row) => Row,
+    keep?: (row: Row, branch: string) => boolean,
+  ): AsyncGenerator<Row[]>;
 }
 
 const pageRows = 256;
@@ -32,8 +36,11 @@ export async function openLostRows({ store, blobs }: ComparisonDeps, cut: Cut): 
   return {
     branches,
     hasFaults: () => journal.faults().length > 0,
-    async *pages(after, combine) {
-      const streams = branches.map((each) => each.rows(each.name === cut.branch ? cut.run : 0));
+    async *pages(after, combine, keep = () => true) {
+      const streams = branches.map(async function* ({ name, rows }) {
+        for await (const row of rows(name === cut.branch ? cut.run : 0))
+          if (keep(row, name)) yield row;
+      });
       const page: Row[] = [];
       for await (const row of merge(streams, combine)) {
         if (keyOf(row.entry) > after && page.push(row) === pageRows) yield page.splice(0);

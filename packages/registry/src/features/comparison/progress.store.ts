@@ -26,8 +26,8 @@ export async function beginComparison(transaction: Transaction, next: Epoch): Pr
   if (journal === null && before === null && next.loss === null) return;
   // The earlier cut has purges left, or the journal has not moved since. With a new one, the pushes in
   // between would look older than those purges.
-  const keepsCut =
-    before !== null && (before.phase !== "comparing" || journal?.epoch !== ending.id);
+  const isUnfinished: boolean = hasPurgesLeft(before);
+  const keepsCut = before !== null && (isUnfinished || journal?.epoch !== ending.id);
   const cut = keepsCut
     ? before.cut
     : {
@@ -35,8 +35,9 @@ export async function beginComparison(transaction: Transaction, next: Epoch): Pr
         run: journal?.lastRun ?? 0,
         ...(await readLogEnd(transaction)),
       };
-  const start = { phase: "finding", after: "", seq: cut.seq } as const;
-  comparisons.put(transaction, null, { epoch: next.id, cut, ...start });
+  const isUnasked = cut.branch === "" || (keepsCut && before.phase === "unasked");
+  const phase = isUnasked && !isUnfinished ? "unasked" : "finding";
+  comparisons.put(transaction, null, { epoch: next.id, cut, phase, after: "", seq: cut.seq });
   // Its holder is of the old epoch, and can no longer write.
   comparisonLeases.delete(transaction, null);
 }
@@ -58,7 +59,7 @@ async function readLogEnd(reader: Reader): Promise<Pick<Cut, "seq" | "unsequence
 export function hasPurgesLeft(comparison: Comparison | null): comparison is Comparison & {
   readonly phase: "finding" | "purging";
 } {
-  return comparison !== null && comparison.phase !== "comparing";
+  return comparison?.phase === "finding" || comparison?.phase === "purging";
 }
 
 /** Commits the writes of `change` with its result. Throws if another registry has moved on. */

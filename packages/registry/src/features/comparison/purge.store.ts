@@ -2,7 +2,7 @@
 // one that was pushed again has none, so this deletes no dependant but the eStargz copy.
 
 import { IoError, type Result } from "@sampan/env";
-import type { Key, Reader, Store } from "@sampan/kv/txn";
+import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { DeletionOrigin } from "../../content/gc/tables.ts";
 import { workQueue } from "../../content/gc/work-queue.ts";
 import { isChild, listParents } from "../../content/manifests/artifact-visibility.ts";
@@ -50,29 +50,49 @@ export async function isStored(reader: Reader, of: ManifestOf): Promise<boolean>
   return false;
 }
 
-/** Removes the manifest from its repository and from the recycle bin. It can be repeated. */
-export async function purgeAgain(store: Store, of: ManifestOf, nowMs: number): Promise<void> {
+/**
+ * Removes the manifest from its repository and from the recycle bin. It can be repeated. Returns false if a
+ * push has taken the manifest off the list.
+ */
+export async function purgeAgain(store: Store, of: ManifestOf, nowMs: number): Promise<boolean> {
   const project = projectOf(of.repository);
-  if (project === null) return;
-  const blobs = (await unlink(store, of, nowMs)) ?? [];
+  if (project === null) return false;
+  const listed = lostPurges.key(of);
+  const blobs = (await unlink(store, of, { nowMs, listed })) ?? [];
+  if (await withSnapshot(store, (reader) => isSpared(reader, listed))) return false;
   const filter = { path: pathOf(of.repository), digest: of.digest };
   const purge = { project, actor: lostPurgeActor, nowMs, blobs, manifests: [of.digest] };
   for (const projectId of await withSnapshot(store, (reader) => listBins(reader, of))) {
     orThrow(await purgeEntries(store, { ...filter, projectId }, purge));
   }
+  return true;
 }
 
+const isSpared = async (reader: Reader, listed: Key): Promise<boolean> =>
+  (await reader.get(listed)) === null;
+
 /**
- * Returns the blobs of the manifest, or undefined if the repository lacks it. An index that lists it was deleted before the purge, so it goes
- * first, and into the recycle bin unless it was purged too. An immutable tag protects nothing here,
- * because its rule must have been lifted.
+ * Returns the blobs of the manifest, or undefined if the repository lacks it. An index that lists it was
+ * deleted before the purge, so it goes first, and into the recycle bin unless it was purged too. An immutable
+ * tag protects nothing here, because its rule must have been lifted. Nothing goes once the row `listed` has.
  */
-async function unlink(store: Store, of: ManifestOf, nowMs: number) {
+async function unlink(
+  store: Store,
+  of: ManifestOf,
+  { nowMs, listed }: { readonly nowMs: number; readonly listed: Key },
+) {
+  const wasSpared = () => withSnapshot(store, (reader) => isSpared(reader, listed));
+  async function isNeeded(transaction: Transaction): Promise<boolean> {
+    // Conflicts with a push that takes the manifest off the list.
+    await transaction.lock([listed]);
+    return (await isSpared(transaction, listed)) || isChild(transaction, of);
+  }
   for (;;) {
+    if (await wasSpared()) return [];
     const [parent] = await withSnapshot(store, (reader) => listParents(reader, of, 1));
     if (parent === undefined) break;
     const index = { repository: of.repository, digest: parent };
-    if ((await unlink(store, index, nowMs)) === undefined) {
+    if ((await unlink(store, index, { nowMs, listed })) === undefined) {
       throw new IoError("corrupt", `the index ${parent} is missing, but still lists ${of.digest}`);
     }
   }
@@ -97,10 +117,12 @@ async function unlink(store: Store, of: ManifestOf, nowMs: number) {
       },
       onQueue: async ({ startTs }) => void work.push(workQueue.key({ stage: "freed", startTs })),
     },
-    (transaction) => isChild(transaction, of),
+    isNeeded,
   );
   if (!deleted.ok && deleted.error.code === "manifest-unknown") return undefined;
-  if (!orThrow(deleted)) throw new IoError("unavailable", `a new index lists ${of.digest}`);
+  if (!orThrow(deleted) && !(await wasSpared())) {
+    throw new IoError("unavailable", `a new index lists ${of.digest}`);
+  }
   // Pulls and repairs stop finding the blobs now, although garbage collection may be held.
   await markNow(store, work, nowMs);
   return blobs;

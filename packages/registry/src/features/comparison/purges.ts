@@ -1,36 +1,58 @@
 // Purges again what lost commits had purged. The cut orders a purge after the store's own push, and the
-// event log shows the pushes since, so no clock decides what is deleted.
+// event log shows the pushes since, so a clock can only keep an image.
 //
-// The purges are listed first. Requests then wait only for the repositories on the list (gate.ts).
+// The purges are listed first, and pulls then no longer find the manifests on the list (gate.ts).
 
 import type { Env } from "@sampan/env";
-import type { Reader, Store } from "@sampan/kv/txn";
+import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
+import { presenceOf } from "../../content/manifests/presence.ts";
+import type { OutboxEvent } from "../../events/event.ts";
 import { eventsAfter, loggedEvents, outboxRows } from "../../events/tables.ts";
 import { readable } from "../../meta/record-bytes.ts";
-import { withSnapshot } from "../../meta/snapshot.ts";
+import { scanPages } from "../../meta/scan-pages.ts";
+import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { deletionOf, keyOf, type Row } from "../journal/entries.core.ts";
+import { installationOf } from "../journal/format.ts";
 import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
 import { advance, hasPurgesLeft } from "./progress.store.ts";
 import { isStored, purgeAgain } from "./purge.store.ts";
-import { type Comparison, comparisons, lostPurges } from "./tables.store.ts";
+import { spare } from "./pushes.store.ts";
+import { type Comparison, type Cut, comparisons, lostPurges } from "./tables.store.ts";
 
 export { lostPurgeActor } from "./purge.store.ts";
 
 const purgesTogether = 32;
 const eventsTogether = 256;
 
-/** Returns the number of manifests that it has purged. It resumes an interrupted call. */
+/**
+ * For a rebuild, which an administrator has asked for, so it trusts the whole journal. Returns the number
+ * of manifests that it has purged. It resumes an interrupted call.
+ */
 export async function applyLostPurges(
   env: Env,
   deps: ComparisonDeps,
   signal: AbortSignal,
 ): Promise<number> {
-  const { store } = deps;
-  const stored = await withSnapshot(store, (reader) => comparisons.get(reader, null));
-  if (!hasPurgesLeft(stored)) return 0;
-  let comparison =
-    stored.phase === "finding" ? await listPurges(env, deps, stored, signal) : stored;
+  let comparison = await withSnapshot(deps.store, (reader) => comparisons.get(reader, null));
+  if (comparison === null || comparison.phase === "comparing") return 0;
+  if (comparison.phase === "unasked") {
+    comparison = await advance(deps.store, comparison, async () => ({ phase: "finding" }));
+  }
+  if (comparison.phase === "finding") {
+    comparison = await listPurges(env, deps, comparison, { signal, isAsked: true });
+  }
+  return purgeListed(env, deps.store, comparison, signal);
+}
+
+export async function purgeListed(
+  env: Env,
+  store: Store,
+  from: Comparison,
+  signal: AbortSignal,
+): Promise<number> {
+  let comparison = from;
   for (let count = 0; ; ) {
     comparison = await dropPushedAgain(store, comparison);
     const page = await withSnapshot(store, (reader) =>
@@ -40,12 +62,13 @@ export async function applyLostPurges(
       signal.throwIfAborted();
       const row = await withSnapshot(store, (reader) => lostPurges.readable.get(reader, of));
       // With the time of the purge, these deletions hide nothing that happened after it from a rebuild.
-      await purgeAgain(store, of, Math.min(env.clock.now(), row?.deletedMs ?? env.clock.now()));
+      const nowMs = Math.min(env.clock.now(), row?.deletedMs ?? env.clock.now());
+      if (!(await purgeAgain(store, of, nowMs))) continue;
+      count += 1;
       env.log.warn("purged an image again, because the metadata store had lost its purge", {
         ...of,
       });
     }
-    count += page.length;
     comparison = await advance(store, comparison, async (transaction) => {
       for (const of of page) lostPurges.delete(transaction, of);
       return page.length < purgesTogether ? { phase: "comparing", after: "" } : {};
@@ -54,20 +77,24 @@ export async function applyLostPurges(
   }
 }
 
-async function listPurges(
+export async function listPurges(
   env: Env,
   deps: ComparisonDeps,
   comparison: Comparison,
-  signal: AbortSignal,
+  { signal, isAsked }: { readonly signal: AbortSignal; readonly isAsked: boolean },
 ): Promise<Comparison> {
-  const lost = await openLostRows(deps, comparison.cut);
-  for await (const page of lost.pages(comparison.after, unlessPushedAgain)) {
+  const { cut } = comparison;
+  const lost = await openLostRows(deps, cut);
+  // The branch of another store may be that of a staging copy, whose purges mean nothing here.
+  const isTrusted = (row: Row, branch: string) =>
+    isAsked || !isPurged(row) || installationOf(branch) === installationOf(cut.branch);
+  for await (const page of lost.pages(comparison.after, unlessPushedAgain, isTrusted)) {
     signal.throwIfAborted();
     const purged = page.filter(isPurged);
     const last = purged.at(-1);
     if (last === undefined) continue;
     const found = await withSnapshot(deps.store, (reader) =>
-      Promise.all(purged.map((row) => findPurge(reader, row))),
+      Promise.all(purged.map((row) => findPurge(reader, row, cut))),
     );
     await advance(deps.store, comparison, async (transaction) => {
       for (const each of found) {
@@ -78,7 +105,9 @@ async function listPurges(
   }
   if (lost.hasFaults())
     env.log.warn("a file of the journal is lost, so a lost purge may be missed");
-  return advance(deps.store, comparison, async () => ({ phase: "purging" }));
+  await dropWaitingPushes(deps.store, comparison);
+  const corrected = await dropPushedAgain(deps.store, comparison);
+  return advance(deps.store, corrected, async () => ({ phase: "purging" }));
 }
 
 const isPurged = ({ entry }: Row): boolean => deletionOf(entry)?.isPermanent === true;
@@ -94,25 +123,31 @@ function unlessPushedAgain(earlier: Row, later: Row): Row {
 }
 
 /** Returns null unless the store has the purged manifest. */
-async function findPurge(reader: Reader, { entry }: Row) {
+async function findPurge(reader: Reader, { entry }: Row, cut: Cut) {
   const deletion = deletionOf(entry);
   if (deletion?.of.type !== "manifest") return null;
   const of = { repository: deletion.of.repository, digest: deletion.of.digest };
+  const link = await reader.get(manifestLinks.key(of));
   if (entry.type === "manifest") {
-    // The later branch has no new push if its manifest is the one that this store has from before.
-    const link = await reader.get(manifestLinks.key(of));
+    // The later branch has no new push if its manifest is the one that this store has from before. But a
+    // push that came before the repetition of the purge has left that manifest as it was.
     if (link === null || describeManifest(link).pushedMs !== entry.pushedMs) return null;
+    if ((entry.arrivedMs ?? 0) > deletion.deletedMs) return null;
   }
+  // Without a cut, the purge may be older than the store's push.
+  const record = cut.branch === "" ? readable(link, manifestLinks.decode) : null;
+  if (record !== null && (presenceOf(record)[0] ?? 0) > deletion.deletedMs) return null;
   return (await isStored(reader, of)) ? { of, deletedMs: deletion.deletedMs } : null;
 }
 
 /**
- * Takes the manifests that were pushed since the cut off the list. Such a push did not wait at the gate: it
- * was a copy, reached an older release, or came before the loss was known. A restore is no new push.
+ * Takes the manifests that were pushed since the cut off the list. A push does that itself, unless it came
+ * before the listing or reached an older release.
  */
 async function dropPushedAgain(store: Store, from: Comparison): Promise<Comparison> {
   const options = { limit: eventsTogether };
   let comparison = from;
+  if (!(await withSnapshot(store, (reader) => hasRows(reader, lostPurges.range())))) return from;
   for (let hasMore = true; hasMore; ) {
     const { seq, cut } = comparison;
     comparison = await advance(store, comparison, async (transaction) => {
@@ -125,12 +160,33 @@ async function dropPushedAgain(store: Store, from: Comparison): Promise<Comparis
         ...waiting.map(({ value }) => readable(value, outboxRows.decode)),
         ...logged.map(({ value }) => readable(value, loggedEvents.decode)?.event),
       ]) {
-        if (event?.type !== "artifact.pushed" || event.restored !== undefined) continue;
-        if (!cut.unsequencedMs.includes(event.occurredMs)) lostPurges.delete(transaction, event);
+        await dropIfPushed(transaction, event, cut);
       }
       const last = logged.at(-1);
       return last === undefined ? {} : { seq: loggedEvents.idOf(last.key) };
     });
   }
   return comparison;
+}
+
+/** Reads the whole outbox. An event that leaves it meanwhile is in the log, which is read afterwards. */
+async function dropWaitingPushes(store: Store, comparison: Comparison): Promise<void> {
+  const options = { limit: eventsTogether };
+  for await (const page of scanPages(snapshotPerRead(store), outboxRows.range(), options)) {
+    await advance(store, comparison, async (transaction) => {
+      for (const { value } of page)
+        await dropIfPushed(transaction, readable(value, outboxRows.decode), comparison.cut);
+      return {};
+    });
+  }
+}
+
+/** A restore is no new push. */
+async function dropIfPushed(
+  transaction: Transaction,
+  event: OutboxEvent | null | undefined,
+  cut: Cut,
+): Promise<void> {
+  if (event?.type !== "artifact.pushed" || event.restored !== undefined) return;
+  if (!cut.unsequencedMs.includes(event.occurredMs)) await spare(transaction, event);
 }

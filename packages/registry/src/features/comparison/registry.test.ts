@@ -1,16 +1,18 @@
 // A whole registry on a store that has lost a purge.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { entriesOf } from "../../meta/testing/invariants.ts";
-import { repository } from "../../meta/testing/meta-world.ts";
+import { repository, value } from "../../meta/testing/meta-world.ts";
+import { changeConfiguration } from "../configuration/configuration.store.ts";
 import { createJournalWriter } from "../journal/writer.job.ts";
 import { recordLoss } from "../lost-commits/decision.ts";
 import { openSite } from "../replication/testing/sites.ts";
 import { referenceOf } from "../replication/transfer/item.core.ts";
 
-test("the first pull after a lost purge does not get the image", async (t) => {
+/** Returns whether the purged image and another one are served. */
+async function pullAfterLoss(t: TestContext, { isReadOnly = false }): Promise<boolean[]> {
   const site = await openSite(t);
   const journal = () => createJournalWriter(site.env, site, { instance: "first" }).catchUp();
   const all = () => withSnapshot(site.store, (reader) => entriesOf(reader, "S"));
@@ -27,6 +29,10 @@ test("the first pull after a lost purge does not get the image", async (t) => {
     for (const { key, value } of saved) transaction.put(key, value);
     await recordLoss(transaction, { evidence: "it was restored" });
   });
+  const change = { read_only: isReadOnly };
+  value(
+    await changeConfiguration(site.store, { actor: "ann", nowMs: site.env.clock.now(), change }),
+  );
 
   const app = site
     .startProcess("second")
@@ -34,8 +40,13 @@ test("the first pull after a lost purge does not get the image", async (t) => {
   const heads = await Promise.all(
     ["leaked", "good"].map((it) => app.headManifest(referenceOf(it))),
   );
-  assert.deepEqual(
-    heads.map(({ ok }) => ok),
-    [false, true],
-  );
+  return heads.map(({ ok }) => ok);
+}
+
+test("the first pull after a lost purge does not get the image", async (t) => {
+  assert.deepEqual(await pullAfterLoss(t, {}), [false, true]);
+});
+
+test("while a lost purge cannot be repeated, only its image is refused", async (t) => {
+  assert.deepEqual(await pullAfterLoss(t, { isReadOnly: true }), [false, true]);
 });

@@ -22,8 +22,12 @@ export interface Cut {
 export interface Comparison {
   readonly epoch: string;
   readonly cut: Cut;
-  /** `finding` fills `lostPurges`, and `purging` empties it. Only a loss is compared further. */
-  readonly phase: "finding" | "purging" | "comparing";
+  /**
+   * `finding` fills `lostPurges`, and `purging` empties it. Only a loss is compared further. `unasked`
+   * leaves all that to a rebuild: the store is a copy, or was restored from a backup, perhaps for the sake
+   * of a purged image.
+   */
+  readonly phase: "unasked" | "finding" | "purging" | "comparing";
   /** The `keyOf` of the last row that the phase has handled. */
   readonly after: string;
   /** The events up to this one have been searched for new pushes. */
@@ -60,7 +64,7 @@ export const comparisonLeases = table({
 
 export const comparisonLease = timedLease({
   table: comparisonLeases,
-  // Pulls may wait this long after a crash of the holder.
+  // Repairs wait this long after a crash of the holder.
   leaseMs: 15_000,
   tokenOf: ({ token }) => token,
   recordOf: (token, untilMs) => ({ token, untilMs }),

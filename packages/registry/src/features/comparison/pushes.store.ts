@@ -1,0 +1,45 @@
+// Keeps a lost purge from being repeated on an image that has been pushed again.
+
+import type { Transaction } from "@sampan/kv/txn";
+import { manifestOutlines } from "../../content/manifests/content-records.ts";
+import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
+import type { WithOrigin } from "../../content/manifests/push-origin.ts";
+import { readable } from "../../meta/record-bytes.ts";
+import { hasPurgesLeft } from "./progress.store.ts";
+import { comparisons, lostPurges } from "./tables.store.ts";
+
+/**
+ * Runs in the transaction of a push, which has read the record of the `comparison`. Returns true if the push
+ * needs an event even if it changes nothing: the list may be unfinished, and only an event can correct it.
+ */
+export async function sparePush(
+  transaction: Transaction,
+  push: ManifestOf & WithOrigin,
+  comparison: Uint8Array | null,
+): Promise<boolean> {
+  if (!hasPurgesLeft(readable(comparison, comparisons.decode))) return false;
+  // The others only use what the stale store has.
+  const { type = "client" } = push.origin ?? {};
+  if (type !== "client" && type !== "replication" && type !== "copy") return false;
+  // This write conflicts with a concurrent listing too.
+  lostPurges.delete(transaction, push);
+  await spare(transaction, push);
+  return true;
+}
+
+/** Takes a manifest off the list, with its children, whose push a client skips if it finds them. */
+export async function spare(transaction: Transaction, of: ManifestOf): Promise<void> {
+  const { repository } = of;
+  for (let level = [of.digest]; level.length > 0; ) {
+    const keys = level.map((digest) => lostPurges.key({ repository, digest }));
+    const [rows, outlines] = await Promise.all([
+      transaction.getMany(keys),
+      transaction.getMany(level.map((digest) => manifestOutlines.key(digest))),
+    ]);
+    for (const [at, key] of keys.entries()) if (rows[at] !== null) transaction.delete(key);
+    const children = outlines.flatMap(
+      (it) => readable(it, manifestOutlines.decode)?.children ?? [],
+    );
+    level = [...new Set(children)];
+  }
+}
