@@ -33,8 +33,6 @@ export interface TrustedTime {
   isDue(deadlineMs: number, waitMsMax: number): boolean;
   /** Ends the doubt, because an administrator or another clock says that the time is right. */
   confirm(): void;
-  /** Makes a large forward leap count in no age until `confirm`, which the caller must offer. */
-  requireConfirmation(): void;
   /** The state to store for the next run. */
   history(): ClockHistory;
   /** Continues from the state of the last run. */
@@ -45,20 +43,26 @@ export interface TrustedTime {
   holdBack(shownMs: number): void;
 }
 
+/** This is apart from `TrustedTime`, because other programs may implement that interface. */
+interface Judge extends TrustedTime {
+  /** Makes a large forward leap count in no age until `confirm`, which the caller must offer. */
+  requireConfirmation(): void;
+}
+
 type Clocks = Pick<Clock, "now" | "monotonic">;
 
 /** This is no member of `Env`, because users of the KV client implement that interface. */
-const byClock = new WeakMap<Clocks, TrustedTime>();
+const byClock = new WeakMap<Clocks, Judge>();
 
 /** Returns the one judge of a clock. It sees the leaps from the first call on. */
-export function trustedTime(clock: Clocks): TrustedTime {
+export function trustedTime(clock: Clocks): Judge {
   const time = byClock.get(clock) ?? createTrustedTime(clock);
   byClock.set(clock, time);
   return time;
 }
 
 /** Needs no timer: each call compares the two clocks. */
-function createTrustedTime(clock: Clocks): TrustedTime {
+function createTrustedTime(clock: Clocks): Judge {
   let known = newHistory(clock.now());
   let readAtMs = clock.monotonic();
   /** What the clock of `holdBack` showed at monotonic time 0. */

@@ -51,7 +51,7 @@ export class SharedHistory {
   constructor(clock: Clock, self: Self) {
     this.#clock = clock;
     this.#time = trustedTime(clock);
-    this.#time.requireConfirmation();
+    trustedTime(clock).requireConfirmation();
     this.#self = self;
   }
 
