@@ -15,12 +15,13 @@ import {
 } from "./testing/sites.ts";
 import { policyActivities } from "./workers/changes.store.ts";
 
-/** Waits until the worker has left this many changes to the hold, and has given up its lease. */
-function leaves(site: Site, policyId: number, pending: number) {
+/** Waits until the worker has left changes to the hold, and has given up its lease. */
+function leaves(site: Site, policyId: number, pending?: number) {
   return until(async () => {
     const status = await site.replication.status(policyId);
     const activity = await withSnapshot(site.store, (at) => policyActivities.get(at, policyId));
-    return status?.pending === pending && status.unreadEvents === 0 && activity?.heldBy;
+    const isLeft = pending === undefined || status?.pending === pending;
+    return isLeft && status?.unreadEvents === 0 && activity?.heldBy;
   });
 }
 
@@ -69,6 +70,36 @@ test("after a loss only new pushes and deletions are replicated, until it is set
   await caughtUp(site, id);
   assert.deepEqual(await replicated(), ["unsent", "labelled", "new"]);
 });
+
+for (const hasLabels of [true, false]) {
+  const outcome = hasLabels ? "waits if labels filter" : "is replicated if no label filters";
+  test(`after a loss a new tag of an older image ${outcome}`, async (t) => {
+    const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);
+    await site.api("POST", "/labels", { name: "secret", scope: "g" });
+    const old = await site.push("library/app:old", "old");
+    const { id } = await site.link(replica, {
+      filters: hasLabels ? [{ type: "label", value: ["secret"], decoration: "excludes" }] : [],
+    });
+    await caughtUp(site, id);
+    await replica.remove("library/app", old.digest);
+    const lostMs = by().nowMs;
+    await setHold(site.store, "loss", lostMs);
+    await until(() => by().nowMs > lostMs);
+    await site.api("POST", "/projects/library/repositories/app/artifacts/old/tags", {
+      name: "added",
+    });
+    await site.push("library/app:pushed", "old");
+    await site.push("library/app:new", "new");
+    await until(() => replica.digestOf("library/app", "new"));
+    await leaves(site, id);
+    const read = () =>
+      Promise.all(["added", "pushed"].map((tag) => replica.digestOf("library/app", tag)));
+    assert.deepEqual(await read(), hasLabels ? [null, null] : [old.digest, old.digest]);
+    await setHold(site.store, "loss", null);
+    await caughtUp(site, id);
+    assert.deepEqual(await read(), [old.digest, old.digest]);
+  });
+}
 
 test("after a loss a comparison waits, and a waiting run can be stopped", async (t) => {
   const [site, replica] = await Promise.all([openSite(t), openPeer(t)]);

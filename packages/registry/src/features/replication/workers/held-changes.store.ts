@@ -9,7 +9,8 @@ import type { Change } from "./changes.store.ts";
 
 /**
  * After lost commits, only new pushes and deletions go on. An older image may have lost the label that
- * excluded it, so a new label, eStargz copy or accessory does not send anything of it either.
+ * excluded it, so a new label, eStargz copy or accessory does not send anything of it either. If the
+ * policy filters by label, neither does a new tag, a repeated push or an undo.
  */
 export async function isChangeHeld(
   reader: Reader,
@@ -21,8 +22,10 @@ export async function isChangeHeld(
   if (isHeldAt(change.changedMs)) return true;
   const item = await selectChange(reader, sides, change);
   if (item?.operation !== "copy") return false;
-  if (!item.root || item.root === item.digest)
+  const isAccessory = Boolean(item.root) && item.root !== item.digest;
+  if (!isAccessory && !sides.filters.hasLabels)
     return change.isIndirect === true && isHeldAt(item.pushedMs ?? 0);
-  const [pushedMs] = await readPushTimes(reader, change.repository, [item.root]);
+  const image = item.root ?? item.digest ?? change.reference;
+  const [pushedMs] = await readPushTimes(reader, change.repository, [image]);
   return isHeldAt(pushedMs ?? 0);
 }
