@@ -37,6 +37,14 @@ for (const lateMinutes of [480, 525_600, nowMs / 60_000 - 60]) {
   });
 }
 
+test("a long downtime does not make an earlier push look later", () => {
+  const endMs = nowMs - 5 * 86_400_000;
+  const corrections = [{ startMs: 0, endMs, atMs: nowMs, isSteady: true, isUnconfirmed: true }];
+  const pushed = -5 * 1_440 - 10;
+  const past = { corrections, policyCreatedMs: endMs };
+  assert.equal(isLaterWrite(write(pushed, pushed), write(-20, -20), nowMs, past), false);
+});
+
 test("a stalemate spares a younger push, one of unknown age and the later of two copies", () => {
   const own = (ageMsMax?: number) => ({ tagOrigin: "local", pushedMs: 1, ageMsMax }) as const;
   const copy = (pushedMs: number) => ({ tagOrigin: "replicated", pushedMs }) as const;

@@ -3,7 +3,7 @@
 // A version never falls, so one from the future is inherited by every later write of the tag at that site.
 // The push time is not inherited, and takes the version's place.
 
-import type { ClockHistory } from "@sampan/env";
+import { type ClockHistory, withoutUnconfirmed } from "@sampan/env";
 import { isFuture } from "@sampan/env/deadlines";
 import { distributionErrors, tagVersionAheadMsMax } from "@sampan/oci/model";
 import type { Found } from "../deletion/ownership.core.ts";
@@ -51,7 +51,8 @@ function correctedPushMs({ pushedMs = 0, tagVersion = 0, tagOrigin }: Write, pas
   // A clock that went back shows some times twice, so the push must seem to predate what it followed.
   const isLate = isFuture(Math.max(tagVersion, past.policyCreatedMs), pushedMs);
   if (tagOrigin !== "local" || !isLate) return 0;
-  const errorsMs = past.corrections
+  // An unconfirmed leap is usually downtime, and must not make an old push replace a newer one.
+  const errorsMs = withoutUnconfirmed(past.corrections)
     .filter(({ startMs, endMs, atMs }) => startMs <= pushedMs && pushedMs <= endMs && endMs < atMs)
     .map(({ endMs, atMs }) => atMs - endMs);
   return errorsMs.length === 0 ? 0 : pushedMs + Math.min(...errorsMs);
