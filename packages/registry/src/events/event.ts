@@ -124,6 +124,8 @@ export type EventBody =
       readonly details?: string;
       /** The label that was changed, added or removed. Events of release 0.5.0 lack it. */
       readonly labelId?: number;
+      /** The purged artifact can be made again, or another project's recycle bin has it under this name. */
+      readonly withdrawsNothing?: true;
       /** The robot is about to expire. Emitted once for each expiry date, if a webhook wants it. */
       readonly expiry?: { readonly robotId: number; readonly expiresS: number };
       /** The backup to `name` failed. A schedule counts its `failures` since the last success. */

@@ -57,6 +57,7 @@ import { deleteProject } from "../projects/project-removal.store.ts";
 import { changeProject, createProject, findProject } from "../projects/projects.store.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
 import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
+import { saveTrashSettings } from "../trash/period/period.store.ts";
 import { openBranch } from "./branch.ts";
 import { deletionOf, hasHistory, keyOf, type StoredEntry } from "./entries.core.ts";
 import { encodeFile, indexName, type Line } from "./format.ts";
@@ -618,6 +619,7 @@ scenario("the removal of an eStargz copy is no purge, and needs no fill", async 
 scenario("the purge of a deleted project spares the bin of its successor", async (scene) => {
   const name = "library" as ProjectName;
   const names = ["only old", "in both"];
+  value(await saveTrashSettings(scene.calm, { retentionMs: 3_600_000 }));
   await scene.catchUp();
   for (const each of names) await scene.push(each, "latest");
   const { id } = (await scene.read((reader) => findProject(reader, name))) ?? assert.fail();
@@ -626,7 +628,7 @@ scenario("the purge of a deleted project spares the bin of its successor", async
   await scene.push("in both", "latest");
   value(await deleteManifest(scene.calm, on("in both")));
   await write(scene);
-  const purge = { actor: by.actor, nowMs: scene.env.clock.now() + nowMs, project: name };
+  const purge = { actor: by.actor, nowMs: scene.env.clock.now(), project: name };
   const how = { ...purge, isProjectDeleted: true, isNew: true };
   assert.equal(value(await purgeEntries(scene.calm, { projectId: id }, how)).entries, 2);
   await write(scene);
@@ -652,15 +654,15 @@ scenario("a new branch has an index after its first run", async (scene) => {
     written.push(name.endsWith(".index.gz") ? "index" : "part");
     return scene.blobs.sideFiles.write(folder, name, bytes);
   };
-  const registry = scene.start("one", files);
+  scene.start("one", files);
   await scene.pass(10);
-  await registry.stop();
+  await scene.push("before");
+  await scene.pass(20);
+  written.length = 0;
   await scene.setEpoch("second", { isLost: true });
   await scene.push("a");
   await scene.pass(30);
-  written.length = 0;
-  // The fill, which would also write the index, can take hours.
-  await registry.loops?.[0]?.run(new AbortController().signal, () => assert.fail());
+  // The fill, which follows and also writes the index, can take long.
   assert.deepEqual(written.slice(0, 2), ["part", "index"]);
 });
 

@@ -81,6 +81,29 @@ test("a slower writer's older deletion does not replace a purge", () => {
   assert.deepEqual(within(purge, deletion(15)), purge);
 });
 
+test("a purge that is written late does not replace the deletion of a later push", () => {
+  const again = deletion(40, { arrivedMs: 30 });
+  assert.deepEqual(within(again, purge), again);
+  // A push that a wrong clock has dated does not protect the image from a purge.
+  assert.equal(deletionOf(within(deletion(25, { arrivedMs: 900 }), purge))?.isPermanent, true);
+});
+
+test("a purge that a wrong clock has dated ends with the next push", () => {
+  const early = deletion(900, { isPermanent: true, arrivedMs: 10 });
+  const again = deletion(40, { arrivedMs: 30 });
+  assert.deepEqual(within(early, again), again);
+  assert.deepEqual(within(early, deletion(15, { arrivedMs: 10 })), early);
+});
+
+test("a manifest that has an unreadable record again is no longer purged", () => {
+  assert.deepEqual(within(purge, { type: "unreadable", of: manifestOf }), deletion(20));
+});
+
+test("a deletion that a fill finds still shows the push that ended a purge", () => {
+  const row = afterFill({ run: 1, entry: manifest({ arrivedMs: 30 }) }, { run: 2, startedMs: 50 });
+  assert.deepEqual(across(purge, row?.entry ?? assert.fail()), deletion(50, { arrivedMs: 30 }));
+});
+
 test("a repeated purge does not hide the lost move of a tag", () => {
   const moved: TagEntry = { ...tagOf, digest: other, pushedMs: 15, tagVersion: 15 };
   const gone = deletion(30, { of: tagOf, purgedWith: digest });

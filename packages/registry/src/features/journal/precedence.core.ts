@@ -20,12 +20,9 @@ import {
 export function newerRow(a: Row, b: Row): Row {
   const [older, newer] = a.run <= b.run ? [a, b] : [b, a];
   const [was, is] = [older.entry, newer.entry];
-  if (is.type === "unreadable") return { run: newer.run, entry: was };
+  if (is.type === "unreadable") return { run: newer.run, entry: withoutPurge(was) };
   if (!hasHistory(was) || !hasHistory(is)) return newer;
-  // A second writer may describe the deletion into the bin after the first has described the purge.
-  if (was.type === "deletion" && is.type === "deletion") {
-    if (was.isPermanent && is.deletedMs < was.deletedMs) return older;
-  }
+  if (was.type === "deletion" && is.type === "deletion" && isWrittenLate(is, was)) return older;
   let entry = withHistory(is, was);
   if (entry.type === "manifest" && was.type === "deletion") {
     entry = withHistory(entry, { removedMs: was.deletedMs });
@@ -36,6 +33,21 @@ export function newerRow(a: Row, b: Row): Row {
   return { run: newer.run, entry };
 }
 
+/** A manifest that has a record, even an unreadable one, has arrived again since its purge. */
+function withoutPurge(entry: StoredEntry): StoredEntry {
+  if (entry.type !== "deletion") return entry;
+  const { isPermanent: _, ...deletion } = entry;
+  return deletion;
+}
+
+/** A note or a second writer can put the earlier of two deletions into the later run. */
+function isWrittenLate(is: DeletionEntry, was: DeletionEntry): boolean {
+  if (is.deletedMs >= was.deletedMs) return false;
+  // Another arrival shows that the purge came first, and that a wrong clock has dated it.
+  if (was.isPermanent) return madeMs(is) <= (was.arrivedMs ?? Infinity);
+  return is.isPermanent === true && is.deletedMs < madeMs(was) && madeMs(was) <= was.deletedMs;
+}
+
 /** An object whose newest row is older than the last fill was deleted. A blob then has no row. */
 export function afterFill(row: Row, fill: Fill | null): Row | null {
   const { entry } = row;
@@ -44,8 +56,10 @@ export function afterFill(row: Row, fill: Fill | null): Row | null {
   if (entry.type === "label" && fill.hasLabels !== true) return row;
   if (entry.type === "blob" || entry.type === "unreadable") return null;
   const version = entry.type === "tag" && { tagVersion: entry.tagVersion + 1 };
-  const of = subjectOf(entry);
-  return { run: fill.run, entry: { type: "deletion", of, deletedMs: fill.startedMs, ...version } };
+  const deletion = { type: "deletion", of: subjectOf(entry), deletedMs: fill.startedMs } as const;
+  // A manifest's arrival shows that a purge in an earlier branch has ended.
+  const history = entry.type === "manifest" ? { arrivedMs: entry.arrivedMs ?? 0 } : {};
+  return { run: fill.run, entry: withHistory<DeletionEntry>({ ...deletion, ...version }, history) };
 }
 
 /**

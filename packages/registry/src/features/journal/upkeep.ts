@@ -7,6 +7,7 @@ import { locationOwners } from "../../content/blobs/locations.ts";
 import { cutoffMs } from "../../meta/ages/ages.ts";
 import { readReasonToWait } from "../../meta/hold.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { hasPurgesLeft } from "../comparison/progress.store.ts";
 import { comparisons } from "../comparison/tables.store.ts";
 import {
@@ -28,7 +29,7 @@ import { afterFill, newerRow } from "./precedence.core.ts";
 import { type JournalFault, merge, openJournal, readFile, readParts } from "./reader.ts";
 import { scanEntries } from "./records.store.ts";
 import { indexOf, needsFill, runsToMerge, withFillRequest } from "./state.core.ts";
-import type { Note } from "./tables.store.ts";
+import { journalNotes, type Note } from "./tables.store.ts";
 
 export type Steps = AsyncGenerator<void, void>;
 
@@ -176,6 +177,7 @@ export async function* retire(branch: Branch): AsyncGenerator<void, boolean> {
  * true if there is none, and if no purged manifest has come back with older metadata.
  */
 async function* carryPurges(branch: Branch): AsyncGenerator<void, boolean> {
+  const hasNotes = await withSnapshot(branch.store, (at) => hasRows(at, journalNotes.range()));
   const journal = await openJournal(branch.blobs.sideFiles);
   const own = new Set<string>();
   const notes: Note[] = [];
@@ -194,6 +196,8 @@ async function* carryPurges(branch: Branch): AsyncGenerator<void, boolean> {
     if (++count % 5_000 === 0) yield;
     const deletion = deletionOf(entry);
     if (own.delete(keyOf(entry)) || !deletion?.isPermanent) continue;
+    // The notes of the last round may still be waiting, because a run takes only so many.
+    if (hasNotes) return false;
     isDone = false;
     if (entry.type !== "deletion" || entry.of.type !== "manifest") continue;
     notes.push({ ...entry.of, purgedMs: entry.deletedMs });

@@ -20,6 +20,7 @@ import {
   writeRun,
 } from "./branch.ts";
 import { type Changes, describeChanges, findChanges } from "./changes.store.ts";
+import { indexName } from "./format.ts";
 import { laterTs, type Run, withFillRequest, withGap } from "./state.core.ts";
 import { findState, journalCursor, readProgress } from "./state.store.ts";
 import { compact, expireDeletions, retire, type Steps, verify } from "./upkeep.ts";
@@ -158,7 +159,9 @@ class Writer implements JournalWriter {
     if (branch !== null) {
       this.mayVerify = true;
       this.isIndexBehind = true;
-      if (needsIndex || isLast || this.isDue("index")) {
+      // Readers report a branch without an index as damaged.
+      const isNew = !branch.files.includes(indexName(name));
+      if (needsIndex || isLast || isNew || this.isDue("index")) {
         await writeIndex(branch);
         this.postpone("index", indexMs);
         this.mayLackIndex = false;

@@ -65,6 +65,7 @@ export function deleteCopy(
   return deleteArtifact(store, {
     ...copy,
     isPermanent: true,
+    withdrawsNothing: true,
     onlyUntagged: true,
     isKept: async (transaction) =>
       (await findOrigin(transaction, copy))?.isPushed === true ||

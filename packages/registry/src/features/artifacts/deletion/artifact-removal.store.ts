@@ -68,6 +68,8 @@ export interface ArtifactDeletion extends ManifestOf, DeletionOrigin {
   readonly keepSinceMs?: number;
   /** Set by replication. A tagged artifact is not deleted and is reported as in use. */
   readonly onlyUntagged?: boolean;
+  /** Set for an eStargz copy, whose permanent deletion is no purge to the journal. */
+  readonly withdrawsNothing?: boolean;
   /** Set by retention, and asked in the deleting transaction. A kept artifact is reported as in use. */
   readonly isKept?: (transaction: Transaction) => Promise<boolean>;
   readonly isChildKept?: IsChildKept;
@@ -124,6 +126,7 @@ export async function deleteArtifact(
   const run: Run = {
     store,
     origin: originOf(what),
+    withdrawsNothing: what.withdrawsNothing,
     onFreed: what.onFreed,
     unmarked: what.unmarked,
     keepSinceMs,
@@ -171,6 +174,7 @@ function originOf({ actor, nowMs, cause, isPermanent }: DeletionOrigin): Deletio
 interface Run {
   readonly store: Store;
   readonly origin: DeletionOrigin;
+  readonly withdrawsNothing?: boolean | undefined;
   readonly onFreed?: ArtifactDeletion["onFreed"];
   readonly unmarked?: Key[] | undefined;
   readonly keepSinceMs: number | null;
@@ -204,8 +208,10 @@ async function deleteOne(
     const { optionalBlobs = [] } = outline;
     const children = await dependentChildren(transaction, of, outline.children);
     blobs = [...outline.blobs, ...optionalBlobs];
-    if (origin.isPermanent && !isDependant)
-      auditPurge(transaction, origin, { resource: "artifact", name: `${repository}@${digest}` });
+    if (origin.isPermanent && !isDependant) {
+      const by = { ...origin, withdrawsNothing: run.withdrawsNothing };
+      auditPurge(transaction, by, { resource: "artifact", name: `${repository}@${digest}` });
+    }
     if (children.length === 0 && !(await hasAccessories(transaction, of))) return;
     const { startTs } = transaction;
     pendingDeletions.put(transaction, of, { ...origin, startTs, keepSinceMs, children });

@@ -19,6 +19,7 @@ import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
 import { noteForJournal } from "../../journal/notes.store.ts";
+import { findProject } from "../../projects/projects.store.ts";
 import { holderOf } from "./keys.store.ts";
 import {
   findEntry,
@@ -49,6 +50,7 @@ export interface Purge {
 export const checkedBlobsMax = 5_000;
 const entriesPage = 64;
 const linksMax = 256;
+const anyRole = { orChild: true, orAccessory: true };
 
 /**
  * Yields what a purge removes, some entries more than once. Besides the matching entries, these are the
@@ -61,7 +63,6 @@ export async function* entriesToPurge(
   { project, manifests = [] }: Pick<Purge, "project" | "manifests">,
 ): AsyncGenerator<TrashEntry> {
   const { projectId } = filter;
-  const anyRole = { orChild: true, orAccessory: true };
   for await (const match of pagedEntries(store, { ...filter, ...anyRole })) {
     const { path } = match;
     const { digest = match.digest } = filter;
@@ -165,13 +166,31 @@ async function* pagedEntries(store: Store, filter: EntryFilter): AsyncGenerator<
   }
 }
 
-function purgeEntry(store: Store, entry: TrashEntry, purge: Purge) {
+async function purgeEntry(store: Store, entry: TrashEntry, purge: Purge) {
   const name = `${repositoryOf({ name: purge.project }, entry)}@${entry.digest}`;
+  const withdrawsNothing =
+    purge.isProjectDeleted &&
+    (await withSnapshot(store, (reader) => isInSuccessor(reader, entry, purge.project)));
+  const by = { ...purge, withdrawsNothing };
   return removeEntry(store, entry, {
     nowMs: purge.nowMs,
     isUrgent: true,
-    onUnlist: (transaction) => auditPurge(transaction, purge, { resource: "artifact", name }),
+    onUnlist: (transaction) => auditPurge(transaction, by, { resource: "artifact", name }),
   });
+}
+
+/**
+ * Returns true if another project has taken the name, and has the artifact in its own recycle bin. The
+ * journal knows only names, so it would take that artifact for purged.
+ */
+async function isInSuccessor(
+  reader: Reader,
+  { projectId, path, digest }: Pick<TrashEntry, "projectId" | "path" | "digest">,
+  name: ProjectName,
+): Promise<boolean> {
+  const { id } = (await findProject(reader, name)) ?? { id: projectId };
+  if (id === projectId) return false;
+  return (await findNewestEntry(reader, { projectId: id, path, digest, ...anyRole })) !== null;
 }
 
 const notedTogether = 100;
@@ -181,16 +200,17 @@ async function noteDependants(
   store: Store,
   entry: TrashEntry,
   digests: readonly Digest[],
-  { project, nowMs: purgedMs }: Purge,
+  { project, isProjectDeleted, nowMs: purgedMs }: Purge,
 ): Promise<Result<null, CommitFailure>> {
   const { projectId, path } = entry;
   const repository = repositoryOf({ name: project }, entry);
   for (let start = 0; start < digests.length; start += notedTogether) {
     const noted = await runTransaction<null, never>(store, async (transaction) => {
       for (const digest of digests.slice(start, start + notedTogether)) {
-        const filter = { projectId, path, digest, orChild: true, orAccessory: true };
-        if ((await findNewestEntry(transaction, filter)) === null)
-          noteForJournal(transaction, { type: "manifest", repository, digest, purgedMs });
+        const member = { projectId, path, digest };
+        if ((await findNewestEntry(transaction, { ...member, ...anyRole })) !== null) continue;
+        if (isProjectDeleted && (await isInSuccessor(transaction, member, project))) continue;
+        noteForJournal(transaction, { type: "manifest", repository, digest, purgedMs });
       }
       return ok(null);
     });
@@ -199,15 +219,20 @@ async function noteDependants(
   return ok(null);
 }
 
+interface Purger extends Pick<Purge, "actor" | "nowMs" | "isProjectDeleted"> {
+  readonly withdrawsNothing?: boolean | undefined;
+}
+
 /** Logs a purge or a permanent deletion. The name starts with the project's. */
 export function auditPurge(
   transaction: Transaction,
-  { actor, nowMs, isProjectDeleted }: Pick<Purge, "actor" | "nowMs" | "isProjectDeleted">,
+  { actor, nowMs, isProjectDeleted, withdrawsNothing }: Purger,
   what: { readonly resource: "artifact" | "repository" | "project"; readonly name: string },
 ): void {
   const project = isProjectDeleted ? null : (what.name.split("/")[0] as ProjectName);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-  outbox.add({ type: "managed", operation: "purge", ...what, project });
+  const how = withdrawsNothing && { withdrawsNothing };
+  outbox.add({ type: "managed", operation: "purge", ...what, project, ...how });
 }
 
 /** Prefers a holder in the project, and never names one of another project. */
