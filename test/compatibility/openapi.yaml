@@ -19118,6 +19118,8 @@ paths:
                     type: integer
                   id:
                     type: string
+                  pruning_waits:
+                    type: string
                   renew_in_seconds:
                     type: integer
                 required:
@@ -19215,6 +19217,8 @@ paths:
                   expires_in_seconds:
                     type: integer
                   id:
+                    type: string
+                  pruning_waits:
                     type: string
                   renew_in_seconds:
                     type: integer
@@ -22912,6 +22916,41 @@ paths:
           description: Error.
       security:
         - password: []
+  /api/v2.0/system/store/challenge:
+    get:
+      description: Requires no login.
+      operationId: sampanAnswerChallenge
+      parameters:
+        - in: query
+          name: nonce
+          required: true
+          schema:
+            maxLength: 64
+            type: string
+      responses:
+        2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  proofs:
+                    items:
+                      type: string
+                    type: array
+                  salt:
+                    type: string
+                required:
+                  - salt
+                  - proofs
+                type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security: []
   /api/v2.0/system/store/check:
     post:
       description: Requires system permission `garbage-collection:create`.
@@ -22970,6 +23009,21 @@ paths:
                   - findings
                   - next
                 type: object
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Errors"
+          description: Error.
+      security:
+        - password: []
+  /api/v2.0/system/store/connect:
+    post:
+      description: Requires system permission `configuration:update`.
+      operationId: sampanConnectStore
+      responses:
+        2XX:
           description: Success.
         default:
           content:
