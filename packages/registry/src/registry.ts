@@ -235,12 +235,11 @@ export interface FeatureDeps
       | "convertLayer"
       | "healthChecks"
       | "outcomes"
+      | "connect"
     > {
   readonly localRepository: OpenLocalRepository;
   readonly pullFor?: PullFor;
   readonly hashPieces?: DistributionServices["hashPieces"];
-  /** Opens the connections of replication. */
-  readonly connect: Connect;
   /** Runs the loops of this process. Without it, the checks of loops find nothing. */
   readonly runner?: LoopRunner;
   readonly replication: Feature;
@@ -267,6 +266,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
   const sbomDeps = { ...deps, scans: scanning.scans, reports: scanning.reports };
   const signingDeps = { ...deps, verdicts: createVerdicts(env, deps) };
   const artifacts = createArtifactsFeature(env, signingDeps);
+  const connect = deps.connect ?? createConnect(env, deps);
   const features = [
     createSystemFeature(env, deps),
     createStorageFeature(env, deps, options),
@@ -305,7 +305,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createWebhooksFeature(env, deps, options),
     createImmutabilityFeature(),
     createImportLedgerFeature(),
-    createRetentionFeature(env, deps, options),
+    createRetentionFeature(env, { ...deps, connect }, options),
     createQuotasFeature(env, deps),
     createRegistriesFeature(env, deps, [findProxyProjectUse, usedByPolicy]),
     deps.replication,

@@ -616,24 +616,33 @@ scenario("the removal of an eStargz copy is no purge, and needs no fill", async 
   assert.deepEqual((await scene.read(findState))?.fill, before);
 });
 
-scenario("the purge of a deleted project spares the bin of its successor", async (scene) => {
-  const name = "library" as ProjectName;
-  const names = ["only old", "in both"];
-  value(await saveTrashSettings(scene.calm, { retentionMs: 3_600_000 }));
-  await scene.catchUp();
-  for (const each of names) await scene.push(each, "latest");
-  const { id } = (await scene.read((reader) => findProject(reader, name))) ?? assert.fail();
-  value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
-  value(await createProject(scene.calm, { ...by, name, public: false }));
-  await scene.push("in both", "latest");
-  value(await deleteManifest(scene.calm, on("in both")));
-  await write(scene);
-  const purge = { actor: by.actor, nowMs: scene.env.clock.now(), project: name };
-  const how = { ...purge, isProjectDeleted: true, isNew: true };
-  assert.equal(value(await purgeEntries(scene.calm, { projectId: id }, how)).entries, 2);
-  await write(scene);
-  assert.deepEqual(await Promise.all(names.map((each) => isPurged(scene, each))), [true, false]);
-});
+for (const state of ["live", "deleted"]) {
+  scenario(
+    `the purge of a deleted project spares the bin of its ${state} successor`,
+    async (scene) => {
+      const name = "library" as ProjectName;
+      const names = ["only old", "in both"];
+      value(await saveTrashSettings(scene.calm, { retentionMs: 3_600_000 }));
+      await scene.catchUp();
+      for (const each of names) await scene.push(each, "latest");
+      const { id } = (await scene.read((reader) => findProject(reader, name))) ?? assert.fail();
+      value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
+      value(await createProject(scene.calm, { ...by, name, public: false }));
+      await scene.push("in both", "latest");
+      if (state === "live") value(await deleteManifest(scene.calm, on("in both")));
+      else value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
+      await write(scene);
+      const purge = { actor: by.actor, nowMs: scene.env.clock.now(), project: name };
+      const how = { ...purge, isProjectDeleted: true, isNew: true };
+      assert.equal(value(await purgeEntries(scene.calm, { projectId: id }, how)).entries, 2);
+      await write(scene);
+      assert.deepEqual(await Promise.all(names.map((each) => isPurged(scene, each))), [
+        true,
+        false,
+      ]);
+    },
+  );
+}
 
 scenario("purges that wait to be carried over are not noted twice", async (scene) => {
   await scene.push("a");

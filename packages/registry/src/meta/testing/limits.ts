@@ -38,6 +38,7 @@ export async function fillLimits(store: Store, files: SideFiles): Promise<void> 
   const counters = Array.from({ length: countersMax - 1 }, (_, at) => ({
     process: String(at).padStart(32, "0"),
     count: 1,
+    changeCount: 1,
   }));
   const stored = await runTransaction<null, never>(store, async (transaction) => {
     await putTombstones(transaction, deleted);
