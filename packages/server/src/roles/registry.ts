@@ -202,11 +202,8 @@ export async function runRegistry(
     );
     if (!prepared.ok) return prepared;
     if (prepared.value === "interrupted") return ok(null);
-    const search = await searchForOriginal(
-      env,
-      store,
-      await describePlace(role.config, local.value),
-    );
+    const place = await describePlace(role.config, local.value);
+    const search = await searchForOriginal(env, store, place);
     if (!search.ok) return search;
     hasStarted = true;
 
@@ -216,13 +213,7 @@ export async function runRegistry(
     if (watch !== null) background.start("blob store claim check", watch);
     if (backups.value !== null) background.start("backup schedule", backups.value.run);
     const { certificate, server } = ports.value;
-    if (certificate !== null) {
-      background.start("TLS certificate reload", (until) => certificate.run(until));
-      role.onReload(() => {
-        void certificate.reload();
-        parts.workers?.reload();
-      });
-    }
+    if (certificate !== null) keepReloading(certificate, parts, background);
     if (role.config.workers > 1) {
       const started = await startWorkers(env, parts, server, signal);
       if (!started.ok || signal.aborted) return started;
@@ -254,6 +245,19 @@ export async function runRegistry(
   } finally {
     await closers.close();
   }
+}
+
+/** Reloads the certificate when its files change, and in all workers when the operator asks for it. */
+function keepReloading(
+  certificate: NonNullable<PortDeps["certificate"]>,
+  parts: PortDeps,
+  background: ReturnType<typeof createBackground>,
+): void {
+  background.start("TLS certificate reload", (until) => certificate.run(until));
+  parts.role.onReload(() => {
+    void certificate.reload();
+    parts.workers?.reload();
+  });
 }
 
 /** The value is null if the registry calls no other supernode. */
