@@ -10,10 +10,14 @@ interface ManifestOf {
 
 export const nameOf = ({ repository, digest }: ManifestOf) => `${repository}@${digest}`;
 
-export function factsOf(inventory: Inventory): Map<string, string> {
-  const labels = new Map(
-    inventory.labels.map(({ id, name, project }) => [id, `${project?.name ?? "global"}/${name}`]),
+function labelNamesOf({ labels }: Inventory): Map<number, string> {
+  return new Map(
+    labels.map(({ id, name, project }) => [id, `${project?.name ?? "global"}/${name}`]),
   );
+}
+
+export function factsOf(inventory: Inventory): Map<string, string> {
+  const labels = labelNamesOf(inventory);
   return new Map<string, string>([
     ...inventory.projects.map(({ name, createdMs }) => fact(`project ${name}`, createdMs)),
     ...inventory.labels.map(({ id, description }) => fact(`label ${labels.get(id)}`, description)),
@@ -43,6 +47,7 @@ function holdingsOf({ projects, manifests, binned }: Inventory): Map<string, str
 
 export class Model {
   readonly #facts: Map<string, string>;
+  readonly #labelNames: Map<number, string>;
   /** What the older metadata holds although it was purged. Nothing expires within a run. */
   readonly purged = new Map<string, ManifestOf>();
   /** What the older metadata holds, and users could still pull or restore before the loss. */
@@ -50,6 +55,7 @@ export class Model {
 
   constructor(beforeLoss: Inventory, older: Inventory) {
     this.#facts = factsOf(beforeLoss);
+    this.#labelNames = labelNamesOf(beforeLoss);
     const held = heldBy(beforeLoss);
     for (const [name, of] of heldBy(older)) if (!held.has(name)) this.purged.set(name, of);
     // The journal has no recycle bin, so an entry of a later project with the same name is lost.
@@ -68,12 +74,21 @@ export class Model {
     for (const [name, value] of is) if (was.get(name) !== value) this.#facts.set(name, value);
   }
 
-  /** A push counts even if the older metadata had all of it. */
-  notePush(repository: string, tag: string, digests: readonly string[]): void {
+  /**
+   * A push counts even if the older metadata had all of it. It overrules a lost deletion, so the image keeps
+   * the labels that its pusher could see, unless the lost commits had deleted those labels themselves.
+   */
+  notePush(before: Inventory, repository: string, tag: string, digests: readonly string[]): void {
     const facts = [fact(`repository ${repository}`), fact(`tag ${repository}:${tag}`, digests[0])];
     for (const digest of digests) {
-      facts.push(fact(`manifest ${nameOf({ repository, digest })}`));
-      this.purged.delete(nameOf({ repository, digest }));
+      const name = nameOf({ repository, digest });
+      facts.push(fact(`manifest ${name}`));
+      this.purged.delete(name);
+      if (this.has(`manifest ${name}`)) continue;
+      for (const { labelId } of before.assignments.filter((of) => nameOf(of) === name)) {
+        const label = this.#labelNames.get(labelId);
+        if (label !== undefined) facts.push(fact(`${name} with ${label}`));
+      }
     }
     for (const [name, value] of facts) this.#facts.set(name, value);
   }

@@ -161,7 +161,7 @@ async function runOnOlder(run: Run, model: Model): Promise<void> {
       const repository = earlier?.repository ?? `library/${pick(random, paths)}`;
       const image = earlier?.image ?? history.images.image("v");
       const digests = [image.root, ...image.children].map(({ content }) => content.digest);
-      model.notePush(repository, await history.push(repository, image), digests);
+      model.notePush(before, repository, await history.push(repository, image), digests);
     }
     model.follow(before, await server.inventory());
     await env.clock.sleep(2 + random.int(200));
