@@ -20,6 +20,7 @@ import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
 import { noteForJournal } from "../../journal/notes.store.ts";
 import { findProject } from "../../projects/projects.store.ts";
+import { deletedProjects } from "../projects/deleted.store.ts";
 import { holderOf } from "./keys.store.ts";
 import {
   findEntry,
@@ -109,6 +110,9 @@ export async function purgeEntries(
   const { projectId } = filter;
   const blobs = new Set([...(purge.blobs ?? []), ...(purge.manifests ?? [])]);
   const leased = await listLeasedLayers(store, projectId);
+  const namesakes = purge.isProjectDeleted
+    ? await withSnapshot(store, (reader) => listNamesakes(reader, projectId, purge.project))
+    : [];
   let entries = 0;
   for await (const entry of entriesToPurge(store, filter, purge)) {
     const dependants: Digest[] = [];
@@ -119,10 +123,10 @@ export async function purgeEntries(
       for (const blob of [...member.blobs, member.digest])
         if (!isFull || leased.has(blob)) blobs.add(blob);
     });
-    const removed = await purgeEntry(store, entry, purge);
+    const removed = await purgeEntry(store, entry, { ...purge, namesakes });
     if (!removed.ok) return removed;
     if (removed.value) entries += 1;
-    const noted = await noteDependants(store, entry, dependants, purge);
+    const noted = await noteDependants(store, entry, dependants, { ...purge, namesakes });
     if (!noted.ok) return noted;
   }
   const isPurged = (entry: TrashEntry) => entry.projectId === projectId && blobs.has(entry.digest);
@@ -166,11 +170,16 @@ async function* pagedEntries(store: Store, filter: EntryFilter): AsyncGenerator<
   }
 }
 
-async function purgeEntry(store: Store, entry: TrashEntry, purge: Purge) {
+interface EntryPurge extends Purge {
+  /** The IDs of the other projects, live or deleted, that have the name of a deleted project. */
+  readonly namesakes: readonly number[];
+}
+
+async function purgeEntry(store: Store, entry: TrashEntry, purge: EntryPurge) {
   const name = `${repositoryOf({ name: purge.project }, entry)}@${entry.digest}`;
   const withdrawsNothing =
-    purge.isProjectDeleted &&
-    (await withSnapshot(store, (reader) => isInSuccessor(reader, entry, purge.project)));
+    purge.namesakes.length > 0 &&
+    (await withSnapshot(store, (reader) => isInNamesake(reader, entry, purge.namesakes)));
   const by = { ...purge, withdrawsNothing };
   return removeEntry(store, entry, {
     nowMs: purge.nowMs,
@@ -179,18 +188,29 @@ async function purgeEntry(store: Store, entry: TrashEntry, purge: Purge) {
   });
 }
 
+async function listNamesakes(reader: Reader, ownId: number, name: ProjectName): Promise<number[]> {
+  const live = await findProject(reader, name);
+  const ids = live === null ? [] : [live.id];
+  for await (const { project } of deletedProjects(reader)) {
+    if (project.name === name) ids.push(project.id);
+  }
+  return ids.filter((id) => id !== ownId);
+}
+
 /**
- * Returns true if another project has taken the name, and has the artifact in its own recycle bin. The
- * journal knows only names, so it would take that artifact for purged.
+ * Returns true if another project of the same name has the artifact in its own recycle bin. The journal
+ * knows only names, so it would take that artifact for purged.
  */
-async function isInSuccessor(
+async function isInNamesake(
   reader: Reader,
-  { projectId, path, digest }: Pick<TrashEntry, "projectId" | "path" | "digest">,
-  name: ProjectName,
+  { path, digest }: Pick<TrashEntry, "path" | "digest">,
+  namesakes: readonly number[],
 ): Promise<boolean> {
-  const { id } = (await findProject(reader, name)) ?? { id: projectId };
-  if (id === projectId) return false;
-  return (await findNewestEntry(reader, { projectId: id, path, digest, ...anyRole })) !== null;
+  for (const projectId of namesakes) {
+    const entry = await findNewestEntry(reader, { projectId, path, digest, ...anyRole });
+    if (entry !== null) return true;
+  }
+  return false;
 }
 
 const notedTogether = 100;
@@ -200,7 +220,7 @@ async function noteDependants(
   store: Store,
   entry: TrashEntry,
   digests: readonly Digest[],
-  { project, isProjectDeleted, nowMs: purgedMs }: Purge,
+  { project, namesakes, nowMs: purgedMs }: EntryPurge,
 ): Promise<Result<null, CommitFailure>> {
   const { projectId, path } = entry;
   const repository = repositoryOf({ name: project }, entry);
@@ -209,7 +229,7 @@ async function noteDependants(
       for (const digest of digests.slice(start, start + notedTogether)) {
         const member = { projectId, path, digest };
         if ((await findNewestEntry(transaction, { ...member, ...anyRole })) !== null) continue;
-        if (isProjectDeleted && (await isInSuccessor(transaction, member, project))) continue;
+        if (await isInNamesake(transaction, member, namesakes)) continue;
         noteForJournal(transaction, { type: "manifest", repository, digest, purgedMs });
       }
       return ok(null);
