@@ -98,15 +98,25 @@ Retention and replication rules wait, because they may depend on labels.
 Add the missing labels before you accept the loss.`;
 
 const nextSteps = `Next, start the registry with the same storage settings, and check your images.
-While the health check reports lost commits, unused blobs are kept and rules wait. To end that, run:
+While the health check reports lost commits, unused blobs are kept and rules wait.`;
+
+const endsByItself = `This hold ends by itself if the journal shows that nothing important is missing.
+Otherwise, run:
+  sampan store accept-loss`;
+
+/** The journal cannot show what an empty store has lost, or which labels it lacks itself. */
+const endsByCommand = `To end this hold, run:
   sampan store accept-loss`;
 
 function reportText(
-  { added, purged, omissions, isJournalFilled, hasLabels }: Rebuilt,
+  { added, purged, omissions, wasEmpty, isJournalFilled, hasLabels }: Rebuilt,
   reasons: Readonly<Record<OmissionReason, string>>,
   isDryRun: boolean,
 ): string {
-  const counts = Object.entries(added).map(([kind, count]) => `  ${kind.padEnd(14)}${count}`);
+  const counts = Object.entries(added).map(
+    ([kind, count]) =>
+      `  ${(kind === "assignments" ? "labels on images" : kind).padEnd(18)}${count}`,
+  );
   const paragraphs = [[isDryRun ? "Would add:" : "Added:", ...counts].join("\n")];
   if (purged > 0)
     paragraphs.push(`${isDryRun ? "Would purge" : "Purged"} again: ${purged} manifests`);
@@ -118,6 +128,7 @@ function reportText(
   if (!isJournalFilled)
     paragraphs.push("The journal was still being filled, so it may lack older images.");
   if (!hasLabels) paragraphs.push(unknownLabels);
-  paragraphs.push(notInJournal, isDryRun ? "Nothing was changed." : nextSteps);
+  const ending = wasEmpty || !hasLabels ? endsByCommand : endsByItself;
+  paragraphs.push(notInJournal, isDryRun ? "Nothing was changed." : `${nextSteps}\n${ending}`);
   return `${paragraphs.join("\n\n")}\n`;
 }

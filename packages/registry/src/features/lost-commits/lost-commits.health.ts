@@ -9,7 +9,8 @@ import { epochLimit } from "./watch-state.core.ts";
 const remedy =
   "If you have not done so, stop all registries and run `sampan store rebuild` with their --data " +
   "and storage settings (see `sampan docs recovery`). Start them, and repeat recent changes to " +
-  "accounts, permissions, labels and rules. Then give up the rest with `sampan store accept-loss`.";
+  "accounts, permissions, labels and rules. The hold ends by itself if the journal shows that nothing " +
+  "important is missing. Otherwise give up the rest with `sampan store accept-loss`.";
 
 export const lostCommits: HealthCheck<{ readonly store: Store }> = {
   name: "store-lost-commits",

@@ -11,6 +11,7 @@ import { deleteTag } from "../../content/manifests/manifest-removal.ts";
 import { repositoryRecords } from "../../content/repositories/repositories.ts";
 import { finishDeletion, listDeletions } from "../../content/repositories/repository-removal.ts";
 import { projectOf } from "../../core/project-name.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { listIds } from "../../meta/table-scans.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import {
@@ -66,6 +67,8 @@ export class LostDeletions {
   readonly #deps: LostDeletionDeps;
   /** The projects and repositories that are deleted with all their content, by `keyOf`. */
   readonly #emptied = new Set<string>();
+  /** The manifests that a dry run would delete, by `keyOf`. Their tags would go with them. */
+  readonly #previewed = new Set<string>();
   /** The manifests of one repository, which depend on each other. */
   #manifests: (Lost & { readonly of: { readonly type: "manifest" } })[] = [];
   readonly #labels: (Lost & { readonly of: { readonly type: "label" } })[] = [];
@@ -112,6 +115,7 @@ export class LostDeletions {
       if (values[index] === null || this.#isEmptied(of)) continue;
       if (of.type !== "manifest" || of.repository !== this.#manifests[0]?.of.repository)
         await this.#repeatManifests();
+      if (this.#goesWithManifest(of, values[index] ?? null)) continue;
       const arrivalMs = await this.#deps.target.read((reader) => readArrivalMs(reader, of));
       if (arrivalMs === null) continue;
       if (!isDeletedAfter(lost.deletedMs, arrivalMs, this.#deps.futureMs)) continue;
@@ -173,7 +177,10 @@ export class LostDeletions {
   async #delete({ of, deletedMs }: Lost): Promise<boolean> {
     const { env, store, signal } = this.#deps;
     signal.throwIfAborted();
-    if (store === null) return true;
+    if (store === null) {
+      if (of.type === "manifest") this.#previewed.add(keyOf(of));
+      return true;
+    }
     const by = { actor: rebuildActor, nowMs: Math.min(deletedMs, env.clock.now()) };
     switch (of.type) {
       case "project":
@@ -191,6 +198,13 @@ export class LostDeletions {
       case "tag":
         return isDone(await deleteTag(store, { ...by, repository: of.repository, tag: of.tag }));
     }
+  }
+
+  #goesWithManifest(of: Deletable, record: Uint8Array | null): boolean {
+    if (of.type !== "tag") return false;
+    const digest = readable(record, tagRecords.decode)?.digest;
+    if (digest === undefined) return false;
+    return this.#previewed.has(keyOf({ type: "manifest", repository: of.repository, digest }));
   }
 
   #isEmptied(of: Deletable): boolean {

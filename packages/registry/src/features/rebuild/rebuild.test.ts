@@ -337,6 +337,18 @@ for (const isImmutable of [false, true]) {
   });
 }
 
+scenario("a dry run does not count the tag of a deleted image", async (s) => {
+  value(await createProject(s.calm, creation));
+  await pushImage(s.calm, app, one, ["v1"]);
+  const deletion = { type: "deletion", deletedMs: nowMs + 5 } as const;
+  s.add({ ...deletion, of: { type: "manifest", repository: app, digest: one.digest } });
+  s.add({ ...deletion, of: { type: "tag", repository: app, tag: tag("v1") } });
+  await s.save();
+  const omissions = { "deleted-again": { count: 1, names: [`team/app@${one.digest}`] } };
+  assert.deepEqual((await s.preview()).omissions, omissions);
+  assert.deepEqual((await s.rebuild()).omissions, omissions);
+});
+
 scenario("a lost deletion spares a project that has had a push since", async (s) => {
   value(await createProject(s.calm, creation));
   await pushImage(s.calm, app, one, ["v1"]);
