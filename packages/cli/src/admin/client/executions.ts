@@ -20,14 +20,19 @@ export function createdId({ headers }: ApiResponse): number {
   return Number(headers.get("location")?.split("/").at(-1));
 }
 
-/** The job has been queued by now, so a failure only leaves the warning out. */
-export async function warnIfPaused({ server, terminal }: Call, queue: string): Promise<void> {
+/** The job has been queued by now, so a failure counts as an unknown queue. */
+export async function findQueue({ server }: Call, queue: string) {
   const response = await server.ask("GET /jobservice/queues").catch((error: unknown) => {
     if (error instanceof CommandFailure) return null;
     throw error;
   });
   const queues = response?.ok && Array.isArray(response.body) ? response.body : [];
-  const found = queues.find(({ job_type }) => job_type?.toLowerCase() === queue);
+  return queues.find(({ job_type }) => job_type?.toLowerCase() === queue);
+}
+
+export async function warnIfPaused(call: Call, queue: string): Promise<void> {
+  const { terminal } = call;
+  const found = await findQueue(call, queue);
   if (found?.hold) warn(terminal, `except for dry runs, the ${queue} queue is ${found.hold}`);
   if (!found?.paused) return;
   warn(terminal, `the ${queue} queue is paused; resume it with: sampan job resume ${queue}`);

@@ -66,6 +66,7 @@ const run = verb<WaitOptions & { wait?: boolean }>({
     const ended = await waitFor<Execution>(call, {
       name: `execution ${id} of ${name}`,
       defaultTimeoutS: Number.POSITIVE_INFINITY,
+      queue: "p2p_preheat",
       read: () => readExecution(call, policy, id),
       progress: (now) => (now.status === "Running" ? progressOf(now) : null),
     });

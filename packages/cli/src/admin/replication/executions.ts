@@ -71,6 +71,7 @@ const run = verb<RunOptions>({
     const execution = await waitFor<Execution>(call, {
       name: `execution ${id} of ${policy.name}`,
       defaultTimeoutS: Number.POSITIVE_INFINITY,
+      queue: "replication",
       read: () => readExecution(call.server, id),
       progress(now) {
         if (now.status !== "InProgress") return null;

@@ -124,6 +124,7 @@ undo a run with: sampan trash restore PROJECT --retention EXECUTION`,
     const ended = await waitFor<Execution>(call, {
       name,
       defaultTimeoutS: Number.POSITIVE_INFINITY,
+      queue: dryRun ? undefined : "retention",
       read: () => findExecution(call, policy, String(id)),
       progress: (now) => (isRunning(now) ? `${now.total ?? 0} evaluated` : null),
     });

@@ -3,6 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "@sampan/env/backoff";
 import { CommandFailure } from "../../failure.ts";
+import { printable } from "../../output.ts";
+import { findQueue } from "../client/executions.ts";
 import { parseWholeUnits } from "../client/times.ts";
 import type { Call, VerbOption } from "../client/verb.ts";
 
@@ -25,6 +27,8 @@ export interface Job<State> {
   /** Such as `the scan of library/app:1.0`. */
   readonly name: string;
   readonly defaultTimeoutS: number;
+  /** The queue whose hold applies to the job, if any. */
+  readonly queue?: string | undefined;
   read(): Promise<State>;
   /** Describes the progress, or returns null if the job has ended. */
   progress(state: State): string | null;
@@ -44,9 +48,9 @@ export async function waitFor<State>(call: Call<WaitOptions>, job: Job<State>): 
     if (text === null) return state;
     const elapsedMs = performance.now() - startMs;
     if (elapsedMs >= timeoutS * 1000) {
-      throw new CommandFailure(
-        `${job.name} did not finish in ${timeoutS} s; it continues on the server (${text})`,
-      );
+      const hold = job.queue && (await findQueue(call, job.queue))?.hold;
+      const fate = hold ? `is ${printable(hold)}` : `continues on the server (${text})`;
+      throw new CommandFailure(`${job.name} did not finish in ${timeoutS} s; it ${fate}`);
     }
     if (text !== printed.text || elapsedMs - printed.atMs >= reminderMs) {
       call.terminal.err(`waiting for ${job.name}: ${text} (${Math.round(elapsedMs / 1000)} s)\n`);
