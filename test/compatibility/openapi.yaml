@@ -22992,6 +22992,8 @@ paths:
                             - manifest
                             - record
                           type: string
+                        unused:
+                          type: boolean
                       required:
                         - kind
                         - digest
@@ -23024,6 +23026,22 @@ paths:
       operationId: sampanConnectStore
       responses:
         2XX:
+          content:
+            application/json:
+              schema:
+                properties:
+                  ended:
+                    enum:
+                      - found
+                      - disconnected
+                      - new-database
+                      - none
+                    type: string
+                  original:
+                    type: string
+                required:
+                  - ended
+                type: object
           description: Success.
         default:
           content:

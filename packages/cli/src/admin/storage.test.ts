@@ -1,4 +1,4 @@
-// `gc status` and `store check` against a scripted server.
+// `gc status` and `store` against a scripted server.
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
@@ -72,4 +72,41 @@ test("store repair-record needs a confirmation, and reports what it did", async 
     JSON.parse((await run(["store", "repair-record", "U1Y", "--yes", "--json"])).out),
     reply,
   );
+});
+
+test("store check advises a push only for content that an image uses", async (context) => {
+  const used = { kind: "blob", digest: "sha256:a", damage: "missing", detail: "gone" };
+  const unused = { ...used, unused: true };
+  async function check(...findings: object[]) {
+    const page = { checked: 2, bytes: 10, findings, next: null };
+    const run = await scriptedApi(context, { "POST /system/store/check": page });
+    const { code, err } = await run(["store", "check"]);
+    equal(code, 1);
+    return err;
+  }
+  match(await check(unused, unused), /2 are damaged; no image uses this content, so it needs no/);
+  match(await check(used, unused), /push the affected images again\. Content that no image uses/);
+});
+
+test("store repair-record explains its argument when it gets a digest", async (context) => {
+  const run = await scriptedApi(context, {});
+  const { code, err, asked } = await run(["store", "repair-record", "sha256:6524", "--yes"]);
+  deepEqual([code, asked], [2, []]);
+  match(err, /key of a metadata record, not a digest.*sampan store check/);
+});
+
+test("store connect says what it has ended, and warns of the original", async (context) => {
+  async function connect(reply: object, flags = ["--yes"]) {
+    const run = await scriptedApi(context, { "POST /system/store/connect": reply });
+    return run(["store", "connect", ...flags]);
+  }
+  match((await connect({}, [])).err, /If the original still runs, both registries replicate/);
+  const none = await connect({ ended: "none" });
+  match(none.out, /^nothing was on hold/);
+  equal(none.err, "");
+  const found = await connect({ ended: "found", original: "http://original.test" });
+  match(found.out, /^ended the hold of this copy/);
+  match(found.err, /if the original at http:\/\/original\.test still runs, stop it/);
+  match((await connect({ ended: "disconnected" })).out, /remove --disconnected/);
+  match((await connect({ ended: "new-database" })).out, /^ended the wait/);
 });

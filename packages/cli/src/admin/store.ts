@@ -2,6 +2,7 @@
 
 import type { ApiStoreCheck } from "@sampan/registry/schema";
 import { CommandFailure } from "../failure.ts";
+import { warn } from "../ignored-flags.ts";
 import { printable, printJson } from "../output.ts";
 import { confirm, printDone, yesOption } from "./client/results.ts";
 import type { ServerClient } from "./client/server-client.ts";
@@ -22,18 +23,26 @@ export const storeNoun: Noun = {
       notes: `To repair a damaged blob or manifest, push the image again. The check marks
 damaged content, so that clients upload it instead of skipping it. If your
 client skips images whose manifest exists, push to another repository: all
-repositories share the repaired blob.
+repositories share the repaired blob. Content that no image uses needs no
+repair: garbage collection removes it.
+For a damaged record of the metadata, the check prints the remedy, which is
+usually sampan store repair-record with the record's key.
 The exit code is 0 if nothing is damaged, and 1 otherwise.`,
       examples: ["sampan store check", "sampan store check --json | jq -r '.findings[].digest'"],
       run: check,
     }),
     verb({
       name: "repair-record",
-      words: { "<KEY>": "the record's key, as sampan store check prints it" },
+      words: { "<KEY>": "the record's key, as sampan store check prints it; not a digest" },
       description:
-        "Repair a damaged record. This deletes the record, or replaces it with one that allows " +
-        "nothing, so the object's settings are lost. It refuses a record that is readable. " +
+        "Repair a damaged record of the metadata. This deletes or replaces the record, so the " +
+        "object's settings are lost. It refuses a record that is readable. " +
         "Requires an administrator.",
+      notes: `A record is one entry in the metadata store, such as a user, a role or a policy.
+If deleting it could give someone more access, it is replaced with one that
+allows nothing, such as a role without permissions. Set the object up again
+afterwards.
+This command does not repair blobs or manifests; see sampan store check.`,
       options: [yesOption],
       examples: ["sampan store repair-record U1YSAQAAAAAAAAAH"],
       run: repairRecord,
@@ -67,6 +76,13 @@ PostgreSQL address.`,
 };
 
 async function repairRecord(call: Call<{ readonly yes?: boolean }>, key: string): Promise<void> {
+  if (!/^[\w-]+$/.test(key)) {
+    throw new CommandFailure(
+      `invalid key ${JSON.stringify(key)}: expected the key of a metadata record, not a digest or ` +
+        "a name. Run sampan store check, which prints this command for each record that needs it",
+      2,
+    );
+  }
   await confirm(
     call,
     "This deletes the damaged record, or replaces it with one that allows nothing. " +
@@ -83,14 +99,31 @@ async function acceptLoss(call: Call<{ readonly yes?: boolean }>): Promise<void>
   else call.terminal.out("accepted the loss; unreferenced blobs are deleted within two hours\n");
 }
 
+const ifOriginalRuns =
+  "both registries replicate, send webhooks, and write and prune backups at the same destinations";
+
+const connectedTexts = {
+  found: "ended the hold of this copy; replication, preheats, webhooks and backups resume",
+  disconnected:
+    "ended the hold of this disconnected copy; replication, preheats, webhooks and backups resume\n" +
+    "remove --disconnected from its settings, or the next start disconnects it again",
+  "new-database":
+    "ended the wait after the new database address; the deletion of blobs resumes within two minutes",
+  none: "nothing was on hold because of a copy or a new database address",
+} as const;
+
 async function connectCopy(call: Call<{ readonly yes?: boolean }>): Promise<void> {
   await confirm(
     call,
     "A copy then sends its changes, including those that are queued, to the targets of its policies. " +
+      `If the original still runs, ${ifOriginalRuns}. ` +
       "A clone of the database deletes blobs that a stopped original may need.",
   );
-  await call.server.demand("POST /system/store/connect");
-  printDone(call, { text: "connected this installation", json: { connected: true } });
+  const { body } = await call.server.demand("POST /system/store/connect");
+  printDone(call, { text: connectedTexts[body.ended], json: { connected: true, ...body } });
+  if (body.ended !== "found" && body.ended !== "disconnected") return;
+  const at = body.original === undefined ? "" : ` at ${printable(body.original)}`;
+  warn(call.terminal, `if the original${at} still runs, stop it; otherwise ${ifOriginalRuns}`);
 }
 
 interface Report {
@@ -112,9 +145,17 @@ async function check({ terminal, server, options }: Call): Promise<void> {
   }
   if (report.findings.length === 0) return;
   const damaged = report.findings.length === 1 ? "1 is" : `${report.findings.length} are`;
-  const hasRecords = report.findings.some(({ kind }) => kind === "record");
+  throw new CommandFailure(`${summary(report)}, ${damaged} damaged; ${remedyOf(report)}`);
+}
+
+/** Unused content may have been purged, and a push would undo that. */
+function remedyOf({ findings }: Report): string {
+  const unused = findings.filter((finding) => finding.unused === true).length;
+  const collected = "needs no repair, and garbage collection removes it";
+  if (unused === findings.length) return `no image uses this content, so it ${collected}`;
+  const hasRecords = findings.some(({ kind }) => kind === "record");
   const remedy = hasRecords ? "see the remedies above" : "push the affected images again";
-  throw new CommandFailure(`${summary(report)}, ${damaged} damaged; ${remedy}`);
+  return unused === 0 ? remedy : `${remedy}. Content that no image uses ${collected}`;
 }
 
 function summary({ checked, bytes }: Report): string {

@@ -12,7 +12,9 @@ export const registryIsCopy: HealthCheck<{ readonly store: Store }> = {
   description:
     "The registry runs on a copy of the metadata of another one that is still running. " +
     "A copy that was disconnected on purpose is a warning, and so is a database at a new address.",
-  remedy: "Restart it with `--disconnected`, or stop the original and run `sampan store connect`.",
+  remedy:
+    "For staging, restart it with `--disconnected`. To replace the original, stop that, remove " +
+    "`--disconnected`, and run `sampan store connect`.",
   async run({ store }) {
     const reason = (await withSnapshot(store, readHold)).find(({ kind }) => kind !== "loss");
     if (reason === undefined) return [];
@@ -23,9 +25,13 @@ export const registryIsCopy: HealthCheck<{ readonly store: Store }> = {
         "If it is a clone for staging, restart the registry once with `--disconnected`.";
       return [{ ...problem, severity: "warning", remedy }];
     }
+    if (reason.kind === "disconnected") {
+      const remedy =
+        "If it is to replace the original, stop the original, remove `--disconnected` from this " +
+        `registry's settings, and run \`${reason.command}\`.`;
+      return [{ ...problem, severity: "warning", remedy }];
+    }
     const replace = `If it is to replace the original, stop the original and run \`${reason.command}\`.`;
-    if (reason.kind === "disconnected")
-      return [{ ...problem, severity: "warning", remedy: replace }];
     const remedy = `If this copy is for staging, restart it once with \`--disconnected\`. ${replace}`;
     return [{ ...problem, remedy }];
   },

@@ -51,6 +51,8 @@ export const storeCheckSchema = {
             enum: ["missing", "wrong-size", "wrong-digest", "unreadable"],
           },
           detail: { type: "string" },
+          /** True if no image has the content, not even in the recycle bin. It needs no repair. */
+          unused: { type: "boolean" },
         },
       },
     },

@@ -38,12 +38,21 @@ export const copiesRoutes = [
     access: { system: "configuration:update" },
     audit: "configuration",
     evenReadOnly: true,
-    schema: {},
+    schema: {
+      reply: {
+        type: "object",
+        required: ["ended"],
+        properties: {
+          ended: { type: "string", enum: ["found", "disconnected", "new-database", "none"] },
+          original: { type: "string" },
+        },
+      },
+    },
     async handle({ env, store }, { identity }) {
       const connected = await connect(env, store);
       if (!connected.ok) return commitFailed(connected.error);
       env.log.info("this installation no longer counts as a copy", { actor: actorOf(identity) });
-      return reply(200, null);
+      return reply(200, connected.value);
     },
   }),
 ];

@@ -94,30 +94,46 @@ export function disconnect(env: Env, store: Store): Promise<Result<null, CommitF
   });
 }
 
+export interface Connected {
+  /** The reason for the hold that has ended. */
+  readonly ended: Copy["kind"] | "new-database" | "none";
+  /** The URL at which the original once answered. */
+  readonly original?: string;
+}
+
 /**
  * Ends the mark of a copy, or else the wait after a new database address: a known copy may share its blobs
  * with a stopped original. Also ends the search, which would otherwise undo the administrator's decision.
  */
-export function connect(env: Env, store: Store): Promise<Result<null, CommitFailure>> {
-  return runTransaction<null, never>(store, async (transaction) => {
+export function connect(env: Env, store: Store): Promise<Result<Connected, CommitFailure>> {
+  return runTransaction<Connected, never>(store, async (transaction) => {
     const known = await whereabouts.get(transaction, null);
-    const isCopy = (await readCopy(transaction)) !== null;
+    const copy = await readCopy(transaction);
     // A snapshot still has keys of its original, and would stop the original by proving them.
-    const keys = isCopy ? freshKeys(env) : {};
+    const keys = copy === null ? {} : freshKeys(env);
     if (known !== null) whereabouts.put(transaction, null, { ...known, ...keys, search: null });
-    if (isCopy) copyRecord.delete(transaction, null);
-    else await endWaitForOriginal(transaction, env.clock.now());
-    return ok(null);
+    if (copy === null) {
+      const hasWaited = await endWaitForOriginal(transaction, env.clock.now());
+      return ok({ ended: hasWaited ? "new-database" : "none" });
+    }
+    copyRecord.delete(transaction, null);
+    const { kind, original } = copy;
+    return ok({ ended: kind, ...(original !== undefined && { original }) });
   });
 }
 
-/** The check of the claims then removes the old ones, which a running original still has time to notice. */
-async function endWaitForOriginal(transaction: Transaction, nowMs: number): Promise<void> {
+/**
+ * The check of the claims then removes the old ones, which a running original still has time to notice.
+ * Returns false if there is no wait.
+ */
+async function endWaitForOriginal(transaction: Transaction, nowMs: number): Promise<boolean> {
   const ownership = await findBlobOwnership(transaction);
   const current = ownership?.current;
-  if (!ownership || current?.doubt === undefined || current.doubt.claims.length === 0) return;
+  if (!ownership || current?.doubt === undefined) return false;
+  if (current.doubt.claims.length === 0) return true;
   const doubt = { ...current.doubt, untilMs: nowMs };
   blobOwnership.put(transaction, null, { ...ownership, current: { ...current, doubt } });
+  return true;
 }
 
 function freshKeys({ random }: Env): Keys {

@@ -3,13 +3,14 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { IoError } from "@sampan/env";
+import { IoError, ok } from "@sampan/env";
 import { createSimulatedWorld } from "@sampan/env/simulated";
 import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Entry, Store } from "@sampan/kv/txn";
 import type { HttpClient, HttpRequest } from "@sampan/oci/remote";
 import { blobOwnership } from "../../meta/blob-ownership.ts";
+import { copyRecord } from "../../meta/copy.ts";
 import { registryIsCopy } from "../../meta/hold.health.ts";
 import { readReasonToWait } from "../../meta/hold.ts";
 import { under } from "../../meta/keys.ts";
@@ -285,9 +286,18 @@ scenario(
     );
 
     await sites.start(store, "staging", { isDisconnected: true });
-    await connect(sites.env, store);
+    const [marked] = await registryIsCopy.run({ store }, new AbortController().signal);
+    assert.match(marked?.remedy ?? "", /remove `--disconnected`/);
+    assert.deepEqual(await connect(sites.env, store), ok({ ended: "disconnected" }));
     assert.equal(await untilMs(), doubt.untilMs, "a copy leaves its stopped original the claim");
-    await connect(sites.env, store);
+    assert.deepEqual(await connect(sites.env, store), ok({ ended: "new-database" }));
     assert.ok(((await untilMs()) ?? Number.NaN) <= sites.env.clock.now());
   },
 );
+
+scenario("connect says whether it has ended a hold", async ({ env }, store) => {
+  const original = "http://original.test";
+  await store.transact(async (to) => copyRecord.put(to, null, { kind: "found", original }));
+  assert.deepEqual(await connect(env, store), ok({ ended: "found", original }));
+  assert.deepEqual(await connect(env, store), ok({ ended: "none" }));
+});

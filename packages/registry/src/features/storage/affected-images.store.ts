@@ -8,6 +8,7 @@ import { manifestOutlines } from "../../content/manifests/content-records.ts";
 import { referenceRows } from "../../content/references.ts";
 import { manifestTags } from "../../content/tags/tag-times.ts";
 import { ignoreUnreadable } from "../../meta/record-bytes.ts";
+import { hasRows } from "../../meta/table-scans.ts";
 import { findProjectById } from "../projects/projects.store.ts";
 import { type EntryOf, holderOf } from "../trash/entries/keys.store.ts";
 import {
@@ -28,6 +29,16 @@ interface Use {
   readonly digest: Digest;
 }
 
+const referenceKinds = { blob: "blob", manifest: "content" } as const;
+
+/** Returns true if an image has the content, in a repository or in the recycle bin. */
+export function isUsed(
+  reader: Reader,
+  { kind, digest }: Pick<StoredCopy, "kind" | "digest">,
+): Promise<boolean> {
+  return hasRows(reader, referenceRows.range({ digest, kind: referenceKinds[kind] }));
+}
+
 /** Returns a phrase such as "used by library/app:v1, library/app:v2 and more". */
 export async function describeUses(
   reader: Reader,
@@ -35,7 +46,7 @@ export async function describeUses(
   namesMax: number,
 ): Promise<string> {
   const limit = namesMax * manifestsPerName;
-  const how = kind === "blob" ? "blob" : "content";
+  const how = referenceKinds[kind];
   const queue = await listUses(reader, { digest, repository: null }, how, limit + 1);
   const names = new Set<string>();
   for (let visited = 0; visited < limit && names.size <= namesMax; visited += 1) {

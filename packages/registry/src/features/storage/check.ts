@@ -7,7 +7,7 @@ import type { Key, Store } from "@sampan/kv/txn";
 import type { Digest, DigestAlgorithm } from "@sampan/oci/model";
 import type { BlobBody, BlobStore } from "../../blobs/blobs.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { describeUses } from "./affected-images.store.ts";
+import { describeUses, isUsed } from "./affected-images.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
 import { listStored, type StoredRecord } from "./stored.store.ts";
 import { addSuspects, type Suspect, suspectAt } from "./suspects.store.ts";
@@ -21,6 +21,8 @@ export interface Finding {
   readonly damage: Damage;
   /** A sentence for the operator. */
   readonly detail: string;
+  /** No image has the content, so it needs no repair. */
+  readonly unused?: true;
 }
 
 export interface CheckPage {
@@ -136,7 +138,11 @@ async function checkRecord(deps: StoreCheckDeps, record: StoredRecord): Promise<
   const { kind, digest } = record;
   const fault = await verifyStored(deps, record, "digest");
   if (fault === null) return null;
-  const uses = await withSnapshot(deps.store, (it) => describeUses(it, record, namedImagesMax));
+  const [uses, isNeeded] = await withSnapshot(deps.store, (reader) =>
+    Promise.all([describeUses(reader, record, namedImagesMax), isUsed(reader, record)]),
+  );
   const advice = fault.isDenied ? "; restore access to it, since a push would skip it" : "";
-  return { kind, digest, damage: fault.damage, detail: `${fault.detail}${advice}; ${uses}` };
+  const detail = `${fault.detail}${advice}; ${uses}`;
+  const finding = { kind, digest, damage: fault.damage, detail };
+  return isNeeded || fault.isDenied ? finding : { ...finding, unused: true };
 }

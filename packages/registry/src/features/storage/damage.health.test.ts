@@ -21,8 +21,10 @@ import {
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { repository, tag, value } from "../../meta/testing/meta-world.ts";
 import { createArtifactContent } from "../artifacts/artifact-content.ts";
+import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { createHold } from "../backup/holds.store.ts";
 import { readHeldBlob } from "../backup/reading.ts";
+import { saveTrashSettings } from "../trash/period/period.store.ts";
 import { createStoreCheck } from "./check.ts";
 import { blobStoreEmpty, contentDamaged } from "./damage.health.ts";
 import { readBlobRecord } from "./damage.store.ts";
@@ -44,7 +46,10 @@ async function push(world: RegistryWorld): Promise<void> {
   await world.expect(201, "PUT", tagPath, { body: manifestOf(layer, []), headers });
 }
 
-async function shown(world: RegistryWorld, check = contentDamaged): Promise<string> {
+async function shown(
+  world: Pick<RegistryWorld, "env" | "store" | "blobs">,
+  check = contentDamaged,
+): Promise<string> {
   const { env, store, blobs } = world;
   const problems = await check.run(
     { env, store, blobs, verifying: new SingleFlight() },
@@ -206,6 +211,28 @@ async function marked({ store }: RegistryWorld) {
   return (await withSnapshot(store, (it) => listDamaged(it, { after: null, limit: 99 }))).records;
 }
 
+worldTest("a lost blob that no image uses is marked, but is no finding", {}, async (world) => {
+  await push(world);
+  const spare = Buffer.from("spare");
+  await world.pushBlob("library/app", spare);
+  await rm(await pathOf(world, computeDigest(spare)));
+  const unused = async () => (await storeCheck(world)).findings.map((each) => each.unused);
+  assert.deepEqual(await unused(), [true]);
+  assert.equal(await shown(world), "");
+  assert.equal((await marked(world)).length, 1);
+  await world.expect(404, "HEAD", `/v2/library/app/blobs/${computeDigest(spare)}`);
+  await world.pushBlob("library/app", spare);
+  assert.deepEqual(await unused(), []);
+
+  await overwrite(world, await pathOf(world));
+  const by = { actor: "admin", nowMs: world.env.clock.now() };
+  value(await saveTrashSettings(world.store, { retentionMs: 86_400_000 }));
+  const target = { repository: app, digest: computeDigest(child) };
+  value(await deleteArtifact(world.store, { ...target, ...by }));
+  assert.deepEqual(await unused(), [undefined]);
+  assert.match(await shown(world), /in the recycle bin/);
+});
+
 worldTest("no request uses a marked blob until its bytes are back", {}, async (world) => {
   await push(world);
   const allPath = "/v2/library/app/manifests/all";
@@ -265,6 +292,13 @@ worldTest("an empty volume marks nothing, but any number of lost files do", {}, 
   for (const each of others) await rm(await pathOf(world, computeDigest(each)));
   for (const each of others) await reportSuspect(world.env, world, computeDigest(each));
   assert.equal((await marked(world)).length, others.length);
+  assert.equal(await shown(world), "");
+
+  let nowMs = 0;
+  const clock = Object.create(world.env.clock, { monotonic: { value: () => (nowMs += 5_000) } });
+  const { store, blobs } = world;
+  const late = { env: { ...world.env, clock }, store, blobs };
+  assert.match(await shown(late), /may have missed a damaged image/);
 });
 
 worldTest("an unmounted volume marks nothing, even if it has new blobs", {}, async (world) => {

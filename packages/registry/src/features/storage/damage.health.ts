@@ -1,10 +1,11 @@
-// Reports the damage that readers have found, until it is repaired or deleted.
+// Reports the damage that readers have found, until it is repaired or deleted. Content that no image
+// uses is left out: it may have been purged, and a push would undo that. It stays marked.
 
 import type { Env } from "@sampan/env";
 import { Semaphore, type SingleFlight, waitAtMost } from "@sampan/env/async";
 import type { HealthCheck, Problem } from "@sampan/env/health";
 import { withSnapshot } from "../../meta/snapshot.ts";
-import { describeUses } from "./affected-images.store.ts";
+import { describeUses, isUsed } from "./affected-images.store.ts";
 import { dismissDenied, listDenied } from "./denied.store.ts";
 import { findIncompleteIndexes } from "./missing-children.store.ts";
 import { dismissSuspects, readStored, type StoredRecord } from "./stored.store.ts";
@@ -38,11 +39,18 @@ const phrases: Readonly<Record<Damage, string>> = {
   unreadable: "is damaged",
 };
 
+const unfinishedSearch: Problem = {
+  object: "blob store",
+  severity: "warning",
+  message: "So much unused content is damaged that this check may have missed a damaged image.",
+  remedy: "Run `sampan store check`. Garbage collection removes the unused content.",
+};
+
 export const contentDamaged: HealthCheck<Deps> = {
   name: "content-damaged",
   title: "Content is damaged",
   severity: "error",
-  description: "Stored content is missing or damaged, or a record is unreadable.",
+  description: "Content that an image uses is missing or damaged, or a record is unreadable.",
   remedy: "Run `sampan store check`, then push the affected images again.",
   async run(deps) {
     const { env, store } = deps;
@@ -50,6 +58,7 @@ export const contentDamaged: HealthCheck<Deps> = {
     const untilMs = env.clock.monotonic() + searchMsMax;
     const limit = new Semaphore(examinedTogetherMax);
     const problems: Problem[] = [];
+    let hasUnused = false;
     let after: string | null = null;
     do {
       const page: SuspectsPage = { after, limit: suspectsPage };
@@ -59,10 +68,11 @@ export const contentDamaged: HealthCheck<Deps> = {
       );
       const sound = suspects.filter((_, at) => results[at] === "sound");
       await dismissSuspects(store, sound);
+      hasUnused ||= results.includes("unused");
       problems.push(...results.filter((result) => typeof result !== "string"));
       after = suspects[suspectsPage - 1]?.position ?? null;
     } while (after !== null && problems.length < suspectsPage && env.clock.monotonic() < untilMs);
-    return problems;
+    return problems.length === 0 && hasUnused && after !== null ? [unfinishedSearch] : problems;
   },
 };
 
@@ -127,7 +137,7 @@ async function examine(
   deps: Deps,
   { position, isIncomplete, wrongAt }: Suspect,
   untilMs: number,
-): Promise<Problem | "sound" | "unknown"> {
+): Promise<Problem | "sound" | "unknown" | "unused"> {
   const { env, store } = deps;
   const key = Buffer.from(position, "base64url");
   const [{ found }, [record]] = await withSnapshot(store, (reader) =>
@@ -142,6 +152,8 @@ async function examine(
     };
   }
   if (record === undefined) return "sound";
+  const isNeeded = await withSnapshot(store, (reader) => isUsed(reader, record));
+  if (!isNeeded && record.isDamaged) return "unused";
   const depth = wrongAt === undefined || record.isDamaged ? "size" : "digest";
   const verify = async () => ({
     fault: await deps.verifying.run(position, () => verifyStored(deps, record, depth)),
@@ -149,7 +161,7 @@ async function examine(
   const leftMs = untilMs - env.clock.monotonic();
   const result = leftMs > 0 ? await waitAtMost(env, leftMs, verify()) : null;
   if (result?.fault && !result.fault.isTransient) {
-    return problemOf(deps, record, phrases[result.fault.damage]);
+    return isNeeded ? problemOf(deps, record, phrases[result.fault.damage]) : "unused";
   }
   const isIntact = result?.fault === null;
   if (!isIntact && record.isDamaged) return problemOf(deps, record, "is damaged");
