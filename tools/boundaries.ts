@@ -416,8 +416,12 @@ export const areas: readonly Area[] = [
   },
   {
     path: "packages/cli",
-    values: ["packages/env", "packages/server", "packages/registry/src/schema"],
-    types: ["packages/registry/src/public/api.ts"],
+    values: [
+      "packages/env",
+      "packages/server",
+      "packages/registry/src/schema",
+      "packages/registry/src/public/api.ts",
+    ],
     why: "admin commands call the server over HTTP",
   },
   {

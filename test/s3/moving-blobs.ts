@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { mkdtemp, readdir, rm, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, type TestContext, test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { freePort } from "@sampan/env/testing/ports";
 import { postgresMissing } from "@sampan/kv/postgres/testing";
@@ -207,11 +207,13 @@ async function move(t: TestContext, to: keyof typeof steps, isShared: boolean): 
 
 const skip = !isInstalled("aws") && "the AWS CLI is not installed";
 
-describe("the guide to moving blobs", { concurrency: true }, () => {
-  for (const to of ["bucket", "disk"] as const) {
-    test(`moves them to a ${to}`, { skip }, (t) => move(t, to, false));
-    test(`moves them to a ${to}, with PostgreSQL`, { skip: skip || postgresMissing() }, (t) =>
-      move(t, to, true),
-    );
-  }
+test("the guide to moving blobs", { concurrency: true, skip }, async (context) => {
+  await Promise.all(
+    (["bucket", "disk"] as const).flatMap((to) => [
+      context.test(`moves them to a ${to}`, (t) => move(t, to, false)),
+      context.test(`moves them to a ${to}, with PostgreSQL`, { skip: postgresMissing() }, (t) =>
+        move(t, to, true),
+      ),
+    ]),
+  );
 });

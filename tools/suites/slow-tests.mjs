@@ -122,6 +122,7 @@ export const slowTests = [
   "packages/server/src/roles/kv-cluster.test.ts",
   "packages/server/src/roles/registry-cluster.test.ts",
   "packages/server/src/storage/blob-claims.test.ts",
+  "packages/server/src/storage/database-clones.test.ts",
   "packages/server/src/supernode/colocated.test.ts",
   "packages/sim/src/swarm/play.test.ts",
   "test/clients/swarm/overview.test.ts",

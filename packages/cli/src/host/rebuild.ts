@@ -71,7 +71,8 @@ async function runRebuild(terminal: Terminal, options: RebuildOptions): Promise<
     confirm: (blobStore) =>
       confirm(
         { terminal, options },
-        `This adds the images in ${blobStore} to the metadata, and repeats lost deletions. No other installation can use the blob store afterwards.`,
+        `This adds the images in ${blobStore} to the metadata, and repeats lost deletions. ` +
+          "No other installation can use the blob store afterwards.",
       ),
     showPassword: (password) => progress.warn(`the new password of admin is ${password}`),
     onProgress: (done, total) =>

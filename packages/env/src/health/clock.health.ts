@@ -62,7 +62,8 @@ export const clockLeap: HealthCheck<{ readonly clock: Clock; readonly canConfirm
 
 function unconfirmedProblem({ endMs, atMs }: Correction): Problem {
   const message =
-    `The clock jumped ahead by ${roughDuration(1_000 * Math.round((atMs - endMs) / 1_000))}, or this server was off for that long. ` +
+    `The clock jumped ahead by ${roughDuration(1_000 * Math.round((atMs - endMs) / 1_000))}, ` +
+    "or this server was off for that long. " +
     "Deletions by age do not count that time.";
   return { object: "clock", message, remedy: confirmOrKeep, sinceMs: atMs };
 }

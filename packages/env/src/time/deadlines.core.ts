@@ -2,6 +2,8 @@
 
 import { earliestTimeMs, skewMsMax } from "./history.core.ts";
 
+export { withoutUnconfirmed } from "./history.core.ts";
+
 /** True if a right clock cannot have shown this time yet. */
 export function isFuture(storedMs: number, nowMs: number): boolean {
   return storedMs > nowMs + skewMsMax;

@@ -3,7 +3,7 @@
 export interface Epoch {
   /** Random, except in `firstEpoch`. */
   readonly id: string;
-  /** Null unless commits were certainly lost, and neither an administrator nor the journal has settled that. */
+  /** Null unless commits were certainly lost, and no administrator or comparison has settled that. */
   readonly loss: Loss | null;
   /** The epochs that this one follows, newest first. */
   readonly earlier?: readonly string[];

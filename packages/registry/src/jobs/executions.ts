@@ -3,9 +3,9 @@
 
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { type Actor, emitJobEvent } from "../events/actor.ts";
 import { type Attempt, type CommitFailure, runTransaction } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import { type Actor, emitJobEvent } from "./actor.ts";
 import { executionStatus, isFinal, noTasks } from "./jobs.core.ts";
 import {
   type Attributes,

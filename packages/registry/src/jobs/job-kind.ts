@@ -2,9 +2,9 @@
 
 import type { Env, Result } from "@sampan/env";
 import type { Snapshot } from "@sampan/kv/txn";
+import type { Actor } from "../events/actor.ts";
 import type { Effects } from "../meta/hold.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
-import type { Actor } from "./actor.ts";
 import type { JobLog } from "./job-log.ts";
 import type { Backlog } from "./queues.ts";
 import type { Attributes } from "./records.store.ts";

@@ -2,8 +2,8 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
+import { type Actor, emitJobEvent } from "../events/actor.ts";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
-import { type Actor, emitJobEvent } from "./actor.ts";
 import { stopAll } from "./executions.ts";
 import { jobTasks, pausedQueues, waitingTasks } from "./records.store.ts";
 

@@ -4,8 +4,8 @@
 
 import { assert, err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import { type Actor, emitJobEvent } from "../events/actor.ts";
 import { type CommitFailure, runTransaction } from "../meta/outcome.ts";
-import { type Actor, emitJobEvent } from "./actor.ts";
 import { parseCron } from "./cron.ts";
 import { addExecution, lineUpForJobNumbers, takeNumbers } from "./executions.ts";
 import { isFinal, nextFromMs } from "./jobs.core.ts";

@@ -5,12 +5,12 @@
 import type { Counter, Env, Result } from "@sampan/env";
 import { waitAtMost } from "@sampan/env/async";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
+import type { Actor } from "../events/actor.ts";
 import { readHold, reasonToWait, scopeKey, waitingText } from "../meta/hold.ts";
 import { LeaseWatch } from "../meta/leases.ts";
 import { type Fail, type Loop, loop, type Next } from "../meta/loop.ts";
 import type { CommitFailure } from "../meta/outcome.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
-import type { Actor } from "./actor.ts";
 import { sweepExecutions } from "./executions.ts";
 import { releaseHeld } from "./held-tasks.ts";
 import { effectsOf, type JobKind } from "./job-kind.ts";

@@ -15,6 +15,7 @@ const openToVisitors = [
   "getHealth",
   "getPing",
   "getSystemInfo",
+  "sampanAnswerChallenge",
   "sampanApiVersion",
   "sampanCreateAuthenticatorKey",
   "sampanDisableSecondFactor",

@@ -5,7 +5,7 @@ import type { Result } from "@sampan/env";
 import { err, ok } from "@sampan/env";
 import type { Reader } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../auth/auth.ts";
-import type { Actor } from "../jobs/actor.ts";
+import type { Actor } from "../events/actor.ts";
 import { listExecutions, listTasks, startExecution, stopExecution } from "../jobs/executions.ts";
 import { queueStatus } from "../jobs/queues.ts";
 import {

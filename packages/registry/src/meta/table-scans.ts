@@ -56,7 +56,7 @@ export async function hasRows(reader: Reader, range: Range): Promise<boolean> {
   return (await reader.scan(range, { limit: 1, keysOnly: true })).length > 0;
 }
 
-/** Yields the rows in key order. An unreadable one throws or is left out, as in the other reads of `table`. */
+/** Yields the rows in key order. An unreadable one throws or is left out, as in other reads of `table`. */
 export async function* scanRows<Id, Value>(
   reader: Reader,
   table: TableReads<Id, Value>,

@@ -86,7 +86,8 @@ function startChild(log: Log, { path, directory, owner }: Tree): ReturnFiles {
   const ended = exited.then(([code]) => {
     if (code === 0) return;
     log.error(
-      `cannot give root's files to the directory's owner; run chown -R ${ids} ${path}/ before that user starts Sampan`,
+      `cannot give root's files to the directory's owner; ` +
+        `run chown -R ${ids} ${path}/ before that user starts Sampan`,
     );
   });
   return () => {

@@ -203,7 +203,10 @@ function findRefusal(
     return `the metadata store has its blobs in ${where}, not in ${name}; start ${remedy}. ${moved}`;
   }
   if (hasForeign && isDamaged) {
-    return `the record of this installation's claim on ${name} is damaged. If no other installation or copy uses these blobs`;
+    return (
+      `the record of this installation's claim on ${name} is damaged. ` +
+      "If no other installation or copy uses these blobs"
+    );
   }
   if (hasForeign) {
     return (

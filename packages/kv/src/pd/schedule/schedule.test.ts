@@ -227,7 +227,7 @@ for (const rules of ["the default rule", "a custom rule"]) {
       },
     ));
 
-  test(`under ${rules}, a surplus voter leaves, although one store has most peers and another most bytes`, () => {
+  test(`under ${rules}, a surplus voter leaves, although peer counts and bytes disagree`, () => {
     const homes = [
       [1, 2, 3, 4],
       ...[3, 3, 4, 4].map((leader) => [leader, 5, 6]),

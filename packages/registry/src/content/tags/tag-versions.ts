@@ -156,7 +156,8 @@ export async function putTombstones(
     ranges.set(`${project} ${bucket}`, tombstones.range({ project, bucket }));
     added.add(`${id.repository}:${id.tag}`);
   }
-  // Concurrent deletions can overfill a bucket, and the next one trims it. A damaged tombstone does not count.
+  // Concurrent deletions can overfill a bucket, and the next one trims it.
+  // A damaged tombstone does not count.
   const limit = 2 * bucketTombstonesMax;
   const scans = [...ranges.values()].map((range) =>
     tombstones.readable.scan(transaction, range, { limit }),

@@ -128,7 +128,7 @@ async function unlink(
   return blobs;
 }
 
-/** A copy has the same files, and its removal is no purge to the journal. It stays if a user has pushed it. */
+/** A copy has the same files, and its removal is no purge to the journal. It stays if a user pushed it. */
 async function deleteCopy(store: Store, of: ManifestOf, origin: DeletionOrigin): Promise<void> {
   const copy = await withSnapshot(store, async (reader) => {
     const digest = await findCopy(reader, of);

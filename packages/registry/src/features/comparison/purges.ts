@@ -21,8 +21,6 @@ import { isStored, purgeAgain } from "./purge.store.ts";
 import { spare } from "./pushes.store.ts";
 import { type Comparison, type Cut, comparisons, lostPurges } from "./tables.store.ts";
 
-export { lostPurgeActor } from "./purge.store.ts";
-
 const purgesTogether = 32;
 const eventsTogether = 256;
 

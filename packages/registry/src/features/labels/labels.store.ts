@@ -6,8 +6,8 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Actor } from "../../events/actor.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import { type Attempt, type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { isSequenceNumber, lineUpForNumber } from "../../meta/settings.ts";

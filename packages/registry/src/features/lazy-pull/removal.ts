@@ -6,7 +6,7 @@ import type { Store } from "@sampan/kv/txn";
 import { hasTag } from "../../content/manifests/artifact-visibility.ts";
 import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
 import type { ManifestOf } from "../../content/manifests/manifest-records.ts";
-import type { Actor } from "../../jobs/actor.ts";
+import type { Actor } from "../../events/actor.ts";
 import { stopAll } from "../../jobs/executions.ts";
 import { jobTasks } from "../../jobs/records.store.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";

@@ -12,7 +12,7 @@ import {
 import { readModelFormats } from "../../content/manifests/model-formats.ts";
 import { subjectOfTag } from "../../content/tags/accessory-tags.ts";
 import { projectOf } from "../../core/project-name.ts";
-import type { Actor } from "../../jobs/actor.ts";
+import type { Actor } from "../../events/actor.ts";
 import { addExecution, stopAll } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { jobTasks, type Trigger } from "../../jobs/records.store.ts";

@@ -4,8 +4,8 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Key, Reader, Store, Transaction } from "@sampan/kv/txn";
 import type { Limit } from "../../core/rbac.ts";
+import type { Actor } from "../../events/actor.ts";
 import { createOutbox, type Outbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import { fields, u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { readable } from "../../meta/record-bytes.ts";

@@ -2,7 +2,7 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Actor } from "../../jobs/actor.ts";
+import type { Actor } from "../../events/actor.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { takeId } from "../imported-ids/ids.store.ts";
 import { findProjectById } from "../projects/projects.store.ts";

@@ -3,9 +3,9 @@
 
 import { type Env, err, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Actor } from "../../events/actor.ts";
 import type { EventConsumer } from "../../events/consumer.ts";
 import { createCursor, cursors } from "../../events/cursors.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import { addExecution, listExecutions } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { deleteSchedule } from "../../jobs/records.store.ts";

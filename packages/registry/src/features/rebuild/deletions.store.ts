@@ -8,7 +8,7 @@ import { readEntry } from "../../events/log.ts";
 import { eventsAfter, outboxRows } from "../../events/tables.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import type { Read } from "../../meta/snapshot.ts";
-import { lostPurgeActor } from "../comparison/purges.ts";
+import { lostPurgeActor } from "../comparison/purge.store.ts";
 import { isDeletedAfter, keyOf, type LabelEntry, type Subject } from "../journal/entries.core.ts";
 import { changesIn } from "../journal/events.store.ts";
 import { journalCursor } from "../journal/state.store.ts";

@@ -129,7 +129,7 @@ export class Owners {
     return displaced[pass - 1] === createdMs;
   }
 
-  /** Returns the last time at which a branch before `untilBranch` freed the name or gave it to another project. */
+  /** Returns when a branch before `untilBranch` last freed the name or gave it to another project. */
   #endMs(name: ProjectName, createdMs: number, untilBranch?: number): number {
     const entries = this.#entries.get(name)?.slice(0, untilBranch) ?? [];
     const others = entries.filter((each) => each.createdMs !== createdMs).map(madeMs);

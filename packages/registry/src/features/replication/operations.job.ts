@@ -2,8 +2,8 @@
 
 import { type Env, err, ok } from "@sampan/env";
 import type { Reader, Snapshot, Store } from "@sampan/kv/txn";
+import type { Actor } from "../../events/actor.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import type { JobKind } from "../../jobs/job-kind.ts";
 import { readReasonToWait, waitingText } from "../../meta/hold.ts";
 import { runTransaction } from "../../meta/outcome.ts";

@@ -2,8 +2,8 @@
 
 import { IoError, ok } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Actor } from "../../events/actor.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import { listExecutions, sweepExecutions } from "../../jobs/executions.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";

@@ -4,9 +4,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Env, err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Actor } from "../../events/actor.ts";
 import type { EventConsumer } from "../../events/consumer.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import { addExecution, lineUpForJobNumbers, listExecutions } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import { deleteSchedule } from "../../jobs/records.store.ts";

@@ -3,8 +3,8 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Actor } from "../../events/actor.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { lastNumbers, nextNumber } from "../../meta/settings.ts";
 import { customRolesMax } from "../../schema/role.ts";

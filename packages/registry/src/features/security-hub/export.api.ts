@@ -11,7 +11,7 @@ import { findRuleProblem } from "../../content/tags/rule-matches.ts";
 import { patternProblem } from "../../core/pattern-check.ts";
 import { repositoriesFor } from "../../core/rbac.ts";
 import { coversLimit, limitOf } from "../../core/repository-limit.ts";
-import { emitJobEvent } from "../../jobs/actor.ts";
+import { emitJobEvent } from "../../events/actor.ts";
 import { addExecution, lineUpForJobNumbers, listExecutions } from "../../jobs/executions.ts";
 import { isFinal } from "../../jobs/jobs.core.ts";
 import type { Vendor } from "../../jobs/records.store.ts";

@@ -2,7 +2,7 @@
 
 import { err, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import type { Actor } from "../../jobs/actor.ts";
+import type { Actor } from "../../events/actor.ts";
 import { runTransaction } from "../../meta/outcome.ts";
 import { readConfiguration } from "../configuration/configuration.store.ts";
 import { audit, findPolicy, type Outcome, type WebhookFailure } from "./policies.store.ts";

@@ -4,10 +4,10 @@
 import { createHash } from "node:crypto";
 import { err, ok, type Result } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
+import type { Actor } from "../../events/actor.ts";
 import { createCursor } from "../../events/cursors.ts";
 import { readHead } from "../../events/log.ts";
 import { createOutbox } from "../../events/outbox.ts";
-import type { Actor } from "../../jobs/actor.ts";
 import { fields, u32 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { isSequenceNumber, nextNumber } from "../../meta/settings.ts";

@@ -3,9 +3,9 @@
 
 import { err, ok, type Result } from "@sampan/env";
 import type { Store, Transaction } from "@sampan/kv/txn";
+import type { Actor } from "../../../events/actor.ts";
 import { createCursor, cursors } from "../../../events/cursors.ts";
 import { createOutbox } from "../../../events/outbox.ts";
-import type { Actor } from "../../../jobs/actor.ts";
 import { deleteSchedule } from "../../../jobs/records.store.ts";
 import { checkCron, writeSchedule } from "../../../jobs/schedules.ts";
 import { runTransaction } from "../../../meta/outcome.ts";

@@ -3,8 +3,8 @@
 // A version never falls, so one from the future is inherited by every later write of the tag at that site.
 // The push time is not inherited, and takes the version's place.
 
-import { type ClockHistory, withoutUnconfirmed } from "@sampan/env";
-import { isFuture } from "@sampan/env/deadlines";
+import type { ClockHistory } from "@sampan/env";
+import { isFuture, withoutUnconfirmed } from "@sampan/env/deadlines";
 import { distributionErrors, tagVersionAheadMsMax } from "@sampan/oci/model";
 import type { Found } from "../deletion/ownership.core.ts";
 

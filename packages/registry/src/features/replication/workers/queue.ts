@@ -3,7 +3,7 @@
 
 import { ok, type Result } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
-import type { Actor } from "../../../jobs/actor.ts";
+import type { Actor } from "../../../events/actor.ts";
 import { isPaused } from "../../../jobs/queues.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";

@@ -7,7 +7,7 @@ import type { Reader, Store, Transaction } from "@sampan/kv/txn";
 import { isChild } from "../../../content/manifests/artifact-visibility.ts";
 import type { ManifestOf } from "../../../content/manifests/manifest-records.ts";
 import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
-import { type Actor, emitJobEvent } from "../../../jobs/actor.ts";
+import { type Actor, emitJobEvent } from "../../../events/actor.ts";
 import { addExecution, lineUpForJobNumbers, listExecutions } from "../../../jobs/executions.ts";
 import type { JobKind } from "../../../jobs/job-kind.ts";
 import { isFinal, noTasks, type TaskCounts } from "../../../jobs/jobs.core.ts";

@@ -13,7 +13,7 @@ import {
   manifestLinks,
 } from "../../../content/manifests/manifest-records.ts";
 import { projectOf } from "../../../core/project-name.ts";
-import type { Actor } from "../../../jobs/actor.ts";
+import type { Actor } from "../../../events/actor.ts";
 import { addExecution, lineUpForJobNumbers, stopAll } from "../../../jobs/executions.ts";
 import { jobTasks, type Vendor } from "../../../jobs/records.store.ts";
 import { readLog } from "../../../jobs/runs.ts";

@@ -4,8 +4,8 @@
 import { err, ok, type Result } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
 import type { ProjectName } from "../../../core/project-name.ts";
+import type { Actor } from "../../../events/actor.ts";
 import { createOutbox } from "../../../events/outbox.ts";
-import type { Actor } from "../../../jobs/actor.ts";
 import { addExecution, lineUpForJobNumbers, listExecutions } from "../../../jobs/executions.ts";
 import { FinalJobError } from "../../../jobs/job-kind.ts";
 import type { Execution } from "../../../jobs/records.store.ts";

@@ -1,7 +1,7 @@
 // The actor of a job operation, and the audit event that is written in the same transaction.
 
 import type { Transaction } from "@sampan/kv/txn";
-import { createOutbox } from "../events/outbox.ts";
+import { createOutbox } from "./outbox.ts";
 
 export interface Actor {
   readonly actor: string;

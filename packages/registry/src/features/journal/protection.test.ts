@@ -1,0 +1,398 @@
+// The journal records what protects or withdraws content: labels, purges and changes of rules.
+
+import assert from "node:assert/strict";
+import { tieCopy } from "../../content/manifests/lazy-copies.ts";
+import { deleteManifest } from "../../content/manifests/manifest-removal.ts";
+import { repositoryRecords } from "../../content/repositories/repositories.ts";
+import type { ProjectName } from "../../core/project-name.ts";
+import { findCursor, putCursor } from "../../events/cursors.ts";
+import { readHead } from "../../events/log.ts";
+import { createOutbox } from "../../events/outbox.ts";
+import { blobOwnership } from "../../meta/blob-ownership.ts";
+import { currentTimestamp } from "../../meta/snapshot.ts";
+import { nowMs, pushImage, testImage, value } from "../../meta/testing/meta-world.ts";
+import { changeConfiguration } from "../configuration/configuration.store.ts";
+import { addArtifactLabel, removeArtifactLabel } from "../labels/artifact-labels.store.ts";
+import {
+  changeLabel,
+  createLabel,
+  deleteLabel,
+  removeProjectLabels,
+} from "../labels/labels.store.ts";
+import { artifactLabelsMax, labelRecords, manifestLabels } from "../labels/tables.store.ts";
+import { deleteCopy } from "../lazy-pull/removal.ts";
+import { deleteProject } from "../projects/project-removal.store.ts";
+import { createProject, findProject } from "../projects/projects.store.ts";
+import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
+import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
+import { saveTrashSettings } from "../trash/period/period.store.ts";
+import { openBranch } from "./branch.ts";
+import { deletionOf, keyOf } from "./entries.core.ts";
+import { encodeFile, indexName, type Line } from "./format.ts";
+import { openJournal, readFile } from "./reader.ts";
+import { findState, journalCursor } from "./state.store.ts";
+import { journalNotes, journalState } from "./tables.store.ts";
+import { app, by, collect, createScene, requestJournalFill, scenario } from "./testing/scene.ts";
+import { compact, retire } from "./upkeep.ts";
+
+type Scene = ReturnType<typeof createScene>;
+
+const on = (name: string, laterMs = 0) => ({
+  ...by,
+  digest: testImage(name).digest,
+  nowMs: nowMs + laterMs,
+});
+
+async function write(scene: Scene): Promise<void> {
+  await scene.pass(1);
+  await scene.catchUp();
+}
+
+async function labelsOf(scene: Scene, name: string) {
+  const entry = await scene.manifest(name);
+  return entry?.type === "manifest" ? entry.labels : assert.fail(`${name} is absent`);
+}
+
+async function isPurged(scene: Scene, name: string): Promise<boolean> {
+  return deletionOf((await scene.manifest(name)) ?? assert.fail())?.isPermanent === true;
+}
+
+scenario("labels and their manifests are written without a fill", async (scene) => {
+  await scene.push("a");
+  await write(scene);
+  const before = (await scene.read(findState))?.fill;
+  const [kept, dropped] = [await scene.label("kept"), await scene.label("on and off")];
+  for (const labelId of [kept, dropped])
+    value(await addArtifactLabel(scene.calm, { ...on("a"), labelId }));
+  await write(scene);
+  assert.deepEqual(await labelsOf(scene, "a"), [kept, dropped]);
+  value(await removeArtifactLabel(scene.calm, { ...on("a"), labelId: dropped }));
+  value(await deleteLabel(scene.calm, { ...by, id: dropped }));
+  const fields = { name: "renamed", description: "", color: "" };
+  value(await changeLabel(scene.calm, { ...by, ...fields, id: kept }));
+  await write(scene);
+  await scene.assertCurrent();
+  assert.deepEqual(await labelsOf(scene, "a"), [kept]);
+  assert.deepEqual((await scene.read(findState))?.fill, before);
+});
+
+scenario("the labels of a project are deleted with it", async (scene) => {
+  await scene.push("a");
+  const project =
+    (await scene.read((to) => findProject(to, "library" as ProjectName))) ?? assert.fail();
+  const fields = { name: "own", description: "", color: "" };
+  value(await createLabel(scene.calm, { ...by, ...fields, project }));
+  await write(scene);
+  await scene.calm.transact((to) => removeProjectLabels(to, project.id));
+  await write(scene);
+  await scene.assertCurrent();
+});
+
+scenario("lost changes of labels combine with later ones", async (scene) => {
+  await scene.push("a");
+  const ids: number[] = [];
+  for (const name of ["a", "b", "c", "d"]) ids.push(await scene.label(name));
+  const [lostOff = 0, laterOff = 0, lostOn = 0, laterOn = 0] = ids;
+  for (const labelId of [lostOff, laterOff])
+    value(await addArtifactLabel(scene.calm, { ...on("a"), labelId }));
+  await write(scene);
+  const goBack = await scene.save();
+  value(await removeArtifactLabel(scene.calm, { ...on("a", 1), labelId: lostOff }));
+  value(await addArtifactLabel(scene.calm, { ...on("a", 1), labelId: lostOn }));
+  await write(scene);
+  await goBack();
+  await scene.setEpoch("second", { isLost: true });
+  await write(scene);
+  value(await removeArtifactLabel(scene.calm, { ...on("a", 2), labelId: laterOff }));
+  value(await addArtifactLabel(scene.calm, { ...on("a", 2), labelId: laterOn }));
+  await write(scene);
+  assert.deepEqual(await labelsOf(scene, "a"), [lostOn, laterOn]);
+});
+
+scenario("only a user's purge is permanent, until the image is pushed again", async (scene) => {
+  await scene.catchUp();
+  const names = ["binned", "purged", "purged later", "evicted", "pushed again"];
+  for (const name of names) await scene.push(name, "latest");
+  value(await deleteManifest(scene.calm, on("binned")));
+  value(await deleteManifest(scene.calm, on("purged later")));
+  for (const name of ["purged", "pushed again"])
+    value(await deleteManifest(scene.calm, { ...on(name), isPermanent: true }));
+  value(
+    await deleteManifest(scene.calm, { ...on("evicted"), actor: "proxy-cache", isPermanent: true }),
+  );
+  await write(scene);
+  const name = `${app}@${testImage("purged later").digest}`;
+  await scene.calm.transact(async (to) => auditPurge(to, by, { resource: "artifact", name }));
+  await scene.push("pushed again", "latest");
+  value(await deleteManifest(scene.calm, on("pushed again", 1)));
+  await write(scene);
+  const purged = await Promise.all(names.map((each) => isPurged(scene, each)));
+  assert.deepEqual(purged, [false, true, true, false, false]);
+});
+
+scenario("a purge outlives other deletions, and the branch that had it", async (scene) => {
+  for (const name of ["binned", "purged"]) await scene.push(name);
+  const longAgoMs = scene.env.clock.now() - nowMs - 100 * 24 * 3_600_000;
+  await write(scene);
+  value(await deleteManifest(scene.calm, on("binned", longAgoMs)));
+  value(await deleteManifest(scene.calm, { ...on("purged", longAgoMs), isPermanent: true }));
+  await scene.calm.transact(requestJournalFill);
+  await write(scene);
+  assert.equal(await scene.manifest("binned"), undefined);
+  await scene.setEpoch("second", { isLost: false });
+  for (let round = 0; round < 2; round += 1) await write(scene);
+  assert.equal((await openJournal(scene.blobs.sideFiles)).branches.length, 1);
+  assert.equal(await isPurged(scene, "purged"), true);
+});
+
+scenario("the removal of an eStargz copy is no purge, and needs no fill", async (scene) => {
+  await scene.push("a");
+  await pushImage(scene.calm, app, testImage("copy"), []);
+  const origin = { original: on("a").digest, isPushed: false };
+  await scene.calm.transact(async (to) => tieCopy(to, on("copy"), origin));
+  await write(scene);
+  const before = (await scene.read(findState))?.fill;
+  value(await deleteCopy(scene.calm, on("copy")));
+  await write(scene);
+  assert.equal((await scene.manifest("copy"))?.type, "deletion");
+  assert.equal(await isPurged(scene, "copy"), false);
+  assert.deepEqual((await scene.read(findState))?.fill, before);
+});
+
+for (const state of ["live", "deleted"]) {
+  scenario(
+    `the purge of a deleted project spares the bin of its ${state} successor`,
+    async (scene) => {
+      const name = "library" as ProjectName;
+      const names = ["only old", "in both"];
+      value(await saveTrashSettings(scene.calm, { retentionMs: 3_600_000 }));
+      await scene.catchUp();
+      for (const each of names) await scene.push(each, "latest");
+      const { id } = (await scene.read((reader) => findProject(reader, name))) ?? assert.fail();
+      value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
+      value(await createProject(scene.calm, { ...by, name, public: false }));
+      await scene.push("in both", "latest");
+      if (state === "live") value(await deleteManifest(scene.calm, on("in both")));
+      else value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
+      await write(scene);
+      const purge = { actor: by.actor, nowMs: scene.env.clock.now(), project: name };
+      const how = { ...purge, isProjectDeleted: true, isNew: true };
+      assert.equal(value(await purgeEntries(scene.calm, { projectId: id }, how)).entries, 2);
+      await write(scene);
+      assert.deepEqual(await Promise.all(names.map((each) => isPurged(scene, each))), [
+        true,
+        false,
+      ]);
+    },
+  );
+}
+
+scenario("purges that wait to be carried over are not noted twice", async (scene) => {
+  await scene.push("a");
+  await write(scene);
+  value(await deleteManifest(scene.calm, { ...on("a", 1), isPermanent: true }));
+  await write(scene);
+  await scene.setEpoch("second", { isLost: false });
+  await collect(compact(await openBranch(scene)));
+  for (let round = 0; round < 2; round += 1) await collect(retire(await openBranch(scene)));
+  const notes = await scene.read((reader) => reader.scan(journalNotes.range(), { limit: 10 }));
+  assert.equal(notes.length, 1);
+});
+
+scenario("a new branch has an index after its first run", async (scene) => {
+  const written: string[] = [];
+  const files = { ...scene.blobs.sideFiles };
+  files.write = (folder, name, bytes) => {
+    written.push(name.endsWith(".index.gz") ? "index" : "part");
+    return scene.blobs.sideFiles.write(folder, name, bytes);
+  };
+  scene.start("one", files);
+  await scene.pass(10);
+  await scene.push("before");
+  await scene.pass(20);
+  written.length = 0;
+  await scene.setEpoch("second", { isLost: true });
+  await scene.push("a");
+  await scene.pass(30);
+  // The fill, which follows and also writes the index, can take long.
+  assert.deepEqual(written.slice(0, 2), ["part", "index"]);
+});
+
+scenario("the branch with a lost purge stays while the store has the image", async (scene) => {
+  await scene.push("a");
+  await write(scene);
+  const goBack = await scene.save();
+  value(await deleteManifest(scene.calm, { ...on("a", 1), isPermanent: true }));
+  await write(scene);
+  await goBack();
+  await scene.setEpoch("second", { isLost: false });
+  for (let round = 0; round < 2; round += 1) await write(scene);
+  assert.equal((await scene.manifest("a"))?.type, "manifest");
+  assert.equal(await isPurged(scene, "a"), true);
+});
+
+scenario(
+  "a changed rule leaves only its kind, in a row that a fill does not renew",
+  async (scene) => {
+    await write(scene);
+    const cut = (await scene.read(findState))?.lastRun;
+    value(await changeConfiguration(scene.calm, { ...by, change: { anonymous_access: false } }));
+    await write(scene);
+    async function rulesAfter(run: number | undefined) {
+      const [branch = assert.fail()] = (await openJournal(scene.blobs.sideFiles)).branches;
+      return (await collect(branch.rows(run)))
+        .map(({ entry }) => entry)
+        .filter(({ type }) => type === "rule");
+    }
+    const { seq } = await scene.read(readHead);
+    const expected = [{ type: "rule", rule: "configuration", changedMs: nowMs, seq }];
+    const later = (await scene.read(findState))?.lastRun;
+    await scene.calm.transact(requestJournalFill);
+    await write(scene);
+    assert.deepEqual([await rulesAfter(cut), await rulesAfter(later)], [expected, []]);
+  },
+);
+
+scenario("a branch covers a commit only once it has written it", async (scene) => {
+  const covers = async (ts: bigint) =>
+    BigInt((await openJournal(scene.blobs.sideFiles)).branches[0]?.coveredTs ?? 0) >= ts;
+  scene.start("one");
+  await scene.pass(10);
+  await scene.push("a");
+  const first = await currentTimestamp(scene.calm);
+  assert.equal(await covers(first), false);
+  await scene.pass(30);
+  assert.equal(await covers(first), true);
+  await scene.push("b");
+  await scene.pass(1);
+  await scene.stopSequencer();
+  await scene.push("in the outbox", "c");
+  const second = await currentTimestamp(scene.calm);
+  await scene.pass(30);
+  assert.equal(await covers(second), false);
+});
+
+scenario("constant pushes rarely replace the index", async (scene) => {
+  let writes = 0;
+  const files = { ...scene.blobs.sideFiles };
+  files.write = (folder, name, bytes) => {
+    if (name.endsWith(".index.gz")) writes += 1;
+    return scene.blobs.sideFiles.write(folder, name, bytes);
+  };
+  scene.start("one", files);
+  await scene.pass(10);
+  writes = 0;
+  for (let n = 0; n < 90; n += 1) {
+    await scene.push(`v${n}`);
+    await scene.pass(20);
+  }
+  assert.ok(writes <= 12, `${writes} writes in half an hour`);
+  await scene.pass(30);
+  await scene.assertCurrent();
+});
+
+scenario("what release 0.5.0 has passed over is unknown until it is read again", async (scene) => {
+  const { sideFiles } = scene.blobs;
+  for (const name of ["a", "b"]) await scene.push(name);
+  await write(scene);
+  assert.equal((await openJournal(sideFiles)).hasLabels, true);
+  const labelId = await scene.label("production");
+  value(await addArtifactLabel(scene.calm, { ...on("a"), labelId }));
+  value(await deleteManifest(scene.calm, { ...on("b"), isPermanent: true }));
+  await scene.pass(1);
+  // That release moves the cursor, keeps unknown properties of the state, and writes its own index.
+  const state = (await scene.read(findState)) ?? assert.fail();
+  const { timeline, runs, fill } = state;
+  await scene.calm.transact(async (to) => {
+    putCursor(to, journalCursor, (await readHead(to)).seq);
+    journalState.put(to, null, { ...state, revision: state.revision + 1 });
+  });
+  const name = indexName(timeline);
+  await sideFiles.write("journal", name, encodeFile(name, [JSON.stringify({ runs, fill })]));
+  const [branch] = (await openJournal(sideFiles)).branches;
+  assert.deepEqual([branch?.hasLabels, branch?.coveredTs], [false, null]);
+  await write(scene);
+  await scene.assertCurrent();
+  assert.equal(await isPurged(scene, "b"), true);
+  assert.equal((await openJournal(sideFiles)).hasLabels, true);
+});
+
+scenario("the files have only the types that release 0.5.0 knows, in its order", async (scene) => {
+  await scene.catchUp();
+  await scene.push("a");
+  await scene.label("production");
+  value(await changeConfiguration(scene.calm, { ...by, change: { anonymous_access: false } }));
+  await write(scene);
+  const source = { sideFiles: scene.blobs.sideFiles, onFault: () => assert.fail() };
+  const held: string[] = [];
+  for (const file of (await scene.files()).filter((name) => !name.endsWith(".index.gz"))) {
+    const keys = (await readFile<Line>(source, file)).map(({ entry }) => {
+      const of = "of" in entry ? entry.of : entry;
+      if (entry.holds !== undefined) held.push(entry.holds.type);
+      assert.ok(of.type !== "label" && of.type !== "rule");
+      return keyOf(of);
+    });
+    assert.deepEqual(keys, keys.toSorted());
+  }
+  assert.deepEqual(new Set(held), new Set(["label", "rule"]));
+});
+
+scenario("a damaged claim neither begins a branch nor drops the cursor", async (scene) => {
+  const current = { id: "c", place: "p", owner: null, fingerprint: "own", inherited: null };
+  const ownership = { claims: ["c"], current: { ...current, isConfirmed: true } };
+  value(await changeBlobOwnership(scene.calm, null, () => ownership));
+  await write(scene);
+  const before = await scene.files();
+  await scene.calm.transact(async (to) => to.put(blobOwnership.key(null), Buffer.of(1)));
+  for (const isContested of [false, true]) {
+    scene.blobs.isContested = async () => isContested;
+    await assert.rejects(scene.catchUp(), { code: "corrupt" });
+  }
+  assert.deepEqual(await scene.files(), before);
+  assert.notEqual(await scene.read((reader) => findCursor(reader, journalCursor)), null);
+});
+
+scenario("a label whose event has no ID is found by a fill", async (scene) => {
+  await write(scene);
+  const id = await scene.label("old");
+  await write(scene);
+  await scene.calm.transact(async (to) => {
+    labelRecords.delete(to, id);
+    const event = { resource: "label", operation: "delete", name: "old", project: null } as const;
+    createOutbox(to, { actor: by.actor, occurredMs: nowMs }).add({ type: "managed", ...event });
+  });
+  await write(scene);
+  await scene.assertCurrent();
+});
+
+scenario("manifests with more labels than one read returns keep them all", async (scene) => {
+  const names = Array.from({ length: 11 }, (_, n) => `v${n}`);
+  const ids = Array.from({ length: artifactLabelsMax }, (_, n) => n + 1);
+  for (const name of names) await scene.push(name);
+  const assignments = names.flatMap((name) => ids.map((labelId) => ({ ...on(name), labelId })));
+  await scene.calm.transact(async (to) => {
+    for (const each of assignments) manifestLabels.put(to, each, true);
+  });
+  await write(scene);
+  for (const name of names) assert.deepEqual(await labelsOf(scene, name), ids);
+  await scene.calm.transact(async (to) => {
+    for (const each of assignments) manifestLabels.delete(to, each);
+  });
+});
+
+scenario(
+  "a deleted repository's record is dated by its deletion, not by the fill",
+  async (scene) => {
+    const repository = `${app}-deleted` as typeof app;
+    const atTs = await currentTimestamp(scene.calm);
+    const record = { state: { type: "condemned", atTs }, createdMs: 1 } as const;
+    await scene.calm.transact(async (to) => repositoryRecords.put(to, repository, record));
+    await scene.pass(60);
+    await scene.catchUp();
+    const deletions = (await scene.entries()).flatMap(
+      (entry) => deletionOf(entry)?.deletedMs ?? [],
+    );
+    assert.deepEqual(deletions, [Number(atTs >> 18n)]);
+    await scene.calm.transact(async (to) => repositoryRecords.delete(to, repository));
+  },
+);
