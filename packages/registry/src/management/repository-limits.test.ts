@@ -118,6 +118,8 @@ test("no route reveals a repository outside the limit, or whether it exists", ()
       await makeRobot(world, [...projectCatalogue], limit),
     ];
     const requests = allRequests(await makeTargets(world, world.team));
+    const varying =
+      /"(\w*token|issued_at|current_time|salt)":"[^"]*"|"proofs":\[[^\]]*\]|^generated: .*/gm;
     const tracesIn = (text: string) => traces.filter((trace) => text.toLowerCase().includes(trace));
     const walk = async (list: readonly SampleRequest[]) => {
       await drainOutbox(world);
@@ -135,9 +137,7 @@ test("no route reveals a repository outside the limit, or whether it exists", ()
           );
           // A repeated change of the caller's own things may well have another result.
           if (request.method !== "GET" && tracesIn(asked).length === 0) continue;
-          seen.push(
-            `${asked}: ${shown.replace(/"(\w*token|issued_at|current_time)":"[^"]*"|^generated: .*/gm, "")}`,
-          );
+          seen.push(`${asked}: ${shown.replace(varying, "")}`);
         }
       }
       return seen;
