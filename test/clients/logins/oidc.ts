@@ -120,8 +120,11 @@ async function prepare(bench: Bench): Promise<readonly Check[]> {
         await site.awaitStatus(["bob", secrets.bob], "/configurations", 200);
         await bob.goto("/admin/users");
         await heading(bob, "Users").waitFor();
+        // An administrator's page that is still loading would be refused, and log errors.
+        await bob.goto("about:blank");
         provider.accounts.set("2", { ...account, groups: [] });
         await site.awaitStatus(["bob", secrets.bob], "/configurations", 403);
+        await bob.goto("/projects");
         await refused("pull", "--quiet", image);
       },
     },
