@@ -32,7 +32,14 @@ import { encodeFile, indexName, type Line } from "./format.ts";
 import { openJournal, readFile } from "./reader.ts";
 import { findState, journalCursor } from "./state.store.ts";
 import { journalNotes, journalState } from "./tables.store.ts";
-import { app, by, collect, createScene, requestJournalFill, scenario } from "./testing/scene.ts";
+import {
+  app,
+  by,
+  collect,
+  type createScene,
+  requestJournalFill,
+  scenario,
+} from "./testing/scene.ts";
 import { compact, retire } from "./upkeep.ts";
 
 type Scene = ReturnType<typeof createScene>;

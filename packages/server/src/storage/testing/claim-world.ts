@@ -4,7 +4,7 @@ import { equal, ok } from "node:assert/strict";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type TestContext } from "node:test";
+import type { TestContext } from "node:test";
 import { createNodeEnv } from "@sampan/env/node";
 import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
@@ -16,7 +16,7 @@ import { startTestS3 } from "@sampan/registry/blobs/s3/testing";
 import { commitBlob, install } from "@sampan/registry/meta";
 import { readEnvironment, resolveConfig } from "../../config/config.ts";
 import { openDataDirectory } from "../../data-directory/data-directory.ts";
-import { type ClaimOptions } from "../blob-claims.ts";
+import type { ClaimOptions } from "../blob-claims.ts";
 import { type BlobStoreOptions, openBlobStore } from "../blob-store.ts";
 import { openLocalStore } from "../local-store.ts";
 
