@@ -345,6 +345,8 @@ async function runPush(
     // The grace periods of garbage collection and retention count from the arrival.
     putRepush(transaction, push, push.nowMs);
   }
+  // A rebuild spares an image that was pushed after its lost deletion, even if the tag has gone since.
+  if (linked && seen.comparison[0] && !pushedMs) putRepush(transaction, push, push.nowMs);
   const isSpared = await sparePush(transaction, push, seen.comparison[0] ?? null);
   addEvents(transaction, plan, { isNew: !linked || isClaimed || isSpared, moved, raised });
   addQuotaWarning(transaction, plan, { tag: moved[0], charged: charged.value });
