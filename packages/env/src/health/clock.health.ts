@@ -37,7 +37,7 @@ export const clockLeap: HealthCheck<{ readonly clock: Clock; readonly canConfirm
     const unusual = leaps.filter(isUnusual);
     const last = unusual.at(-1);
     if (last === undefined) {
-      // A leap that was taken back lies in the future.
+      // A leap that was reversed is dated in the future.
       const large = corrections.findLast((each) => each.isUnconfirmed && each.atMs <= seenMs);
       return large === undefined ? [] : [unconfirmedProblem(large)];
     }

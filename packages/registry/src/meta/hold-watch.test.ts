@@ -66,7 +66,7 @@ for (const kind of reasonKinds) {
     }));
 }
 
-test("the hold interrupts a round and its tasks, which is no failure", () =>
+test("the hold interrupts a round and its tasks without an error", () =>
   withMeta({}, async (meta) => {
     const { clock } = meta.env;
     const signals: AbortSignal[] = [];

@@ -77,7 +77,7 @@ test("one of three registries runs each backup, even if it outlasts the lease", 
   }
 });
 
-test("a copy stops its backup and starts none until it is connected, which is no failure", async () => {
+test("a copy stops its backup and starts none until it is connected, without an error", async () => {
   const { start, started, aborted, until, setCopy } = await setUp();
   const registry = start("copy", lasting(10));
   await until(5);

@@ -211,7 +211,7 @@ async function marked({ store }: RegistryWorld) {
   return (await withSnapshot(store, (it) => listDamaged(it, { after: null, limit: 99 }))).records;
 }
 
-worldTest("a lost blob that no image uses is marked, but is no finding", {}, async (world) => {
+worldTest("a lost blob that no image uses is marked, but not reported", {}, async (world) => {
   await push(world);
   const spare = Buffer.from("spare");
   await world.pushBlob("library/app", spare);
