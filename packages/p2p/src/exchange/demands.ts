@@ -60,7 +60,7 @@ export class Demands {
     const before = this.#mode;
     this.#mode = "whole";
     if (before === "on-demand") {
-      // This call comes first, because the mesh may ask it to read the source at once.
+      // This call comes first, because the mesh may start to read the source at once.
       this.#deps.onAllWanted?.();
       this.#announce(noPieces);
     } else if (before === "undecided") this.repeat();
