@@ -15,6 +15,8 @@ import {
   type EventConsumersDeps,
 } from "./consumer.ts";
 import { createCursor, cursors, lowestCursor, readLag } from "./cursors.ts";
+import { projectOfEvent } from "./event-index.ts";
+import { readEvents } from "./log.ts";
 import { createOutbox } from "./outbox.ts";
 import { purgeEventsBefore } from "./purge.ts";
 import { createSequencer } from "./sequencer.ts";
@@ -53,7 +55,10 @@ async function emit(meta: MetaWorld, ...names: string[]): Promise<void> {
   await meta.calm.transact(async (transaction) => {
     const outbox = createOutbox(transaction, { actor: "tester", occurredMs: nowMs });
     for (const name of names) {
-      outbox.add({ type: "repository.deleted", repository: repository(`library/${name}`) });
+      outbox.add({
+        type: "repository.deleted",
+        repository: repository(name.includes("/") ? name : `library/${name}`),
+      });
     }
   });
 }
@@ -269,3 +274,44 @@ test("the member of a damaged record waits, and misses neither an event nor a pu
     assert.deepEqual(await recorded(meta, "p"), ["resynchronised", "a"]);
     await stop();
   }));
+
+for (const [seed, rates] of [
+  [1, undefined],
+  [2, strictStorm],
+  [3, strictStorm],
+] as const) {
+  test(`a project's damaged record delays only its events, which then arrive once and in order (${seed})`, () =>
+    withMeta({ seed, ...(rates && { rates }) }, async (meta) => {
+      const record = listOf("record-of-damaged");
+      const reading: EventConsumer = {
+        ...recorder("c"),
+        async handle(transaction, events) {
+          if (events.some((event) => projectOfEvent(event) === "damaged")) {
+            await record.get(transaction, null);
+          }
+          await recorder("c").handle(transaction, events);
+        },
+      };
+      await meta.calm.transact(async (at) => at.put(record.key(null), Buffer.from("{")));
+      const stops = [await start(meta, [reading]), await start(meta, [reading], { owner: "two" })];
+      await emit(meta, "a", "damaged/1", "b", "damaged/2");
+      await meta.env.clock.sleep(90_000);
+      await emit(meta, "damaged/3", "c");
+      await meta.env.clock.sleep(90_000);
+      assert.deepEqual(await recorded(meta, "c"), ["a", "b", "c"]);
+      const { events } = await meta.read((reader) => readEvents(reader, { after: 0, limit: 10 }));
+      const first = events.find((event) => projectOfEvent(event) === "damaged");
+      assert.equal((await meta.read(lowestCursor)) + 1, first?.seq);
+
+      await meta.calm.transact(async (at) => record.delete(at, null));
+      const later = Array.from({ length: 40 }, (_, index) => String(index + 4));
+      for (const name of later) {
+        await emit(meta, `damaged/${name}`);
+        await meta.env.clock.sleep(2_000);
+      }
+      await meta.env.clock.sleep(120_000);
+      await Promise.all(stops.map((stop) => stop()));
+      assert.deepEqual(await recorded(meta, "c"), ["a", "b", "c", "1", "2", "3", ...later]);
+      assert.equal(await meta.read((reader) => readLag(reader, "c")), 0);
+    }));
+}

@@ -2,6 +2,7 @@
 // writes commit in the transaction that moves its cursor, so each event takes effect exactly once.
 // Every process runs every consumer. No lease is needed, because two processes that handle the same
 // events conflict on the cursor. The cursors of handlers that wrote nothing move in one shared commit.
+// If a damaged record fails the event of a project, only that project waits (waiting-projects.ts).
 
 import type { Env } from "@sampan/env";
 import { errorMessage } from "@sampan/env";
@@ -14,9 +15,12 @@ import { isUnreadable } from "../meta/record-bytes.ts";
 import { scanPages } from "../meta/scan-pages.ts";
 import { oneSnapshot, withSnapshot } from "../meta/snapshot.ts";
 import type { Table } from "../meta/table.ts";
-import { createCursor, cursors, findCursor, putCursor } from "./cursors.ts";
+import { createCursor, cursors, type Position } from "./cursors.ts";
 import type { LogEvent } from "./event.ts";
-import { countLogged, readEvents, readHead } from "./log.ts";
+import { projectOfEvent } from "./event-index.ts";
+import { readHead } from "./log.ts";
+import { causeOfGap, hasGap, readSpan, type Span, slice } from "./span.ts";
+import { catchUp, startWaiting } from "./waiting-projects.ts";
 
 export interface EventConsumer {
   /** The name of the cursor. It is stored, so it must not change between releases. */
@@ -28,7 +32,8 @@ export interface EventConsumer {
   /**
    * Handles 1 to `batchEventsMax` wanted events, oldest first. It may run several times for the
    * same events, so it must have no effect outside the transaction. If it throws, the consumer
-   * retries with backoff and smaller batches; it never skips an event.
+   * retries with backoff and smaller batches; it never skips an event. The events of one project stay
+   * in order, but those of other projects pass them if the error is that of an unreadable record.
    */
   handle(transaction: Transaction, events: readonly LogEvent[]): Promise<void>;
   /**
@@ -76,7 +81,8 @@ export function consumersOfTable<Id, Value>(
 
 /** Fails at every event, so that its cursor stays and the log and the health check name it. */
 function stalled(name: string, error: unknown): EventConsumer {
-  const fail = () => Promise.reject(error);
+  // The new error is not that of an unreadable record, so no project is set aside.
+  const fail = () => Promise.reject(new Error(errorMessage(error)));
   return { name, wants: () => true, handle: fail, resynchronise: fail };
 }
 
@@ -99,7 +105,6 @@ export interface EventConsumers {
 }
 
 export const batchEventsMax = 100;
-const pageEvents = 500;
 /** The process that sequences events is woken at once, so this poll is only a fallback. */
 const pollMs = 2_000;
 /** How long the stored cursor may stay behind events that the consumer does not want. */
@@ -122,24 +127,19 @@ interface Progress {
   retryAtMs: number;
   /** Whether the handler wrote anything for its last batch. */
   hasWritten: boolean;
+  /** When the events of the waiting projects are tried again. */
+  catchUpAtMs: number;
 }
 
 interface Cursor {
   readonly consumer: EventConsumer;
-  readonly stored: number | null;
+  readonly stored: Position | null;
 }
 
 interface Work {
   readonly consumer: EventConsumer;
   readonly progress: Progress;
   readonly span: Span;
-}
-
-/** The events after `after` and up to `last`. Those that are absent were purged or skipped. */
-interface Span {
-  readonly after: number;
-  readonly last: number;
-  readonly events: readonly LogEvent[];
 }
 
 export function createEventConsumers(env: Env, deps: EventConsumersDeps): EventConsumers {
@@ -195,14 +195,8 @@ class ConsumerLoop implements EventConsumers {
         mayBeIdle ? null : readCursors(snapshot, this.deps.consumers),
       ]);
       if (mayBeIdle && head === seq) return null;
-      return {
-        head,
-        work: await this.readWork(
-          snapshot,
-          head,
-          read ?? (await readCursors(snapshot, this.deps.consumers)),
-        ),
-      };
+      const members = read ?? (await readCursors(snapshot, this.deps.consumers));
+      return { head, members, work: await this.readWork(snapshot, head, members) };
     });
     if (found === null) return pollMs;
     // Handlers that only read share their round trips. Those that write take turns, because they
@@ -213,11 +207,13 @@ class ConsumerLoop implements EventConsumers {
     await forEachConcurrently(reading, handlersTogetherMax, advance);
     for (const work of writing) await advance(work);
     await this.flush();
+    const catchUpTimes = await this.catchUp(found.members);
     const nowMs = this.env.clock.monotonic();
     const dueTimes = [...this.progress.values()].flatMap(({ seq, flushAtMs, retryAtMs }) => {
       const dueMs = seq < found.head ? nowMs : flushAtMs;
       return dueMs === null ? [] : [Math.max(dueMs, retryAtMs)];
     });
+    dueTimes.push(...catchUpTimes);
     if (dueTimes.length === 0) this.settled = { seq: found.head, untilMs: nowMs + recheckMs };
     return Math.min(pollMs, ...dueTimes.map((dueMs) => dueMs - nowMs));
   }
@@ -229,13 +225,13 @@ class ConsumerLoop implements EventConsumers {
     const work: Work[] = [];
     for (const { consumer, stored } of members) {
       if (stored === null) continue;
-      const progress = this.progress.get(consumer.name) ?? progressAt(stored);
-      if (stored >= progress.seq) {
-        progress.seq = stored;
+      const progress = this.progress.get(consumer.name) ?? progressAt(stored.seq);
+      if (stored.seq >= progress.seq) {
+        progress.seq = stored.seq;
         progress.flushAtMs = null;
       }
       current.set(consumer.name, progress);
-      if (stored === head || progress.retryAtMs > this.env.clock.monotonic()) continue;
+      if (stored.seq === head || progress.retryAtMs > this.env.clock.monotonic()) continue;
       const span = spans.get(progress.seq) ?? (await readSpan(reader, progress.seq, head));
       spans.set(progress.seq, span);
       work.push({ consumer, progress, span });
@@ -248,8 +244,9 @@ class ConsumerLoop implements EventConsumers {
   private async advance(consumer: EventConsumer, progress: Progress, page: Span): Promise<void> {
     const nowMs = this.env.clock.monotonic();
     let batchEvents = Math.min(progress.batchEvents, consumer.batchEventsMax ?? batchEventsMax);
+    let wanted: readonly LogEvent[] = [];
     try {
-      const wanted = page.events.filter((event) => consumer.wants(event));
+      wanted = page.events.filter((event) => consumer.wants(event));
       batchEvents = Math.min(batchEvents, wanted.length);
       const firstLeft = wanted[batchEvents];
       const span = firstLeft === undefined ? page : slice(page, page.after, firstLeft.seq - 1);
@@ -281,7 +278,7 @@ class ConsumerLoop implements EventConsumers {
       if (outcome.value !== "unchanged") this.deps.onHandled?.();
     } catch (error) {
       const isTooLarge = error instanceof StoreError && error.code === "too-large";
-      if (isTooLarge && batchEvents > 1) {
+      if ((isTooLarge || isUnreadable(error)) && batchEvents > 1) {
         // Waiting would not help, and would delay all later events.
         progress.batchEvents = batchEvents >> 1;
         return;
@@ -293,7 +290,38 @@ class ConsumerLoop implements EventConsumers {
       });
       progress.batchEvents = Math.max(1, progress.batchEvents >> 1);
       progress.retryAtMs = this.env.clock.monotonic() + backoffMs(backoff, progress.failures++);
+      const [failed] = wanted;
+      if (failed === undefined || !isUnreadable(error)) return;
+      await this.deps.store.transact((at) => startWaiting(at, consumer.name, failed));
+      progress.catchUpAtMs = nowMs + recheckMs;
     }
+  }
+
+  /** Tries the next events of each waiting project. Returns the times of the next attempts. */
+  private async catchUp(members: readonly Cursor[]): Promise<number[]> {
+    const { clock, log } = this.env;
+    const dueTimes: number[] = [];
+    for (const { consumer, stored } of members) {
+      const progress = this.progress.get(consumer.name);
+      if (progress === undefined || stored?.waiting === undefined) continue;
+      if (progress.catchUpAtMs <= clock.monotonic()) {
+        progress.catchUpAtMs = clock.monotonic() + recheckMs;
+        for (const { project } of stored.waiting) {
+          try {
+            const outcome = await this.deps.store.transact((at) => catchUp(at, consumer, project));
+            if (outcome.type !== "committed" || !outcome.value) continue;
+            progress.catchUpAtMs = 0;
+            consumer.onCommitted?.();
+            this.deps.onHandled?.();
+          } catch (error) {
+            const fields = { consumer: consumer.name, project, error: errorMessage(error) };
+            log.warn("an event consumer failed and will retry", fields);
+          }
+        }
+      }
+      dueTimes.push(progress.catchUpAtMs);
+    }
+    return dueTimes;
   }
 
   /** If one cursor is due to be stored, stores all that are behind. */
@@ -309,7 +337,8 @@ class ConsumerLoop implements EventConsumers {
           page.map(([name]) => name),
         );
         for (const [index, [name, { seq }]] of page.entries()) {
-          if ((found[index]?.seq ?? seq) < seq) putCursor(transaction, name, seq);
+          const stored = found[index];
+          if (stored && stored.seq < seq) cursors.put(transaction, name, { ...stored, seq });
         }
       });
       const flushAtMs = outcome.type === "committed" ? null : nowMs + backoff.firstMs;
@@ -328,10 +357,10 @@ export async function readCursors(
       return Promise.all(
         members.map(async (consumer) => {
           try {
-            return { consumer, stored: await findCursor(reader, consumer.name) };
+            return { consumer, stored: await cursors.get(reader, consumer.name) };
           } catch (error) {
             if (!isUnreadable(error)) throw error;
-            return { consumer: stalled(consumer.name, error), stored: 0 };
+            return { consumer: stalled(consumer.name, error), stored: { seq: 0 } };
           }
         }),
       );
@@ -348,21 +377,8 @@ function progressAt(seq: number): Progress {
     failures: 0,
     retryAtMs: 0,
     hasWritten: false,
+    catchUpAtMs: 0,
   };
-}
-
-async function readSpan(reader: Reader, after: number, head: number): Promise<Span> {
-  if (after >= head) return { after, last: after, events: [] };
-  const { events, more } = await readEvents(reader, { after, limit: pageEvents });
-  return { after, last: more ? (events.at(-1)?.seq ?? head) : head, events };
-}
-
-function slice(span: Span, after: number, last: number): Span {
-  return { after, last, events: span.events.filter(({ seq }) => seq > after && seq <= last) };
-}
-
-function hasGap({ after, last, events }: Span): boolean {
-  return events.length < last - after;
 }
 
 /** Handles the part of the span that no other process has handled, and moves the cursor with any writes. */
@@ -371,22 +387,25 @@ async function consume(
   consumer: EventConsumer,
   span: Span,
 ): Promise<"nothing" | "unchanged" | "handled" | "gap"> {
-  const stored = await findCursor(transaction, consumer.name);
-  if (stored === null || stored >= span.last) return "nothing";
-  const rest = slice(span, Math.max(stored, span.after), span.last);
+  const stored = await cursors.get(transaction, consumer.name);
+  if (stored === null || stored.seq >= span.last) return "nothing";
+  const rest = slice(span, Math.max(stored.seq, span.after), span.last);
   const wanted = rest.events.filter((event) => consumer.wants(event));
-  let hasWritten = false;
+  const ready = wanted.filter(
+    (event) => !stored.waiting?.some(({ project }) => project === projectOfEvent(event)),
+  );
+  // Passing a waiting event must conflict with the end of the wait, so it always writes the cursor.
+  let hasWritten = ready.length < wanted.length;
   const watched = onWrite(transaction, () => {
     hasWritten = true;
   });
-  const isPurged =
-    hasGap(rest) && rest.events.length < (await countLogged(transaction, rest.after, rest.last));
-  if (hasGap(rest)) await consumer.resynchronise?.(watched, isPurged ? "purged" : "lost");
-  if (wanted.length > 0) await consumer.handle(watched, wanted);
-  if (wanted.length > 0 && !hasWritten && !hasGap(rest)) return "unchanged";
-  putCursor(transaction, consumer.name, span.last);
-  if (hasGap(rest)) return isPurged ? "gap" : "handled";
-  return wanted.length > 0 ? "handled" : "nothing";
+  const gap = await causeOfGap(transaction, rest);
+  if (gap !== null) await consumer.resynchronise?.(watched, gap);
+  if (ready.length > 0) await consumer.handle(watched, ready);
+  if (wanted.length > 0 && !hasWritten && gap === null) return "unchanged";
+  cursors.put(transaction, consumer.name, { ...stored, seq: span.last });
+  if (gap !== null) return gap === "purged" ? "gap" : "handled";
+  return ready.length > 0 ? "handled" : "nothing";
 }
 
 /** A lock counts as a write. */

@@ -1,6 +1,7 @@
 // The durable positions of event consumers (consumer.ts).
 
 import type { Reader, Transaction } from "@sampan/kv/txn";
+import type { ProjectName } from "../core/project-name.ts";
 import { text } from "../meta/key-formats.ts";
 import { ignoreUnreadable } from "../meta/record-bytes.ts";
 import { json, table } from "../meta/table.ts";
@@ -8,11 +9,23 @@ import { listValues } from "../meta/table-scans.ts";
 import { countLogged, readHead } from "./log.ts";
 import { skipEvents } from "./tables.ts";
 
-/** The last event that each consumer has passed. After its deletion, a handler commits nothing more. */
+export interface Position {
+  /** The last event that the consumer has passed. */
+  readonly seq: number;
+  /** The projects whose events after their own `seq` the consumer has passed without handling them. */
+  readonly waiting?: readonly WaitingProject[] | undefined;
+}
+
+export interface WaitingProject {
+  readonly project: ProjectName;
+  readonly seq: number;
+}
+
+/** After the deletion of its cursor, a handler commits nothing more. */
 export const cursors = table({
   prefix: ["consumers", 1],
   key: text,
-  value: json<{ readonly seq: number }>(),
+  value: json<Position>(),
   name: "the position in the event log of",
   // No event may take effect twice. The unused number makes the consumer resynchronise instead.
   async repair({ transaction }) {
@@ -22,9 +35,15 @@ export const cursors = table({
   },
 });
 
-/** Returns the cursor's sequence number, or null if there is no cursor with this name. */
+/** Returns the event up to which the consumer has handled the events of every project. */
+export function handledUpTo({ seq, waiting = [] }: Position): number {
+  return Math.min(seq, ...waiting.map((each) => each.seq));
+}
+
+/** Returns `handledUpTo` of the cursor, or null if there is no cursor with this name. */
 export async function findCursor(reader: Reader, name: string): Promise<number | null> {
-  return (await cursors.get(reader, name))?.seq ?? null;
+  const position = await cursors.get(reader, name);
+  return position === null ? null : handledUpTo(position);
 }
 
 /**
@@ -33,7 +52,8 @@ export async function findCursor(reader: Reader, name: string): Promise<number |
  */
 export async function lowestCursor(reader: Reader): Promise<number> {
   const all = await listValues(reader, cursors).catch(ignoreUnreadable);
-  return all?.reduce((lowest, { seq }) => Math.min(lowest, seq), Number.POSITIVE_INFINITY) ?? 0;
+  if (all === null) return 0;
+  return all.reduce((low, each) => Math.min(low, handledUpTo(each)), Number.POSITIVE_INFINITY);
 }
 
 export function putCursor(transaction: Transaction, name: string, seq: number): void {

@@ -5,6 +5,7 @@ import { type CheckDeps, createStallWatch, type FindStalls } from "../meta/healt
 import type { LoopFinding } from "../meta/loop.ts";
 import { withSnapshot } from "../meta/snapshot.ts";
 import { type EventConsumersDeps, readCursors } from "./consumer.ts";
+import { handledUpTo } from "./cursors.ts";
 import { readHead } from "./log.ts";
 
 type EventDeps = CheckDeps & Pick<EventConsumersDeps, "consumers">;
@@ -37,14 +38,26 @@ export const eventConsumerStuck: HealthCheck<Deps> = {
       Promise.all([readHead(reader), readCursors(reader, consumers)]),
     );
     const behind = new Map<string, number>();
+    const waiting = new Map<string, string>();
     for (const { consumer, stored } of cursors) {
-      if (stored !== null && stored < head.seq) behind.set(consumer.name, stored);
+      if (stored === null || handledUpTo(stored) >= head.seq) continue;
+      behind.set(consumer.name, handledUpTo(stored));
+      const projects = stored.waiting?.map(({ project }) => project).join(", ");
+      if (projects !== undefined) waiting.set(consumer.name, projects);
     }
-    return findStalls(behind).map((stall) => ({
-      ...stall,
-      message: `The consumer has not handled the events after number ${behind.get(stall.object)}.`,
-      remedy: `Fix the cause that is logged as "an event consumer failed". If there is none, ${restart}.`,
-    }));
+    return findStalls(behind).map((stall) =>
+      waiting.has(stall.object)
+        ? {
+            ...stall,
+            message: `The events of these projects wait for a damaged record: ${waiting.get(stall.object)}.`,
+            remedy: "Run `sampan store check`, and repair the records that it names.",
+          }
+        : {
+            ...stall,
+            message: `The consumer has not handled the events after number ${behind.get(stall.object)}.`,
+            remedy: `Fix the cause that is logged as "an event consumer failed". If there is none, ${restart}.`,
+          },
+    );
   },
 };
 

@@ -3,12 +3,16 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import test, { type TestContext } from "node:test";
+import type { ProjectName } from "../../core/project-name.ts";
 import { readEvents } from "../../events/log.ts";
+import { createOutbox } from "../../events/outbox.ts";
 import { purgeEventsBefore } from "../../events/purge.ts";
 import { answerFaults } from "../../management/testing/answer-faults.ts";
 import { featurePrefix, under } from "../../meta/keys.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
+import { digestOf, repository } from "../../meta/testing/meta-world.ts";
 import { changeBackupSchedule } from "../backup/schedule.store.ts";
+import { projectRecords } from "../projects/tables.store.ts";
 import { replicationPolicies } from "../replication/policies/policies.store.ts";
 import { openPeer, openSite, runPolicy, until } from "../replication/testing/sites.ts";
 import { payloadOf } from "./payloads.ts";
@@ -221,6 +225,20 @@ for (const [name, keyOf, isServed] of [
     await until(() => other.received.length === 1 && one.received.length === Number(isServed));
   });
 }
+
+test("a damaged project delays no webhook of another project", async (t) => {
+  const { site, call } = await start(t);
+  const receiver = await startReceiver(t);
+  await call(`POST ${base}/policies`, 201, policy([{ address: receiver.url }]));
+  await site.store.transact(async (at) => {
+    at.put(projectRecords.key("other" as ProjectName), damaged);
+    const outbox = createOutbox(at, { actor: "tester", occurredMs: Date.now() });
+    const artifact = { repository: repository("other/app"), digest: digestOf("a"), mediaType: "" };
+    outbox.add({ type: "artifact.pushed", ...artifact, tags: [] });
+  });
+  await site.push("team/app:v1", "one");
+  await until(() => receiver.received.length === 1);
+});
 
 test("expiries are announced once, and only the system hears of its robots and backups", async (t) => {
   const { site, call, get } = await start(t);
