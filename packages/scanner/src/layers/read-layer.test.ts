@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { seededRandom } from "@sampan/oci/testing";
+import { seededRandom, tarArchive, tarFile } from "@sampan/oci/testing";
 import type { Detector } from "../detectors/detector.ts";
 import { ScanError } from "../model.ts";
 import { dpkgStatus } from "../testing/layers.ts";
@@ -175,4 +175,11 @@ test("small and large files can be read at any offset and leave no temporary fil
     await fails(indexOf(await tarLayer({ bytes }), options), /: checked$/);
     assert.equal(existsSync(temporaryDirectory), false);
   }
+});
+
+test("a global PAX header does not rename the later files", async () => {
+  const bytes = Buffer.from("10 path=b\n");
+  const global = { type: "other", flag: "g", path: "g", bytes } as const;
+  const layer = tarArchive([global, tarFile(statusPath, status, { pax: { uid: "1" } })]);
+  assert.equal((await indexOf(Buffer.from(layer))).files[0]?.path, statusPath);
 });

@@ -80,6 +80,8 @@ class LayerReader {
   async read(layer: AsyncIterable<Buffer>): Promise<LayerIndex> {
     const { limits } = this.#options;
     const archive = extract(tarOptions);
+    // Container runtimes ignore global PAX headers. tar-stream would copy one into each later PAX header.
+    Object.defineProperty(archive, "_paxGlobal", { get: () => null, set: () => {} });
     // The pipeline reports an error through the archive.
     pipeline(decompress(layer, limits), archive, () => {});
     let entries = 0;
