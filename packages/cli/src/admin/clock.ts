@@ -13,8 +13,9 @@ export const clockNoun: Noun = {
     verb({
       name: "confirm",
       description:
-        "Confirm that the registry's clock is right. Deletions by age then count the time that " +
-        "it skipped, without waiting for a day. Requires an administrator.",
+        "Confirm that the registry's clock is right after a leap. Until then, retention, the recycle " +
+        "bin and garbage collection leave the skipped time out of all ages: for a day, or for good " +
+        "after a leap of over four days. Requires an administrator.",
       notes: "It fails if the registry's clock differs from the given time by over a minute.",
       options: [
         {
