@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { listBackups } from "./catalog.ts";
-import type { BackupSource, Origin } from "./source.ts";
+import type { BackupSource, Lineage, Origin } from "./source.ts";
 import { backUp } from "./testing/fixtures.ts";
 import { createMemoryDestination } from "./testing/memory-destination.ts";
 import { createMemorySource } from "./testing/memory-source.ts";
@@ -69,4 +69,45 @@ test("a source that objects to pruning, or cannot be asked, gets its backup and 
   ]);
   assert.deepEqual((await take(() => Promise.reject(new Error("no route")))).deleted, []);
   assert.equal((await take(async () => null)).deleted.length, 3);
+});
+
+/** A store whose registry backs up on the given days. A snapshot of it remembers the same backups. */
+function storeWith(
+  take: ReturnType<typeof setUp>["take"],
+  start: string,
+  earlier: Lineage["starts"] = [],
+) {
+  let starts = earlier;
+  return {
+    snapshot: (next: string) => storeWith(take, next, starts),
+    async backUp(day: number) {
+      starts = [[start, day * dayMs], ...earlier];
+      return take({ ...original, lineage: { starts, forgottenMs: 0 } }, day);
+    },
+  };
+}
+
+test("a disk snapshot and its original each prune only their own backups", async () => {
+  const { take, listed } = setUp();
+  const first = storeWith(take, "first");
+  await first.backUp(1);
+  const copy = first.snapshot("copy");
+  await first.backUp(2);
+  assert.match((await copy.backUp(3)).warnings.join(), /no record of backup/);
+  for (const day of [4, 5]) await copy.backUp(day);
+  assert.deepEqual(await listed(), ["original 2", "original 5"]);
+  assert.match((await first.backUp(30)).warnings.join(), /no record of backup/);
+  assert.deepEqual(await listed(), ["original 5", "original 30"]);
+});
+
+test("a restored volume prunes the backups that it has no record of after 35 days", async () => {
+  const { take, listed } = setUp();
+  const first = storeWith(take, "first");
+  await first.backUp(1);
+  const restored = first.snapshot("restored");
+  await first.backUp(2);
+  for (const day of [3, 36]) await restored.backUp(day);
+  assert.deepEqual(await listed(), ["original 2", "original 36"]);
+  assert.deepEqual((await restored.backUp(37)).warnings, []);
+  assert.deepEqual(await listed(), ["original 37"]);
 });

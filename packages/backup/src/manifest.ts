@@ -139,9 +139,15 @@ function isManifest(fields: Fields): fields is Fields & Manifest {
   );
 }
 
+function isLineage(value: unknown): boolean {
+  const { starts, forgottenMs } = fieldsOf(value);
+  const isStart = (it: unknown) => Array.isArray(it) && typeof it[0] === "string" && isCount(it[1]);
+  return isCount(forgottenMs) && Array.isArray(starts) && starts.every(isStart);
+}
+
 function isOrigin(value: unknown): boolean {
   const { kind, installation, version, timestamp, recordFormat, timeMs } = fieldsOf(value);
-  const { incarnation = "", masterKey = "", moved } = fieldsOf(value);
+  const { incarnation = "", masterKey = "", moved, lineage } = fieldsOf(value);
   const move = fieldsOf(moved);
   return (
     (kind === "registry" || kind === "kv") &&
@@ -149,6 +155,7 @@ function isOrigin(value: unknown): boolean {
       (text) => typeof text === "string",
     ) &&
     (moved === undefined || (typeof move["from"] === "string" && isCount(move["timeMs"]))) &&
+    (lineage === undefined || isLineage(lineage)) &&
     isCount(recordFormat) &&
     typeof timeMs === "number" &&
     !Number.isNaN(new Date(timeMs).getTime())

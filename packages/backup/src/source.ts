@@ -51,6 +51,8 @@ export interface Origin {
   readonly incarnation?: string;
   /** After a move or a copy: the incarnation before the first one, and the time of the latest. */
   readonly moved?: { readonly from: string; readonly timeMs: number };
+  /** Tells the backups of a disk snapshot from those of its original, which has the same incarnation. */
+  readonly lineage?: Lineage;
   /** The ID of the master key that a restored registry needs. Releases before 0.6.0 do not record it. */
   readonly masterKey?: string;
   /** The IDs of the keys that the source's master key file had. It is set together with `masterKey`. */
@@ -63,6 +65,14 @@ export interface Origin {
   readonly timestamp: string;
   /** The same time in milliseconds since the epoch. */
   readonly timeMs: number;
+}
+
+/** The backups that a store remembers having begun. */
+export interface Lineage {
+  /** For each start of a registry, its ID and the time of its last backup. The first is this backup. */
+  readonly starts: readonly (readonly [id: string, timeMs: number])[];
+  /** The starts whose last backup was at or before this time have been dropped. */
+  readonly forgottenMs: number;
 }
 
 /** Consecutive chunks, which are written concurrently. */

@@ -112,6 +112,10 @@ export interface ApiBackupOrigin {
   readonly installation: string;
   readonly incarnation: string;
   readonly moved?: { readonly from: string; readonly timeMs: number };
+  readonly lineage?: {
+    readonly starts: readonly (readonly [id: string, timeMs: number])[];
+    readonly forgottenMs: number;
+  };
   readonly masterKey?: string;
   readonly masterKeysInFile?: readonly string[];
   readonly version: string;

@@ -15,7 +15,7 @@ import { createOutbox } from "../../events/outbox.ts";
 import { fields, text, u64 } from "../../meta/key-formats.ts";
 import { type CommitFailure, runTransaction } from "../../meta/outcome.ts";
 import { empty, json, table } from "../../meta/table.ts";
-import { incarnationId, millisecondsOf, putMissingIds } from "./origin.store.ts";
+import { incarnationId, millisecondsOf, noteBackup } from "./origin.store.ts";
 
 export const holdsMax = 16;
 export const holdLifeMs = 120_000;
@@ -66,7 +66,7 @@ export function createHold(
     await transaction.lock([incarnationId.key(null)], { hot: true });
     if (await hasHold(transaction, id)) return ok(null);
     if ((await listHolds(transaction)).length >= holdsMax) return err({ code: "too-many" });
-    await putMissingIds(transaction, ids);
+    await noteBackup(transaction, ids);
     backupHolds.put(transaction, id, holdFrom(transaction, String(transaction.startTs)));
     createOutbox(transaction, { actor, occurredMs: env.clock.now() }).add({
       type: "managed",

@@ -2,6 +2,8 @@
 
 import { IoError } from "@sampan/env";
 import type { Reader, Timestamp, Transaction } from "@sampan/kv/txn";
+import { computeDigest, digestHex } from "@sampan/oci/model";
+import { findBlobOwnership } from "../../meta/blob-ownership.ts";
 import { single } from "../../meta/key-formats.ts";
 import { json, setting, table } from "../../meta/table.ts";
 import type { ApiBackupOrigin } from "../../schema/index.ts";
@@ -17,7 +19,10 @@ interface IdRecord {
   readonly id: string;
 }
 
-interface Incarnation extends IdRecord, Pick<ApiBackupOrigin, "moved"> {}
+interface Incarnation extends IdRecord, Pick<ApiBackupOrigin, "moved" | "lineage"> {}
+
+/** The list goes into a header of each backup's response. */
+const startsMax = 32;
 
 /** The next backup creates another, and needs a new destination. The old backups can still be restored. */
 export const installationId = setting<IdRecord>("installation-id", {
@@ -39,13 +44,25 @@ export const restoredFrom = setting<{ readonly backup: string }>("restored-from"
   repair: "delete",
 });
 
-export async function putMissingIds(transaction: Transaction, ids: Ids): Promise<void> {
+/** Creates the IDs that are missing, and adds the backup to the lineage. */
+export async function noteBackup(transaction: Transaction, ids: Ids): Promise<void> {
   if ((await installationId.get(transaction, null)) === null) {
     installationId.put(transaction, null, { id: ids.installation });
   }
-  if ((await transaction.get(incarnationId.key(null))) === null) {
-    incarnationId.put(transaction, null, { id: ids.incarnation });
-  }
+  const known: Incarnation = (await incarnationId.get(transaction, null)) ?? {
+    id: ids.incarnation,
+  };
+  // Every start replaces the claim on the blobs, so a snapshot that runs has another one than its original.
+  const claim = (await findBlobOwnership(transaction))?.current?.id ?? "";
+  const start = digestHex(computeDigest(Buffer.from(claim))).slice(0, 8);
+  const { starts = [], forgottenMs = 0 } = known.lineage ?? {};
+  const timeMs = Math.max(millisecondsOf(transaction.startTs), (starts[0]?.[1] ?? 0) + 1);
+  const all = [[start, timeMs] as const, ...starts.filter(([id]) => id !== start)];
+  const lineage = {
+    starts: all.slice(0, startsMax),
+    forgottenMs: all[startsMax]?.[1] ?? forgottenMs,
+  };
+  incarnationId.put(transaction, null, { ...known, lineage });
 }
 
 /** Sets the later backups of a store that was moved or copied apart from those that it has made so far. */
@@ -58,14 +75,14 @@ export async function renewIncarnation(transaction: Transaction, id: string): Pr
 }
 
 /** Call it only after a hold was created. */
-export async function readIds(reader: Reader): Promise<Ids & Pick<Incarnation, "moved">> {
+export async function readIds(reader: Reader): Promise<Ids & Omit<Incarnation, "id">> {
   const installation = await installationId.get(reader, null);
   const incarnation = await incarnationId.get(reader, null);
   if (installation === null || incarnation === null) {
     throw new IoError("corrupt", "the store has a backup hold but no installation id");
   }
-  const { id, moved } = incarnation;
-  return { installation: installation.id, incarnation: id, ...(moved && { moved }) };
+  const { id, ...history } = incarnation;
+  return { installation: installation.id, incarnation: id, ...history };
 }
 
 /** Returns the physical part of a timestamp, in milliseconds since the epoch. */
