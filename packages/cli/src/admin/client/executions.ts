@@ -2,6 +2,7 @@
 
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
+import { printable } from "../../output.ts";
 import type { ApiResponse } from "./server-client.ts";
 import type { Call } from "./verb.ts";
 
@@ -36,4 +37,19 @@ export async function warnIfPaused(call: Call, queue: string): Promise<void> {
   if (found?.hold) warn(terminal, `except for dry runs, the ${queue} queue is ${found.hold}`);
   if (!found?.paused) return;
   warn(terminal, `the ${queue} queue is paused; resume it with: sampan job resume ${queue}`);
+}
+
+const queuePollMs = 5_000;
+
+/** Returns a function that says why the jobs of a queue wait, or null. It caches the answer. */
+export function watchHold(call: Call, queue: string | undefined): () => Promise<string | null> {
+  let hold: string | null = null;
+  let dueMs = 0;
+  return async () => {
+    if (queue === undefined || performance.now() < dueMs) return hold;
+    const found = (await findQueue(call, queue))?.hold;
+    hold = found ? printable(found) : null;
+    dueMs = performance.now() + queuePollMs;
+    return hold;
+  };
 }

@@ -7,7 +7,7 @@ import type { ApiJobExecution } from "@sampan/registry/schema";
 import { CommandFailure } from "../../failure.ts";
 import { warn } from "../../ignored-flags.ts";
 import { printJson } from "../../output.ts";
-import { warnIfPaused } from "./executions.ts";
+import { warnIfPaused, watchHold } from "./executions.ts";
 import { printList } from "./lists.ts";
 import { printDone, printObject } from "./results.ts";
 import { wholeSeconds } from "./times.ts";
@@ -59,7 +59,10 @@ function runVerb<Options extends object>({ words, what, path, ...work }: Recurri
       const { headers } = await call.server.demand(`POST ${path}/schedule`, { body });
       const id = headers.get("location")?.split("/").at(-1) ?? "";
       await warnIfPaused(call, work.queue);
-      if (call.options.wait === true) return waitFor(call, { path, ...work }, id);
+      if (call.options.wait === true) {
+        const queue = parameters["dry_run"] === true ? undefined : work.queue;
+        return waitFor(call, { what, path, ...work }, { id, queue });
+      }
       const text = `started ${what} ${id}; follow it with: sampan ${words} logs ${id}`;
       printDone(call, { text, json: { id: Number(id) }, name: id });
     },
@@ -70,10 +73,11 @@ const pollMs = 500;
 
 async function waitFor(
   call: Call,
-  { path, result: resultOf }: Pick<Recurring<object>, "path" | "result">,
-  id: string,
+  { what, path, result: resultOf }: Pick<Recurring<object>, "what" | "path" | "result">,
+  { id, queue }: { readonly id: string; readonly queue: string | undefined },
 ): Promise<void> {
-  for (;;) {
+  const readHold = watchHold(call, queue);
+  for (let shown: string | null = null; ; ) {
     const { body: run } = await call.server.demand(`GET ${path}/:id`, { params: { id } });
     const state = run.job_status.toLowerCase();
     if (!/^(pending|running|scheduled)$/.test(state)) {
@@ -83,6 +87,9 @@ async function waitFor(
       if (state === "success") return;
       throw new CommandFailure(`the job finished with status ${state}`);
     }
+    const hold = await readHold();
+    if (hold !== shown) call.terminal.err(`${what} ${id} is ${hold ?? "no longer on hold"}\n`);
+    shown = hold;
     await sleep(pollMs);
   }
 }

@@ -19,5 +19,6 @@ test("a wait that times out says that the execution is on hold", async (context)
   });
   const { code, err } = await run(["preheat-policy", "run", "team-a", "releases", "--timeout=1"]);
   equal(code, 1);
+  match(err, /waiting for execution 7 of releases: on hold until later/);
   match(err, /did not finish in 1 s; it is on hold until later/);
 });

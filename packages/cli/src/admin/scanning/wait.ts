@@ -3,8 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "@sampan/env/backoff";
 import { CommandFailure } from "../../failure.ts";
-import { printable } from "../../output.ts";
-import { findQueue } from "../client/executions.ts";
+import { watchHold } from "../client/executions.ts";
 import { parseWholeUnits } from "../client/times.ts";
 import type { Call, VerbOption } from "../client/verb.ts";
 
@@ -41,15 +40,17 @@ const reminderMs = 15_000;
 export async function waitFor<State>(call: Call<WaitOptions>, job: Job<State>): Promise<State> {
   const timeoutS = call.options.timeout ?? job.defaultTimeoutS;
   const startMs = performance.now();
+  const readHold = watchHold(call, job.queue);
   let printed = { text: "", atMs: 0 };
   for (let polls = 0; ; polls++) {
     const state = await job.read();
-    const text = job.progress(state);
-    if (text === null) return state;
+    const progress = job.progress(state);
+    if (progress === null) return state;
+    const hold = await readHold();
+    const text = hold ?? progress;
     const elapsedMs = performance.now() - startMs;
     if (elapsedMs >= timeoutS * 1000) {
-      const hold = job.queue && (await findQueue(call, job.queue))?.hold;
-      const fate = hold ? `is ${printable(hold)}` : `continues on the server (${text})`;
+      const fate = hold ? `is ${hold}` : `continues on the server (${text})`;
       throw new CommandFailure(`${job.name} did not finish in ${timeoutS} s; it ${fate}`);
     }
     if (text !== printed.text || elapsedMs - printed.atMs >= reminderMs) {
