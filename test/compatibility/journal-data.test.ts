@@ -30,4 +30,13 @@ test("the journal of release 0.5.0 brings back its images, but not a deleted one
   await assertContent(send, content);
   await assertViews(send, { [referrers]: views[referrers] });
   assert.equal((await send("GET", binned[0][0])).status, 404);
+
+  // That journal has no labels, so the rules that may depend on them wait.
+  const queues: { job_type: string; hold?: string }[] = (
+    await send("GET", "jobservice/queues")
+  ).json();
+  for (const name of ["RETENTION", "REPLICATION"]) {
+    const queue = queues.find((it) => it.job_type === name);
+    assert.match(queue?.hold ?? "", /on hold until `sampan store accept-loss`/, name);
+  }
 });
