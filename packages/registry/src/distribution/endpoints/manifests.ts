@@ -68,6 +68,10 @@ import {
   versionHeadersOf,
 } from "./tag-versions.ts";
 
+const undecidedMessage =
+  "the metadata store has lost commits, and the registry is checking which images they had deleted " +
+  "permanently; try again";
+
 export async function getManifest(context: DistributionContext, call: Call): Promise<Reply> {
   const reference = parseReference(call.argument);
   if (!reference.ok) return badReference(call, reference.error);
@@ -79,7 +83,9 @@ export async function getManifest(context: DistributionContext, call: Call): Pro
       (await findManifest(reader, call.repository, reference.value)) ??
       (await findByLazyTag(reader, call.repository, reference.value, findManifest));
     const hiding = found !== null && context.purges?.hides(reader, call.repository, found);
-    if (hiding && (await hiding)) found = null;
+    const hidden = hiding && (await hiding);
+    if (hidden === "undecided") return tryAgainReply(undecidedMessage);
+    if (hidden) found = null;
     if (isCounted && scannedRepositoryOf(call.identity) !== null) {
       isCounted = !(await readConfiguration(reader)).scanner_skip_update_pulltime;
     }
@@ -174,7 +180,9 @@ export async function headManifest(context: DistributionContext, call: Call): Pr
       (await statUndamagedManifest(reader, call.repository, reference.value)) ??
       (await findByLazyTag(reader, call.repository, reference.value, statUndamagedManifest));
     const hiding = found !== null && context.purges?.hides(reader, call.repository, found);
-    if (hiding && (await hiding)) found = null;
+    const hidden = hiding && (await hiding);
+    if (hidden === "undecided") return tryAgainReply(undecidedMessage);
+    if (hidden) found = null;
     const checking = found === null ? null : context.pullPolicy.check(reader, call, found);
     const denial = checking === null ? null : await checking;
     if (denial !== null) return pullDeniedReply(context, call, denial);

@@ -130,8 +130,8 @@ function createScene({ env, calm }: MetaWorld) {
       await scene.gate.pass(name);
       return Math.round((env.clock.monotonic() - startMs) / 1_000) * 1_000;
     },
-    hides: ({ digest }: TestManifest): Promise<boolean> =>
-      withSnapshot(scene.store, async (it) => scene.gate.hides(it, app, { digest })),
+    hides: ({ digest }: TestManifest, pushedMs = 0) =>
+      withSnapshot(scene.store, async (it) => scene.gate.hides(it, app, { digest, pushedMs })),
     async setReadOnly(read_only: boolean): Promise<void> {
       value(await changeConfiguration(scene.store, { ...by, change: { read_only } }));
     },
@@ -299,6 +299,29 @@ scenario("without a comparison, only the first requests wait, and repairs stay h
   assert.deepEqual([await s.hides(good), await s.mayRepair(leaked)], [false, false]);
 });
 
+for (const isStuck of [false, true]) {
+  const outcome = isStuck ? "only until it is stuck" : "until it is complete";
+  scenario(`a slow listing refuses older manifests ${outcome}`, async (s) => {
+    await s.lose(() => s.purge(leaked));
+    const { clock } = s.env;
+    const { sideFiles } = s.disk;
+    const { read } = sideFiles;
+    let files = 0;
+    sideFiles.read = async (folder, name) => {
+      if (folder !== "journal") return read(folder, name);
+      if (isStuck && ++files > 1 && !name.includes("index")) throw new IoError("io", "unreadable");
+      await clock.sleep(4_000);
+      return read(folder, name);
+    };
+    const comparing = s.compare();
+    assert.equal(await s.waitMs(), 5_000);
+    const justPushed = await s.hides(good, Number.MAX_SAFE_INTEGER);
+    assert.deepEqual([await s.hides(leaked), justPushed], ["undecided", false]);
+    await comparing;
+    assert.deepEqual([await s.hides(good), await s.has(leaked)], [false, [isStuck]]);
+  });
+}
+
 scenario("read-only mode hides a purged image, and deletes it when it ends", async (s) => {
   await s.lose(() => s.purge(leaked));
   await s.setReadOnly(true);
@@ -416,6 +439,22 @@ const doubts: Record<string, (scene: Scene) => Promise<void>> = {
     await s.lose(() => s.purge(leaked));
     const [part = ""] = (await listJournal(s.disk.sideFiles)).slice(-2);
     await s.disk.sideFiles.write("journal", part, Buffer.from("torn"));
+  },
+  async "a file is missing that the index does not list yet"(s) {
+    await s.journal();
+    const { sideFiles } = s.disk;
+    const before = await listJournal(sideFiles);
+    const name = before.at(-1) ?? "";
+    const index = (await sideFiles.read("journal", name)) ?? assert.fail();
+    await s.lose(async () => {
+      await s.push(testImage("lost"));
+      await s.journal();
+      await s.push(good, "brief");
+      value(await deleteTag(s.store, { ...by, tag: tag("brief") }));
+    });
+    await sideFiles.write("journal", name, index);
+    const added = (await listJournal(sideFiles)).filter((file) => !before.includes(file));
+    await sideFiles.delete("journal", added[0] ?? assert.fail());
   },
   async "release 0.5.0 has written the journal's index"(s) {
     await s.lose(() => s.purge(leaked));

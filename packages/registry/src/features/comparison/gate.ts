@@ -1,6 +1,7 @@
-// Keeps /v2/ requests away from images that lost commits had purged, until they are purged again. No other
-// request may fail for that, because the journal may be huge or unreadable. So requests wait only in the
-// first seconds, which is usually enough, and after that only the listed manifests are hidden.
+// Keeps /v2/ requests away from images that lost commits had purged, until they are purged again. Requests
+// wait only in the first seconds, which is usually enough. After that, older manifests are refused for as
+// long as the listing makes progress, so an unreadable journal stops no pull. Once the list is complete, only
+// its manifests are hidden.
 //
 // Hot path. A new epoch replaces the gate, so once it has found no purges left, it never reads again.
 
@@ -8,30 +9,38 @@ import type { Env } from "@sampan/env";
 import type { Reader, Store } from "@sampan/kv/txn";
 import type { RepositoryName } from "@sampan/oci/model";
 import type { ManifestStat } from "../../content/manifests/manifests.ts";
-import { readEpoch } from "../../meta/epoch.ts";
+import { type Epoch, readEpoch } from "../../meta/epoch.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
 import { hasPurgesLeft } from "./progress.store.ts";
-import { comparisons, lostPurges } from "./tables.store.ts";
+import { type Comparison, comparisons, lostPurges } from "./tables.store.ts";
 
 export interface PurgeGate {
   /** Returns null if no request has to wait. */
   pass(repository: RepositoryName): null | Promise<void>;
   /** Returns true if the manifest, or the original of this eStargz copy, is about to be purged again. */
-  hides(reader: Reader, repository: RepositoryName, manifest: Shown): false | Promise<boolean>;
+  hides(reader: Reader, repository: RepositoryName, manifest: Shown): false | Promise<Hidden>;
 }
 
-type Shown = Pick<ManifestStat, "digest" | "origin">;
+/** `undecided` asks the client to try again. */
+type Hidden = boolean | "undecided";
+
+type Shown = Pick<ManifestStat, "digest" | "origin" | "pushedMs">;
 
 const pollMs = 250;
 /** It counts from the first request that waits, and is the same for all later ones. */
 const waitMsMax = 5_000;
+/** A listing without progress for this long is stuck. Another registry takes over sooner after a crash. */
+const stallMs = 20_000;
+/** Pulls resume after this time even if the listing is merely slow. */
+const refuseMsMax = 5 * 60_000;
 
 type Closed = "never" | "not-now" | "all" | "listed";
 
 export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
   let isOpen = false;
   let untilMs = Number.POSITIVE_INFINITY;
+  let seen: { readonly beat: number; readonly atMs: number; readonly firstMs: number } | undefined;
   /** Concurrent requests share one read. */
   let reading: Promise<Closed> | null = null;
 
@@ -53,12 +62,26 @@ export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
     }
   }
 
-  async function hides(reader: Reader, repository: RepositoryName, { digest, origin }: Shown) {
+  function isListing({ beat }: Comparison): boolean {
+    if (beat === undefined) return false;
+    const nowMs = clock.monotonic();
+    if (seen?.beat !== beat) seen = { beat, atMs: nowMs, firstMs: seen?.firstMs ?? nowMs };
+    return nowMs - seen.atMs < stallMs && nowMs - seen.firstMs < refuseMsMax;
+  }
+
+  async function hides(reader: Reader, repository: RepositoryName, shown: Shown): Promise<Hidden> {
+    const { digest, origin, pushedMs = 0 } = shown;
     const digests = origin?.isPushed === false ? [digest, origin.original] : [digest];
     const [comparison, rows] = await Promise.all([
       comparisons.get(reader, null),
       reader.getMany(digests.map((each) => lostPurges.key({ repository, digest: each }))),
     ]);
+    if (comparison?.phase === "finding" && isListing(comparison)) {
+      const epoch = await readEpoch(reader);
+      // An eStargz copy can be newer than the loss although its original is not.
+      const isNew = digests.length === 1 && pushedMs > (epoch.keepsBeforeMs ?? pushedMs);
+      return hasLostChanges(epoch) && !isNew && "undecided";
+    }
     // An unfinished list still has the manifests that were pushed again.
     return comparison?.phase === "purging" && rows.some((row) => row !== null);
   }
@@ -70,12 +93,11 @@ export function createPurgeGate({ clock }: Env, store: Store): PurgeGate {
 }
 
 /** A failover that is not known to have lost a change must not depend on the journal's files. */
+const hasLostChanges = ({ loss, settledMs }: Epoch) => loss !== null || settledMs !== undefined;
+
 async function readClosed(reader: Reader): Promise<Closed> {
-  const [comparison, { loss, settledMs }] = await Promise.all([
-    comparisons.get(reader, null),
-    readEpoch(reader),
-  ]);
+  const [comparison, epoch] = await Promise.all([comparisons.get(reader, null), readEpoch(reader)]);
   if (!hasPurgesLeft(comparison)) return "never";
   if (comparison.phase === "purging") return "listed";
-  return loss !== null || settledMs !== undefined ? "all" : "not-now";
+  return hasLostChanges(epoch) ? "all" : "not-now";
 }

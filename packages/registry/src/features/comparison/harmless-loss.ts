@@ -14,7 +14,7 @@ import {
 import { readEntries } from "../journal/records.store.ts";
 import { dismissLoss } from "../lost-commits/decision.ts";
 import { changedLabels, isKept } from "./difference.core.ts";
-import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
+import { type ComparisonDeps, openLostRows, readUnbrokenTs } from "./lost-rows.ts";
 import { advance } from "./progress.store.ts";
 import type { Comparison, Cut } from "./tables.store.ts";
 
@@ -40,6 +40,9 @@ export async function endHarmlessLoss(
   }
   if (!branch.hasLabels) return "the journal may lack labels and changes of rules";
   if (BigInt(branch.coveredTs ?? -1) < BigInt(lastTs)) return "the journal lacks the last commits";
+  if (BigInt((await readUnbrokenTs(deps, cut)) ?? -1) < BigInt(lastTs)) {
+    return "a recent file of the journal is missing, or was never finished";
+  }
   for await (const page of lost.pages(comparison.after, (_, row) => row)) {
     signal.throwIfAborted();
     const missed = await findMissed(snapshotPerRead(store), page, cut);

@@ -4,7 +4,15 @@ import type { Store } from "@sampan/kv/txn";
 import type { BlobStore } from "../../blobs/blobs.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { keyOf, type Row } from "../journal/entries.core.ts";
-import { type JournalBranch, merge, openJournal } from "../journal/reader.ts";
+import { decodeFile, indexName, partName, partsIn, runNumberOf, runOf } from "../journal/format.ts";
+import {
+  type JournalBranch,
+  listJournal,
+  merge,
+  openJournal,
+  readFile,
+} from "../journal/reader.ts";
+import { type BranchIndex, laterTs } from "../journal/state.core.ts";
 import { findState } from "../journal/state.store.ts";
 import type { Cut } from "./tables.store.ts";
 
@@ -48,4 +56,29 @@ export async function openLostRows({ store, blobs }: ComparisonDeps, cut: Cut): 
       if (page.length > 0) yield page;
     },
   };
+}
+
+/**
+ * Returns the timestamp up to which the files of the cut's branch are certainly complete. The index lacks
+ * the latest runs, so only a gap in the numbers shows that a file of those is missing. A failed write or an
+ * unfinished compaction leaves a gap too, and cannot be told from that.
+ */
+export async function readUnbrokenTs({ blobs }: ComparisonDeps, cut: Cut): Promise<string | null> {
+  const { sideFiles } = blobs;
+  const source = { sideFiles, onFault: () => undefined };
+  const [index] = await readFile<BranchIndex>(source, indexName(cut.branch));
+  let coveredTs = index?.coveredTs ?? null;
+  let number = Math.max(cut.run, ...(index?.runs ?? []).map(({ name }) => runNumberOf(name)));
+  const parts = partsIn(await listJournal(sideFiles), cut.branch);
+  const unlisted = parts.filter((part) => runNumberOf(part) > number);
+  for (const run of new Set(unlisted.map(runOf))) {
+    const last = partName(run, unlisted.filter((part) => runOf(part) === run).length - 1);
+    // Only the last part has the timestamp, so this also fails if any other part is missing.
+    const bytes = await sideFiles.read("journal", last);
+    const header = bytes && decodeFile(last, bytes)?.header;
+    number += 1;
+    if (runNumberOf(run) !== number || header?.coveredTs === undefined) break;
+    coveredTs = laterTs(coveredTs, header.coveredTs);
+  }
+  return coveredTs;
 }
