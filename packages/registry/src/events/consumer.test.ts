@@ -280,7 +280,7 @@ for (const [seed, rates] of [
   [2, strictStorm],
   [3, strictStorm],
 ] as const) {
-  test(`a project's damaged record delays only its events, which then arrive once and in order (${seed})`, () =>
+  test(`a damaged record delays only its project's events, and loses none (${seed})`, () =>
     withMeta({ seed, ...(rates && { rates }) }, async (meta) => {
       const record = listOf("record-of-damaged");
       const reading: EventConsumer = {

@@ -11,6 +11,7 @@ import { readHead } from "./log.ts";
 type EventDeps = CheckDeps & Pick<EventConsumersDeps, "consumers">;
 type Deps = EventDeps & { readonly findStalls: FindStalls };
 
+const logged = "an event consumer failed";
 const restart = "restart the registry, and report it with `sampan doctor --bundle FILE`";
 
 export const eventLogStuck: LoopFinding = {
@@ -55,7 +56,7 @@ export const eventConsumerStuck: HealthCheck<Deps> = {
         : {
             ...stall,
             message: `The consumer has not handled the events after number ${behind.get(stall.object)}.`,
-            remedy: `Fix the cause that is logged as "an event consumer failed". If there is none, ${restart}.`,
+            remedy: `Fix the cause that is logged as "${logged}". If there is none, ${restart}.`,
           },
     );
   },

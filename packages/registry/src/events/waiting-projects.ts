@@ -4,10 +4,10 @@
 
 import type { Transaction } from "@sampan/kv/txn";
 import type { ProjectName } from "../core/project-name.ts";
-import type { EventConsumer } from "./consumer.ts";
 import { cursors } from "./cursors.ts";
 import type { LogEvent } from "./event.ts";
 import { projectOfEvent } from "./event-index.ts";
+import type { EventConsumer } from "./handler.ts";
 import { causeOfGap, readSpan, slice } from "./span.ts";
 
 /** If more projects fail, the damaged record is probably a shared one, and the whole consumer waits. */
