@@ -23,3 +23,9 @@ export function projectOf(repository: RepositoryName): ProjectName | null {
   const slash = repository.indexOf("/");
   return slash === -1 ? null : (repository.slice(0, slash) as ProjectName);
 }
+
+/** Tells apart the projects of one name. A rebuild gives a project a new ID, but keeps its time. */
+export interface ProjectIdentity {
+  readonly id: number;
+  readonly createdMs: number;
+}

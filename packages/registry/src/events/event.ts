@@ -3,7 +3,7 @@
 
 import type { Finding } from "@sampan/env/health";
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { ProjectName } from "../core/project-name.ts";
+import type { ProjectIdentity, ProjectName } from "../core/project-name.ts";
 import type { AuditResourceType } from "../schema/event.ts";
 import type { ApiRetentionRule } from "../schema/retention.ts";
 
@@ -23,8 +23,10 @@ export type EventBody =
       readonly repository: RepositoryName;
       readonly digest: Digest;
       readonly tags: readonly Tag[];
-      /** The recycle bin was bypassed on purpose. Events of release 0.5.0 lack it. */
+      /** The recycle bin was bypassed on purpose, and not by an eviction. Events of release 0.5.0 lack it. */
       readonly isPermanent?: true;
+      /** Events of release 0.5.0 lack it. */
+      readonly inProject?: ProjectIdentity;
     }
   /**
    * A pull by a user or robot. Not every pull is logged, and the event follows some seconds later
@@ -124,8 +126,10 @@ export type EventBody =
       readonly details?: string;
       /** The label that was changed, added or removed. Events of release 0.5.0 lack it. */
       readonly labelId?: number;
-      /** The purged artifact can be made again, or another project's recycle bin has it under this name. */
+      /** The purged artifact can be made or fetched again. */
       readonly withdrawsNothing?: true;
+      /** The project from whose recycle bin the artifact was purged. Events of release 0.5.0 lack it. */
+      readonly inProject?: ProjectIdentity;
       /** The robot is about to expire. Emitted once for each expiry date, if a webhook wants it. */
       readonly expiry?: { readonly robotId: number; readonly expiresS: number };
       /** The backup to `name` failed. A schedule counts its `failures` since the last success. */

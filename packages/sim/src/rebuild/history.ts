@@ -45,11 +45,17 @@ export class History {
     const roll = random.int(20);
     const earlier = pick(random, this.pushed);
     const signed = pick(random, now.tags);
+    const reused = pick(
+      random,
+      this.pushed.filter(({ repository }) => repository.startsWith(`${projectName}/`)),
+    );
     if (roll < 4 || earlier === undefined) {
       await this.push(`${project}/${pick(random, paths)}`, this.images.image("v"));
     } else if (roll === 4) {
       const isOpen = now.projects.some(({ name }) => earlier.repository.startsWith(`${name}/`));
       if (isOpen) await this.push(earlier.repository, earlier.image);
+    } else if (roll === 6 && reused !== undefined) {
+      await this.#reuse(reused, now);
     } else if (roll === 5 && signed !== undefined) {
       const signature = this.images.signature(this.images.find(signed.digest).root, "referrer");
       await this.#server.client(signed.repository).push(signature, signature.digest);
@@ -62,6 +68,22 @@ export class History {
       const chosen = pick(random, choices);
       if (chosen !== undefined) await this.send(chosen.kind, chosen.request);
     }
+  }
+
+  /** Gives two projects of one name the same image, and often purges it in one of them. */
+  async #reuse({ repository, image }: History["pushed"][number], now: Inventory): Promise<void> {
+    const old = now.projects.find(({ name }) => name === projectName);
+    if (old)
+      await this.send("delete project", ["DELETE", `projects/${projectName}?recursive=true`]);
+    if (!(await this.send("create project", ["POST", "projects", { project_name: projectName }])))
+      return;
+    await this.push(repository, image);
+    const path = artifactPath({ repository, digest: image.digest });
+    const roll = this.#env.random.int(4);
+    if (roll === 0) await this.send("purge artifact", ["DELETE", `${path}?permanent=true`]);
+    if (roll === 1 || roll === 2) await this.send("delete artifact", ["DELETE", path]);
+    if (roll === 2 && old)
+      await this.send("purge deleted project", ["DELETE", `trash/projects/${old.id}`]);
   }
 
   /** Returns the tag. */

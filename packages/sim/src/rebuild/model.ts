@@ -52,6 +52,8 @@ export class Model {
   readonly purged = new Map<string, ManifestOf>();
   /** What the older metadata holds, and users could still pull or restore before the loss. */
   readonly #recoverable = new Set<string>();
+  /** The holdings that one project has purged while another of its name kept the manifest in its bin. */
+  readonly #purgedInOne = new Map<string, string>();
 
   constructor(beforeLoss: Inventory, older: Inventory) {
     this.#facts = factsOf(beforeLoss);
@@ -60,7 +62,10 @@ export class Model {
     for (const [name, of] of heldBy(older)) if (!held.has(name)) this.purged.set(name, of);
     // The journal has no recycle bin, so an entry of a later project with the same name is lost.
     const kept = holdingsOf(beforeLoss);
-    for (const [key, name] of holdingsOf(older)) if (kept.has(key)) this.#recoverable.add(name);
+    for (const [key, name] of holdingsOf(older)) {
+      if (kept.has(key)) this.#recoverable.add(name);
+      else if (held.has(name) && !this.has(`manifest ${name}`)) this.#purgedInOne.set(key, name);
+    }
   }
 
   has(name: string): boolean {
@@ -84,6 +89,7 @@ export class Model {
       const name = nameOf({ repository, digest });
       facts.push(fact(`manifest ${name}`));
       this.purged.delete(name);
+      for (const [key, each] of this.#purgedInOne) if (each === name) this.#purgedInOne.delete(key);
       if (this.has(`manifest ${name}`)) continue;
       for (const { labelId } of before.assignments.filter((of) => nameOf(of) === name)) {
         const label = this.#labelNames.get(labelId);
@@ -103,6 +109,10 @@ export class Model {
     }
     for (const name of this.purged.keys())
       if (held.has(name)) problems.push(`purged ${name} is held`);
+    const holdings = holdingsOf(inventory);
+    for (const key of this.#purgedInOne.keys())
+      if (holdings.has(key))
+        problems.push(`project ${key} is held although that project had purged it`);
     for (const name of this.#recoverable)
       if (!held.has(name)) problems.push(`${name} cannot be restored`);
     return problems;

@@ -9,7 +9,7 @@ import type { Entry, Key, Transaction } from "@sampan/kv/txn";
 import type { Digest, RepositoryName } from "@sampan/oci/model";
 import { createOutbox } from "../../events/outbox.ts";
 import { pullTimes } from "../../features/pulls/tables.store.ts";
-import { findProjectOf } from "../../features/trash/entries/capture.store.ts";
+import { findProjectOf, howDeleted } from "../../features/trash/entries/capture.store.ts";
 import { keyAfter } from "../../meta/keys.ts";
 import { readable, unlessUnreadable } from "../../meta/record-bytes.ts";
 import { type LeftoversPosition, repushes } from "../gc/tables.ts";
@@ -71,7 +71,7 @@ export async function dropManifest(
     items: [{ kind: "content", digest }],
     isUrgent: what.isPermanent === true,
   });
-  const how = what.isPermanent === true && ({ isPermanent: true } as const);
+  const how = howDeleted(what, project);
   outbox.add({ type: "artifact.deleted", repository, digest, tags, ...how });
 }
 

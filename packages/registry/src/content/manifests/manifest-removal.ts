@@ -30,6 +30,7 @@ import {
   capture,
   type DeletingProject,
   findProjectOf,
+  howDeleted,
 } from "../../features/trash/entries/capture.store.ts";
 import type { Attempt, Body, CommitFailure } from "../../meta/outcome.ts";
 import { runTransaction } from "../../meta/outcome.ts";
@@ -259,7 +260,7 @@ export async function deleteManifestIn(
     await deletePushTime(transaction, listed);
     if (isChart(listed.link)) chartRows.delete(transaction, listed);
   }
-  const how = what.isPermanent === true && ({ isPermanent: true } as const);
+  const how = howDeleted(what, step.project);
   if (!isGenerated) outbox.add({ type: "artifact.deleted", repository, digest, tags, ...how });
   if (origin !== null) {
     const change = {

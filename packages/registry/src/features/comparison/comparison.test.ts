@@ -44,13 +44,15 @@ import { createLabel } from "../labels/labels.store.ts";
 import { settleLoss } from "../lost-commits/decision.ts";
 import { watchStores } from "../lost-commits/index.ts";
 import { skipLostNumbers } from "../numbers/skipping.ts";
+import { deleteProject } from "../projects/project-removal.store.ts";
+import { createProject } from "../projects/projects.store.ts";
 import { deleteRepository } from "../projects/repository-deletion.store.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
 import { mayRepair } from "../storage/repair/references.store.ts";
 import { purgeEntries } from "../trash/entries/purge.store.ts";
 import { saveTrashSettings } from "../trash/period/period.store.ts";
 import { createComparisonFeature, createPurgeGate } from "./index.ts";
-import { isStored, purgeAgain } from "./purge.store.ts";
+import { isStored, listHolders, purgeAgain } from "./purge.store.ts";
 import { applyLostPurges } from "./purges.ts";
 
 const app = repository("library/app");
@@ -179,6 +181,96 @@ scenario("a lost purge also empties the recycle bin", async (s) => {
     value(await purgeEntries(s.store, { projectId: 1 }, { ...by, project })),
   );
   assert.deepEqual(await s.has(leaked), [true]);
+  await s.compare();
+  assert.deepEqual(await s.has(good, leaked), [true, false]);
+});
+
+/** Deletes `library`, and pushes the leaked image to a new project of that name. */
+async function reuseName(s: Scene): Promise<void> {
+  value(await deleteProject(s.env, s.store, { ...by, name: project, isRecursive: true }));
+  value(await createProject(s.store, { ...by, name: project, public: false, nowMs: nowMs + 1 }));
+  await s.push(leaked, "leaked");
+}
+
+async function purgeFirstProject(s: Scene): Promise<void> {
+  const purge = { ...by, project, nowMs: s.env.clock.now(), isProjectDeleted: true, isNew: true };
+  value(await purgeEntries(s.store, { projectId: 1 }, purge));
+}
+
+/** Each loses commits, and returns which of the two projects must still have the leaked image. */
+const namesakes: Record<string, (scene: Scene) => Promise<string[]>> = {
+  async "the deleted project, beside its successor's bin"(s) {
+    await reuseName(s);
+    await s.remove(leaked);
+    await s.lose(() => purgeFirstProject(s));
+    return ["second"];
+  },
+  async "the deleted project, before its successor deletes the image"(s) {
+    await reuseName(s);
+    await s.lose(async () => {
+      await purgeFirstProject(s);
+      await s.journal();
+      await s.remove(leaked);
+    });
+    return ["second"];
+  },
+  async "a successor that was deleted too"(s) {
+    await reuseName(s);
+    value(await deleteProject(s.env, s.store, { ...by, name: project, isRecursive: true }));
+    const id = await withSnapshot(s.store, async (reader) => {
+      const holders = await listHolders(reader, { ...by, digest: leaked.digest });
+      return Math.max(...holders.map((it) => it.id));
+    });
+    await s.lose(async () =>
+      value(await purgeEntries(s.store, { projectId: id }, { ...by, project })),
+    );
+    return ["first"];
+  },
+  async "a successor that the store has lost"(s) {
+    await s.lose(async () => {
+      await reuseName(s);
+      await s.purge(leaked);
+    });
+    return ["first"];
+  },
+  async "both projects"(s) {
+    await reuseName(s);
+    await s.lose(async () => {
+      await purgeFirstProject(s);
+      await s.journal();
+      await s.purge(leaked);
+    });
+    return [];
+  },
+};
+
+for (const [where, lose] of Object.entries(namesakes)) {
+  scenario(`of two projects with one name, a purge is repeated only in ${where}`, async (s) => {
+    const expected = await lose(s);
+    await s.compare();
+    const holders = await withSnapshot(s.store, (it) =>
+      listHolders(it, { ...by, digest: leaked.digest }),
+    );
+    const left = holders.filter(({ records }) => records.length > 0);
+    assert.deepEqual(
+      left.map(({ id }) => (id === 1 ? "first" : "second")),
+      expected,
+    );
+  });
+}
+
+scenario("a purge is repeated although an earlier loss had put the image in the bin", async (s) => {
+  await s.journal();
+  const [goBack, goBackAgain] = [await s.copy(), await s.copy()];
+  await s.purge(leaked);
+  await s.journal();
+  await goBack();
+  await s.setReadOnly(true);
+  await s.compare();
+  await s.journal();
+  await s.remove(leaked, { nowMs: nowMs + 2 });
+  await s.journal();
+  await goBackAgain();
   await s.compare();
   assert.deepEqual(await s.has(good, leaked), [true, false]);
 });

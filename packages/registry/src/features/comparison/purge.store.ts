@@ -7,10 +7,16 @@ import type { DeletionOrigin } from "../../content/gc/tables.ts";
 import { workQueue } from "../../content/gc/work-queue.ts";
 import { isChild, listParents } from "../../content/manifests/artifact-visibility.ts";
 import { findCopy, findOrigin } from "../../content/manifests/lazy-copies.ts";
-import { type ManifestOf, manifestLinks } from "../../content/manifests/manifest-records.ts";
+import {
+  describeManifest,
+  type ManifestOf,
+  type ManifestRecord,
+  manifestLinks,
+} from "../../content/manifests/manifest-records.ts";
 import { deleteManifestUnless } from "../../content/manifests/manifest-removal.ts";
 import { salvageManifest } from "../../content/manifests/salvage.ts";
-import { projectOf } from "../../core/project-name.ts";
+import { type ProjectIdentity, projectOf } from "../../core/project-name.ts";
+import { readable } from "../../meta/record-bytes.ts";
 import { withSnapshot } from "../../meta/snapshot.ts";
 import { deleteArtifact } from "../artifacts/deletion/artifact-removal.store.ts";
 import { markNow } from "../gc/mark-phase.store.ts";
@@ -24,30 +30,40 @@ import { lostPurges } from "./tables.store.ts";
 /** The actor of the deletions that repeat a lost purge. */
 export const lostPurgeActor = "LOST_PURGE";
 
-/** Returns the IDs of the live and the deleted projects whose recycle bins can have the repository. */
-export async function listBins(reader: Reader, { repository }: ManifestOf): Promise<number[]> {
-  const name = projectOf(repository);
-  const live = name && (await findProject(reader, name));
-  if (live) return [live.id];
-  const ids: number[] = [];
-  for await (const { project } of deletedProjects(reader)) {
-    if (project.name === name) ids.push(project.id);
-  }
-  return ids;
+export interface Holder extends ProjectIdentity {
+  readonly isLive: boolean;
+  /** The records of the manifest in the repository and in the recycle bin, or of the artifact that has it. */
+  readonly records: readonly Pick<ManifestRecord, "pushedMs" | "presence">[];
 }
 
-export async function isStored(reader: Reader, of: ManifestOf): Promise<boolean> {
-  if ((await reader.get(manifestLinks.key(of))) !== null) return true;
+/** Returns the live and the deleted projects of the repository's name, with what each has of the manifest. */
+export async function listHolders(reader: Reader, of: ManifestOf): Promise<Holder[]> {
+  const name = projectOf(of.repository);
+  const live = name && (await findProject(reader, name));
+  const projects = live ? [live] : [];
+  for await (const { project } of deletedProjects(reader)) {
+    if (project.name === name) projects.push(project);
+  }
+  const link = await reader.get(manifestLinks.key(of));
   const filter = {
     path: pathOf(of.repository),
     digest: of.digest,
     orChild: true,
     orAccessory: true,
   };
-  for (const projectId of await listBins(reader, of)) {
-    if ((await findNewestEntry(reader, { ...filter, projectId })) !== null) return true;
-  }
-  return false;
+  return Promise.all(
+    projects.map(async ({ id, createdMs }) => {
+      const isLive = id === live?.id;
+      const linked =
+        isLive && link && (readable(link, manifestLinks.decode) ?? describeManifest(link));
+      const entry = await findNewestEntry(reader, { ...filter, projectId: id });
+      return { id, createdMs, isLive, records: [linked, entry].flatMap((it) => it || []) };
+    }),
+  );
+}
+
+export async function isStored(reader: Reader, of: ManifestOf): Promise<boolean> {
+  return (await listHolders(reader, of)).some(({ records }) => records.length > 0);
 }
 
 /**
@@ -56,14 +72,22 @@ export async function isStored(reader: Reader, of: ManifestOf): Promise<boolean>
  */
 export async function purgeAgain(store: Store, of: ManifestOf, nowMs: number): Promise<boolean> {
   const project = projectOf(of.repository);
-  if (project === null) return false;
   const listed = lostPurges.key(of);
-  const blobs = (await unlink(store, of, { nowMs, listed })) ?? [];
+  const [row, live] = await withSnapshot(store, (reader) =>
+    Promise.all([lostPurges.readable.get(reader, of), project && findProject(reader, project)]),
+  );
+  if (project === null || row === null) return false;
+  const projectId = row.projectIds.find((id) => id === live?.id);
+  const blobs =
+    (projectId === undefined ? [] : await unlink(store, of, { nowMs, listed, projectId })) ?? [];
   if (await withSnapshot(store, (reader) => isSpared(reader, listed))) return false;
   const filter = { path: pathOf(of.repository), digest: of.digest };
   const purge = { project, actor: lostPurgeActor, nowMs, blobs, manifests: [of.digest] };
-  for (const projectId of await withSnapshot(store, (reader) => listBins(reader, of))) {
-    orThrow(await purgeEntries(store, { ...filter, projectId }, purge));
+  for (const id of row.projectIds) {
+    const isProjectDeleted = id !== projectId;
+    orThrow(
+      await purgeEntries(store, { ...filter, projectId: id }, { ...purge, isProjectDeleted }),
+    );
   }
   return true;
 }
@@ -79,8 +103,9 @@ const isSpared = async (reader: Reader, listed: Key): Promise<boolean> =>
 async function unlink(
   store: Store,
   of: ManifestOf,
-  { nowMs, listed }: { readonly nowMs: number; readonly listed: Key },
+  how: { readonly nowMs: number; readonly listed: Key; readonly projectId: number },
 ) {
+  const { nowMs, listed, projectId } = how;
   const wasSpared = () => withSnapshot(store, (reader) => isSpared(reader, listed));
   async function isNeeded(transaction: Transaction): Promise<boolean> {
     // Conflicts with a push that takes the manifest off the list.
@@ -92,14 +117,15 @@ async function unlink(
     const [parent] = await withSnapshot(store, (reader) => listParents(reader, of, 1));
     if (parent === undefined) break;
     const index = { repository: of.repository, digest: parent };
-    if ((await unlink(store, index, { nowMs, listed })) === undefined) {
+    if ((await unlink(store, index, how)) === undefined) {
       throw new IoError("corrupt", `the index ${parent} is missing, but still lists ${of.digest}`);
     }
   }
   const [salvaged, row] = await withSnapshot(store, (reader) =>
-    Promise.all([salvageManifest(reader, of), reader.get(lostPurges.key(of))]),
+    Promise.all([salvageManifest(reader, of), lostPurges.readable.get(reader, of)]),
   );
-  const origin = { actor: lostPurgeActor, nowMs, isPermanent: row !== null };
+  const isPermanent = row?.projectIds.includes(projectId) === true;
+  const origin = { actor: lostPurgeActor, nowMs, isPermanent };
   await deleteCopy(store, of, origin);
   const work: Key[] = [];
   let blobs: readonly ManifestOf["digest"][] = [];

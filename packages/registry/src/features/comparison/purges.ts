@@ -5,19 +5,18 @@
 
 import type { Env } from "@sampan/env";
 import type { Reader, Store, Transaction } from "@sampan/kv/txn";
-import { describeManifest, manifestLinks } from "../../content/manifests/manifest-records.ts";
-import { presenceOf } from "../../content/manifests/presence.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import { eventsAfter, loggedEvents, outboxRows } from "../../events/tables.ts";
 import { readable } from "../../meta/record-bytes.ts";
 import { scanPages } from "../../meta/scan-pages.ts";
 import { snapshotPerRead, withSnapshot } from "../../meta/snapshot.ts";
 import { hasRows } from "../../meta/table-scans.ts";
-import { deletionOf, keyOf, type Row } from "../journal/entries.core.ts";
+import { hasPurge, keyOf, type Row, type StoredEntry } from "../journal/entries.core.ts";
 import { installationOf } from "../journal/format.ts";
 import { type ComparisonDeps, openLostRows } from "./lost-rows.ts";
 import { advance, hasPurgesLeft } from "./progress.store.ts";
-import { isStored, purgeAgain } from "./purge.store.ts";
+import { listHolders, purgeAgain } from "./purge.store.ts";
+import { decidePurge } from "./purged-projects.ts";
 import { spare } from "./pushes.store.ts";
 import { type Comparison, type Cut, comparisons, lostPurges } from "./tables.store.ts";
 
@@ -86,7 +85,7 @@ export async function listPurges(
   // The branch of another store may be that of a staging copy, whose purges mean nothing here.
   const isTrusted = (row: Row, branch: string) =>
     isAsked || !isPurged(row) || installationOf(branch) === installationOf(cut.branch);
-  for await (const page of lost.pages(comparison.after, unlessPushedAgain, isTrusted)) {
+  for await (const page of lost.pages(comparison.after, withEarlier, isTrusted)) {
     signal.throwIfAborted();
     const purged = page.filter(isPurged);
     const last = purged.at(-1);
@@ -96,7 +95,7 @@ export async function listPurges(
     );
     await advance(deps.store, comparison, async (transaction) => {
       for (const each of found) {
-        if (each !== null) lostPurges.put(transaction, each.of, { deletedMs: each.deletedMs });
+        if (each !== null) lostPurges.put(transaction, each.of, each.purge);
       }
       return { after: keyOf(last.entry) };
     });
@@ -108,34 +107,25 @@ export async function listPurges(
   return advance(deps.store, corrected, async () => ({ phase: "purging" }));
 }
 
-const isPurged = ({ entry }: Row): boolean => deletionOf(entry)?.isPermanent === true;
-
-/** A later branch may have had the manifest from older metadata, or from a new push. */
-function unlessPushedAgain(earlier: Row, later: Row): Row {
-  const lostDeletion = deletionOf(earlier.entry);
-  const { entry } = later;
-  if (lostDeletion?.isPermanent !== true) return later;
-  if (entry.type === "manifest") return { ...later, entry: { ...entry, lostDeletion } };
-  const isNews = entry.type === "deletion" && (entry.isPermanent || entry.arrivedMs !== undefined);
-  return isNews ? later : earlier;
+/** The row of an object in the last branch, with its entries in the branches before. */
+interface Rows extends Row {
+  readonly earlier?: readonly StoredEntry[];
 }
 
+const entriesOf = ({ earlier = [], entry }: Rows) => [...earlier, entry];
+const withEarlier = (earlier: Rows, later: Row): Rows => ({
+  ...later,
+  earlier: entriesOf(earlier),
+});
+const isPurged = (rows: Rows): boolean => entriesOf(rows).some(hasPurge);
+
 /** Returns null unless the store has the purged manifest. */
-async function findPurge(reader: Reader, { entry }: Row, cut: Cut) {
-  const deletion = deletionOf(entry);
-  if (deletion?.of.type !== "manifest") return null;
-  const of = { repository: deletion.of.repository, digest: deletion.of.digest };
-  const link = await reader.get(manifestLinks.key(of));
-  if (entry.type === "manifest") {
-    // The later branch has no new push if its manifest is the one that this store has from before. But a
-    // push that came before the repetition of the purge has left that manifest as it was.
-    if (link === null || describeManifest(link).pushedMs !== entry.pushedMs) return null;
-    if ((entry.arrivedMs ?? 0) > deletion.deletedMs) return null;
-  }
-  // Without a cut, the purge may be older than the store's push.
-  const record = cut.branch === "" ? readable(link, manifestLinks.decode) : null;
-  if (record !== null && (presenceOf(record)[0] ?? 0) > deletion.deletedMs) return null;
-  return (await isStored(reader, of)) ? { of, deletedMs: deletion.deletedMs } : null;
+async function findPurge(reader: Reader, rows: Rows, cut: Cut) {
+  const subject = "of" in rows.entry ? rows.entry.of : rows.entry;
+  if (subject.type !== "manifest") return null;
+  const of = { repository: subject.repository, digest: subject.digest };
+  const purge = decidePurge(entriesOf(rows), await listHolders(reader, of), cut);
+  return purge && { of, purge };
 }
 
 /**

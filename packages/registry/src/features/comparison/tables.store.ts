@@ -46,11 +46,17 @@ export const comparisons = table({
   repair: "delete",
 });
 
+export interface LostPurge {
+  readonly deletedMs: number;
+  /** The projects that had purged it. Others, live or deleted, may have it under the same name. */
+  readonly projectIds: readonly number[];
+}
+
 /** The manifests that lost commits had purged, and that the store has again. */
 export const lostPurges = table({
   prefix: ["epoch", 4],
   key: byManifest,
-  value: json<{ readonly deletedMs: number }>(),
+  value: json<LostPurge>(),
   name: "the lost purge of the manifest",
   repair: "delete",
 });

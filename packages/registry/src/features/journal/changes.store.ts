@@ -19,6 +19,7 @@ import {
   type RuleEntry,
   type StoredEntry,
   type Subject,
+  withEndings,
   withHistory,
 } from "./entries.core.ts";
 import {
@@ -73,10 +74,15 @@ class Collector {
   add(change: Change, atMs?: number): void {
     const key = keyOf(change.subject);
     const known = this.objects.get(key);
+    const { endings: _, ...times } = known?.history ?? {};
+    const { endings } = change.ending ?? {};
     this.objects.set(key, {
       ...known,
       ...change,
-      history: withHistory(known?.history ?? {}, change.history ?? {}),
+      history: withEndings(
+        { ...withHistory(times, change.history ?? {}), ...(endings && { endings }) },
+        known?.history ?? {},
+      ),
       ...(atMs !== undefined && { lastMs: Math.max(atMs, known?.lastMs ?? 0) }),
     });
   }
@@ -99,13 +105,19 @@ class Collector {
     this.rules.set(rule, { type: "rule", rule, changedMs, ...(seq !== undefined && { seq }) });
   }
 
-  async addNote(read: Read, { labelId, purgedMs, ...subject }: Note, atMs: number): Promise<void> {
+  async addNote(read: Read, note: Note, atMs: number): Promise<void> {
+    const { labelId, purgedMs, endings, ...subject } = note;
+    const known = this.objects.get(keyOf(subject));
     if (labelId !== undefined) {
       this.add({ subject: { type: "label", id: labelId }, history: { arrivedMs: atMs } }, atMs);
     } else if (purgedMs === undefined) {
       for await (const each of withManifests(read, subject)) this.add({ subject: each });
-    } else if (purgedMs >= (this.objects.get(keyOf(subject))?.lastMs ?? 0)) {
-      this.add({ subject, ending: { isPermanent: true } }, purgedMs);
+    } else if (known === undefined || purgedMs >= (known.lastMs ?? 0)) {
+      this.add({ subject, ending: { isPermanent: true, ...(endings && { endings }) } }, purgedMs);
+    } else if (endings !== undefined) {
+      // What has happened since may have been in another project of the same name.
+      const history = withEndings(known.history ?? {}, { endings });
+      this.objects.set(keyOf(subject), { ...known, history });
     }
   }
 
@@ -245,11 +257,13 @@ export async function* describeChanges(
   function dated(entry: StoredEntry): StoredEntry {
     if (!hasHistory(entry)) return entry;
     const { history = {}, ending, lastMs } = objects.get(keyOf(entry)) ?? {};
-    const ended =
-      entry.type === "deletion"
-        ? { ...entry, ...ending, deletedMs: lastMs ?? entry.deletedMs }
-        : entry;
-    return withHistory(ended, history);
+    if (entry.type !== "deletion") return withEndings(withHistory(entry, history), history);
+    const ended = withHistory(
+      { ...entry, ...ending, deletedMs: lastMs ?? entry.deletedMs },
+      history,
+    );
+    // Without the event of the last deletion, any project may have had the manifest again.
+    return ended.endings === undefined ? ended : withEndings(ended, history);
   }
   const sorted = () => [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
 

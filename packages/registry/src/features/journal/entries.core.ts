@@ -1,9 +1,18 @@
 // What the journal records about each object. precedence.core.ts combines two rows of one object.
 
 import type { Digest, RepositoryName, Tag } from "@sampan/oci/model";
-import type { ProjectName } from "../../core/project-name.ts";
+import type { ProjectIdentity, ProjectName } from "../../core/project-name.ts";
 import type { AuditResourceType } from "../../schema/event.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
+
+/** The last deletion or purge of a manifest in one project. */
+export interface Ending extends ProjectIdentity {
+  readonly deletedMs: number;
+  readonly isPermanent?: boolean;
+}
+
+/** The most projects of one name whose endings an entry keeps. */
+const endingsMax = 16;
 
 /** What a branch has seen happen to an object. It shows which of two branches has the newer state. */
 export interface History {
@@ -13,6 +22,11 @@ export interface History {
   readonly removedMs?: number;
   /** When each label was last added to a manifest or removed from it, by ID. */
   readonly labelledMs?: Readonly<Record<number, number>>;
+  /**
+   * One for each project that has had the manifest under this name, the latest last. Each has a recycle
+   * bin of its own. Absent if the project of the last deletion is unknown, as in release 0.5.0.
+   */
+  readonly endings?: readonly Ending[];
 }
 
 interface Revivable extends History {
@@ -114,7 +128,7 @@ export interface DeletionEntry extends History {
   readonly deletedMs: number;
   /** The version of a tag's tombstone, if it is known. */
   readonly tagVersion?: number;
-  /** A user has purged the manifest, at `deletedMs`. Such an entry never expires. */
+  /** A user has purged the manifest, at `deletedMs`. `endings` shows in which project. */
   readonly isPermanent?: boolean;
   /** The tag went with the purge of this manifest. */
   readonly purgedWith?: Digest;
@@ -189,6 +203,23 @@ export function deletionOf(entry: StoredEntry): DeletionEntry | null {
   return "lostDeletion" in entry ? (entry.lostDeletion ?? null) : null;
 }
 
+/** Returns true if a user has purged the manifest in any project. Such an entry never expires. */
+export function hasPurge(entry: StoredEntry): boolean {
+  const deletion = deletionOf(entry);
+  return deletion !== null && (deletion.endings ?? [deletion]).some((it) => it.isPermanent);
+}
+
+/** Adds the endings of the projects that the entry has none for. */
+export function withEndings<Entry extends History>(entry: Entry, earlier: History): Entry {
+  const { endings: own = [] } = entry;
+  const others = (earlier.endings ?? []).filter(
+    ({ id, createdMs }) => !own.some((it) => it.id === id && it.createdMs === createdMs),
+  );
+  return others.length === 0
+    ? entry
+    : { ...entry, endings: [...others, ...own].slice(-endingsMax) };
+}
+
 /** Returns when the object was last created, pushed or restored, or 0 if that is unknown. */
 export function madeMs(entry: StoredEntry): number {
   return Math.max(
@@ -214,7 +245,7 @@ export function hasHistory(
   return entry.type !== "blob" && entry.type !== "rule" && entry.type !== "unreadable";
 }
 
-/** Adds a history to the entry's own. The later of two times counts. */
+/** Adds the times of a history to the entry's own. The later of two times counts. */
 export function withHistory<Entry extends History>(entry: Entry, other: History): Entry {
   const arrivedMs = Math.max(entry.arrivedMs ?? 0, other.arrivedMs ?? 0);
   const removedMs = Math.max(entry.removedMs ?? 0, other.removedMs ?? 0);

@@ -7,16 +7,16 @@ import {
   type RepositoryName,
 } from "@sampan/oci/model";
 import { copyChangeIn } from "../../content/manifests/copy-events.ts";
+import type { ProjectIdentity } from "../../core/project-name.ts";
 import type { OutboxEvent } from "../../events/event.ts";
 import type { AuditResourceType } from "../../schema/event.ts";
-import { proxyCacheActor } from "../proxy-cache/names.core.ts";
 import type { DeletionEntry, History, Subject } from "./entries.core.ts";
 
 export interface Change {
   readonly subject: Subject;
   readonly history?: History;
   /** Set if the change decides how the object was deleted, should it be absent now. */
-  readonly ending?: Pick<DeletionEntry, "isPermanent" | "purgedWith">;
+  readonly ending?: Pick<DeletionEntry, "isPermanent" | "purgedWith" | "endings">;
 }
 
 /** Any other resource counts as a rule, so that the loss of a new kind of setting is never overlooked. */
@@ -33,8 +33,8 @@ const notRules: ReadonlySet<AuditResourceType> = new Set([
   "tag",
 ] as const);
 
-/** These purge to make space, which does not withdraw the content. */
-const evictors = ["GARBAGE_COLLECTION", proxyCacheActor];
+/** It purges to make space, which does not withdraw the content. No user can have this name. */
+const evictor = "GARBAGE_COLLECTION";
 
 /** Returns true if the event causes a row. Pulls, logins and the results of jobs cause none. */
 export function isJournaled(event: OutboxEvent): boolean {
@@ -58,7 +58,7 @@ export function changesAnonymousAccess(event: OutboxEvent): boolean {
 
 export function isPurgeByUser(event: OutboxEvent): boolean {
   if (event.type !== "managed" || event.operation !== "purge") return false;
-  return event.withdrawsNothing !== true && !evictors.includes(event.actor);
+  return event.withdrawsNothing !== true && event.actor !== evictor;
 }
 
 /** Release 0.5.0 names a label only by its name, so only a fill finds what has changed. */
@@ -79,13 +79,13 @@ export function changesIn(event: OutboxEvent): Change[] {
     }
     case "artifact.deleted": {
       const { repository, digest, tags } = event;
-      const isPermanent = event.isPermanent === true && !evictors.includes(event.actor);
+      const isPermanent = event.isPermanent === true;
       const ending = isPermanent ? { purgedWith: digest } : {};
       return [
         {
           subject: { type: "manifest", repository, digest },
           history: { removedMs: event.occurredMs },
-          ending: isPermanent ? { isPermanent } : {},
+          ending: endingOf(event, isPermanent),
         },
         ...tags.map((tag): Change => ({ subject: { type: "tag", repository, tag }, ending })),
       ];
@@ -123,10 +123,21 @@ function managedChanges(event: OutboxEvent & { readonly type: "managed" }): Chan
   const manifest = isPurge || resource === "artifact-label" ? manifestIn(name) : null;
   if (manifest === null) return [];
   const subject = { type: "manifest", ...manifest } as const;
-  if (isPurge) return [{ subject, ending: { isPermanent: true } }];
+  if (isPurge) return [{ subject, ending: endingOf(event, true) }];
   return [
     { subject, history: labelId === undefined ? {} : { labelledMs: { [labelId]: occurredMs } } },
   ];
+}
+
+function endingOf(
+  { inProject, occurredMs }: { readonly inProject?: ProjectIdentity; readonly occurredMs: number },
+  isPermanent: boolean,
+) {
+  const how = isPermanent && { isPermanent };
+  return {
+    ...how,
+    ...(inProject && { endings: [{ ...inProject, deletedMs: occurredMs, ...how }] }),
+  };
 }
 
 /** Parses the `REPOSITORY@DIGEST` at the end of an event's name. */

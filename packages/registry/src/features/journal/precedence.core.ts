@@ -5,7 +5,9 @@ import {
   type DeletionEntry,
   deletionOf,
   type Fill,
+  type History,
   hasHistory,
+  hasPurge,
   isDeletedAfter,
   type LiveEntry,
   type ManifestEntry,
@@ -13,6 +15,7 @@ import {
   type Row,
   type StoredEntry,
   subjectOf,
+  withEndings,
   withHistory,
 } from "./entries.core.ts";
 
@@ -22,8 +25,10 @@ export function newerRow(a: Row, b: Row): Row {
   const [was, is] = [older.entry, newer.entry];
   if (is.type === "unreadable") return { run: newer.run, entry: withoutPurge(was) };
   if (!hasHistory(was) || !hasHistory(is)) return newer;
-  if (was.type === "deletion" && is.type === "deletion" && isWrittenLate(is, was)) return older;
-  let entry = withHistory(is, was);
+  if (was.type === "deletion" && is.type === "deletion" && isWrittenLate(is, was)) {
+    return { ...older, entry: withEarlierEndings(was, is) };
+  }
+  let entry = withEarlierEndings(withHistory(is, was), was);
   if (entry.type === "manifest" && was.type === "deletion") {
     entry = withHistory(entry, { removedMs: was.deletedMs });
   } else if (entry.type === "manifest" && was.type === "manifest" && was.labels !== undefined) {
@@ -33,10 +38,20 @@ export function newerRow(a: Row, b: Row): Row {
   return { run: newer.run, entry };
 }
 
+/** A deletion in an unknown project may have followed a new push to any project that had purged it. */
+function withEarlierEndings<Entry extends History & { readonly type: string }>(
+  entry: Entry,
+  earlier: History,
+): Entry {
+  return entry.type === "deletion" && entry.endings === undefined
+    ? entry
+    : withEndings(entry, earlier);
+}
+
 /** A manifest that has a record, even an unreadable one, has arrived again since its purge. */
 function withoutPurge(entry: StoredEntry): StoredEntry {
   if (entry.type !== "deletion") return entry;
-  const { isPermanent: _, ...deletion } = entry;
+  const { isPermanent: _, endings: __, ...deletion } = entry;
   return deletion;
 }
 
@@ -79,8 +94,10 @@ function entryAcross(was: StoredEntry, is: StoredEntry, futureMs: number): Store
   if (is.type === "deletion") {
     if (deletion === null) return hides(is, was, futureMs) ? is : was;
     // Deleting an inherited manifest into the bin does not take back its purge.
-    const isStillPurged = deletion.isPermanent && madeMs(is) <= deletion.deletedMs;
-    return isStillPurged || deletion.deletedMs > is.deletedMs ? deletion : is;
+    const isStillPurged = hasPurge(deletion) && madeMs(is) <= deletion.deletedMs;
+    return isStillPurged || deletion.deletedMs > is.deletedMs
+      ? withEarlierEndings(deletion, is)
+      : withEarlierEndings(is, deletion);
   }
   if (deletion === null) return newerLive(was, is);
   const isNewerTag = is.type === "tag" && is.tagVersion > (deletion.tagVersion ?? Infinity);

@@ -21,11 +21,9 @@ import {
 } from "../labels/labels.store.ts";
 import { artifactLabelsMax, labelRecords, manifestLabels } from "../labels/tables.store.ts";
 import { deleteCopy } from "../lazy-pull/removal.ts";
-import { deleteProject } from "../projects/project-removal.store.ts";
-import { createProject, findProject } from "../projects/projects.store.ts";
+import { findProject } from "../projects/projects.store.ts";
 import { changeBlobOwnership } from "../storage/blob-ownership.store.ts";
-import { auditPurge, purgeEntries } from "../trash/entries/purge.store.ts";
-import { saveTrashSettings } from "../trash/period/period.store.ts";
+import { auditPurge } from "../trash/entries/purge.store.ts";
 import { openBranch } from "./branch.ts";
 import { deletionOf, keyOf } from "./entries.core.ts";
 import { encodeFile, indexName, type Line } from "./format.ts";
@@ -123,13 +121,21 @@ scenario("only a user's purge is permanent, until the image is pushed again", as
   value(await deleteManifest(scene.calm, on("binned")));
   value(await deleteManifest(scene.calm, on("purged later")));
   for (const name of ["purged", "pushed again"])
-    value(await deleteManifest(scene.calm, { ...on(name), isPermanent: true }));
+    value(
+      await deleteManifest(scene.calm, { ...on(name), actor: "proxy-cache", isPermanent: true }),
+    );
   value(
-    await deleteManifest(scene.calm, { ...on("evicted"), actor: "proxy-cache", isPermanent: true }),
+    await deleteManifest(scene.calm, {
+      ...on("evicted"),
+      cause: { type: "proxy-cache" },
+      isPermanent: true,
+    }),
   );
   await write(scene);
   const name = `${app}@${testImage("purged later").digest}`;
-  await scene.calm.transact(async (to) => auditPurge(to, by, { resource: "artifact", name }));
+  // A user may have the name of the cache's actor.
+  const user = { ...by, actor: "proxy-cache" };
+  await scene.calm.transact(async (to) => auditPurge(to, user, { resource: "artifact", name }));
   await scene.push("pushed again", "latest");
   value(await deleteManifest(scene.calm, on("pushed again", 1)));
   await write(scene);
@@ -165,34 +171,6 @@ scenario("the removal of an eStargz copy is no purge, and needs no fill", async 
   assert.equal(await isPurged(scene, "copy"), false);
   assert.deepEqual((await scene.read(findState))?.fill, before);
 });
-
-for (const state of ["live", "deleted"]) {
-  scenario(
-    `the purge of a deleted project spares the bin of its ${state} successor`,
-    async (scene) => {
-      const name = "library" as ProjectName;
-      const names = ["only old", "in both"];
-      value(await saveTrashSettings(scene.calm, { retentionMs: 3_600_000 }));
-      await scene.catchUp();
-      for (const each of names) await scene.push(each, "latest");
-      const { id } = (await scene.read((reader) => findProject(reader, name))) ?? assert.fail();
-      value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
-      value(await createProject(scene.calm, { ...by, name, public: false }));
-      await scene.push("in both", "latest");
-      if (state === "live") value(await deleteManifest(scene.calm, on("in both")));
-      else value(await deleteProject(scene.env, scene.calm, { ...by, name, isRecursive: true }));
-      await write(scene);
-      const purge = { actor: by.actor, nowMs: scene.env.clock.now(), project: name };
-      const how = { ...purge, isProjectDeleted: true, isNew: true };
-      assert.equal(value(await purgeEntries(scene.calm, { projectId: id }, how)).entries, 2);
-      await write(scene);
-      assert.deepEqual(await Promise.all(names.map((each) => isPurged(scene, each))), [
-        true,
-        false,
-      ]);
-    },
-  );
-}
 
 scenario("purges that wait to be carried over are not noted twice", async (scene) => {
   await scene.push("a");

@@ -2,7 +2,7 @@
 
 import { fields, single, text, u64 } from "../../meta/key-formats.ts";
 import { json, table } from "../../meta/table.ts";
-import type { Subject } from "./entries.core.ts";
+import type { History, Subject } from "./entries.core.ts";
 import { type JournalState, withGap } from "./state.core.ts";
 
 /** Without it, a new branch begins. */
@@ -23,7 +23,7 @@ export type Note = Exclude<Subject, { readonly type: "label" }> & {
   readonly labelId?: number;
   /** An earlier branch has this purge of the manifest. */
   readonly purgedMs?: number;
-};
+} & Pick<History, "endings">;
 
 /** `key` is the `keyOf` of the object that changed. */
 export const journalNotes = table({

@@ -22,7 +22,7 @@ import {
   writeIndex,
   writeRun,
 } from "./branch.ts";
-import { deletionOf, type Fill, keyOf, type Row, type StoredEntry } from "./entries.core.ts";
+import { type Fill, hasPurge, keyOf, type Row, type StoredEntry } from "./entries.core.ts";
 import { branchOf, indexName, partsIn, partsOf, runOf } from "./format.ts";
 import { noteForJournal } from "./notes.store.ts";
 import { afterFill, newerRow } from "./precedence.core.ts";
@@ -104,7 +104,7 @@ async function* filled(
     if (row === null) continue;
     const { entry } = row;
     // A backup of any age may have the purged manifest.
-    if (entry.type !== "deletion" || entry.isPermanent || entry.deletedMs >= expiredMs) yield row;
+    if (entry.type !== "deletion" || hasPurge(entry) || entry.deletedMs >= expiredMs) yield row;
   }
 }
 
@@ -187,20 +187,20 @@ async function* carryPurges(branch: Branch): AsyncGenerator<void, boolean> {
     });
   function noticeOwn(entry: StoredEntry, at: number): boolean {
     const isOwn = journal.branches[at]?.name === branch.name;
-    if (isOwn && deletionOf(entry)?.isPermanent) own.add(keyOf(entry));
+    if (isOwn && hasPurge(entry)) own.add(keyOf(entry));
     return true;
   }
   let isDone = true;
   let count = 0;
   for await (const entry of journal.entries(noticeOwn)) {
     if (++count % 5_000 === 0) yield;
-    const deletion = deletionOf(entry);
-    if (own.delete(keyOf(entry)) || !deletion?.isPermanent) continue;
+    if (own.delete(keyOf(entry)) || !hasPurge(entry)) continue;
     // The notes of the last round may still be waiting, because a run takes only so many.
     if (hasNotes) return false;
     isDone = false;
     if (entry.type !== "deletion" || entry.of.type !== "manifest") continue;
-    notes.push({ ...entry.of, purgedMs: entry.deletedMs });
+    const { of, deletedMs: purgedMs, endings } = entry;
+    notes.push({ ...of, purgedMs, ...(endings && { endings }) });
     if (notes.length === notesTogether) await writeNotes(notes.splice(0));
   }
   if (notes.length > 0) await writeNotes(notes);

@@ -93,7 +93,11 @@ export class LostDeletions {
       }
       if (deletion === null || deletion.of.type === "blob" || deletion.of.type === "project")
         continue;
-      if (page.push({ ...deletion, of: deletion.of }) >= deletionsTogether)
+      const isPermanent = owners.isPurged(deletion);
+      if (
+        page.push({ of: deletion.of, deletedMs: deletion.deletedMs, isPermanent }) >=
+        deletionsTogether
+      )
         await this.#repeatStored(page.splice(0));
     }
     await this.#repeatStored(page);

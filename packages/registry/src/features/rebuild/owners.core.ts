@@ -6,6 +6,7 @@
 import { type ProjectName, projectOf } from "../../core/project-name.ts";
 import type { Visibility } from "../../schema/project-visibility.ts";
 import {
+  type DeletionEntry,
   type JournalEntry,
   type LabelEntry,
   madeMs,
@@ -65,6 +66,14 @@ export class Owners {
 
   removeStored(name: ProjectName): void {
     this.#stored.delete(name);
+  }
+
+  /** Returns true if the manifest was purged in the stored project, and not only in another of its name. */
+  isPurged({ of, endings, isPermanent }: DeletionEntry): boolean {
+    const name = projectIn(of);
+    if (name === null || endings === undefined) return isPermanent === true;
+    const own = endings.findLast(({ createdMs }) => createdMs === this.#stored.get(name));
+    return own?.isPermanent === true;
   }
 
   /** Returns the stored projects that the journal shows to be gone, each with a time by which it was. */

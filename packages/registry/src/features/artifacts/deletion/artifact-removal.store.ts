@@ -209,7 +209,8 @@ async function deleteOne(
     const children = await dependentChildren(transaction, of, outline.children);
     blobs = [...outline.blobs, ...optionalBlobs];
     if (origin.isPermanent && !isDependant) {
-      const by = { ...origin, withdrawsNothing: run.withdrawsNothing };
+      const withdrawsNothing = run.withdrawsNothing || origin.cause?.type === "proxy-cache";
+      const by = { ...origin, withdrawsNothing };
       auditPurge(transaction, by, { resource: "artifact", name: `${repository}@${digest}` });
     }
     if (children.length === 0 && !(await hasAccessories(transaction, of))) return;

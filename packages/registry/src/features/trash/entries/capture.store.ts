@@ -50,6 +50,7 @@ import {
 
 export interface DeletingProject extends PathOf {
   readonly hasTrash: boolean;
+  readonly createdMs: number;
 }
 
 /** Returns what a deletion in the repository needs to know of its project. */
@@ -61,7 +62,22 @@ export async function findProjectOf(
   const project = name === null ? null : await findProject(reader, name);
   if (project === null) return null;
   const { periodMs } = await readTrashPeriod(reader, project);
-  return { projectId: project.id, path: pathOf(repository), hasTrash: periodMs > 0 };
+  const { id: projectId, createdMs } = project;
+  return { projectId, path: pathOf(repository), hasTrash: periodMs > 0, createdMs };
+}
+
+/** Returns the fields of an `artifact.deleted` event from which the journal learns what was purged. */
+export function howDeleted(
+  {
+    isPermanent,
+    cause,
+  }: { readonly isPermanent?: boolean | undefined; readonly cause?: Cause | undefined },
+  project: DeletingProject | null,
+) {
+  return {
+    ...(isPermanent === true && cause?.type !== "proxy-cache" && { isPermanent }),
+    ...(project && { inProject: { id: project.projectId, createdMs: project.createdMs } }),
+  };
 }
 
 export async function hasTrash(reader: Reader, repository: RepositoryName): Promise<boolean> {

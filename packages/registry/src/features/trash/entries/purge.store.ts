@@ -12,15 +12,15 @@ import {
 } from "../../../content/blobs/layer-leases.ts";
 import { manifestLinks } from "../../../content/manifests/manifest-records.ts";
 import { projectReferencesRange, referenceRows } from "../../../content/references.ts";
-import type { ProjectName } from "../../../core/project-name.ts";
+import type { ProjectIdentity, ProjectName } from "../../../core/project-name.ts";
 import { createOutbox } from "../../../events/outbox.ts";
 import { type CommitFailure, runTransaction } from "../../../meta/outcome.ts";
 import { isUnreadable } from "../../../meta/record-bytes.ts";
 import { withSnapshot } from "../../../meta/snapshot.ts";
 import { type ApiHeldBlob, type ApiPurged, trashItemsMax } from "../../../schema/trash.ts";
 import { noteForJournal } from "../../journal/notes.store.ts";
-import { findProject } from "../../projects/projects.store.ts";
-import { deletedProjects } from "../projects/deleted.store.ts";
+import { findProjectById } from "../../projects/projects.store.ts";
+import { keptProjects } from "../projects/tables.store.ts";
 import { holderOf } from "./keys.store.ts";
 import {
   findEntry,
@@ -110,9 +110,7 @@ export async function purgeEntries(
   const { projectId } = filter;
   const blobs = new Set([...(purge.blobs ?? []), ...(purge.manifests ?? [])]);
   const leased = await listLeasedLayers(store, projectId);
-  const namesakes = purge.isProjectDeleted
-    ? await withSnapshot(store, (reader) => listNamesakes(reader, projectId, purge.project))
-    : [];
+  const by = { ...purge, inProject: await withSnapshot(store, (at) => identify(at, projectId)) };
   let entries = 0;
   for await (const entry of entriesToPurge(store, filter, purge)) {
     const dependants: Digest[] = [];
@@ -123,10 +121,10 @@ export async function purgeEntries(
       for (const blob of [...member.blobs, member.digest])
         if (!isFull || leased.has(blob)) blobs.add(blob);
     });
-    const removed = await purgeEntry(store, entry, { ...purge, namesakes });
+    const removed = await purgeEntry(store, entry, by);
     if (!removed.ok) return removed;
     if (removed.value) entries += 1;
-    const noted = await noteDependants(store, entry, dependants, { ...purge, namesakes });
+    const noted = await noteDependants(store, entry, dependants, by);
     if (!noted.ok) return noted;
   }
   const isPurged = (entry: TrashEntry) => entry.projectId === projectId && blobs.has(entry.digest);
@@ -170,47 +168,21 @@ async function* pagedEntries(store: Store, filter: EntryFilter): AsyncGenerator<
   }
 }
 
-interface EntryPurge extends Purge {
-  /** The IDs of the other projects, live or deleted, that have the name of a deleted project. */
-  readonly namesakes: readonly number[];
+type EntryPurge = Purge & Pick<Purger, "inProject">;
+
+async function identify(reader: Reader, id: number): Promise<ProjectIdentity | undefined> {
+  const project =
+    (await findProjectById(reader, id)) ?? (await keptProjects.readable.get(reader, id))?.project;
+  return project && { id, createdMs: project.createdMs };
 }
 
-async function purgeEntry(store: Store, entry: TrashEntry, purge: EntryPurge) {
+function purgeEntry(store: Store, entry: TrashEntry, purge: EntryPurge) {
   const name = `${repositoryOf({ name: purge.project }, entry)}@${entry.digest}`;
-  const withdrawsNothing =
-    purge.namesakes.length > 0 &&
-    (await withSnapshot(store, (reader) => isInNamesake(reader, entry, purge.namesakes)));
-  const by = { ...purge, withdrawsNothing };
   return removeEntry(store, entry, {
     nowMs: purge.nowMs,
     isUrgent: true,
-    onUnlist: (transaction) => auditPurge(transaction, by, { resource: "artifact", name }),
+    onUnlist: (transaction) => auditPurge(transaction, purge, { resource: "artifact", name }),
   });
-}
-
-async function listNamesakes(reader: Reader, ownId: number, name: ProjectName): Promise<number[]> {
-  const live = await findProject(reader, name);
-  const ids = live === null ? [] : [live.id];
-  for await (const { project } of deletedProjects(reader)) {
-    if (project.name === name) ids.push(project.id);
-  }
-  return ids.filter((id) => id !== ownId);
-}
-
-/**
- * Returns true if another project of the same name has the artifact in its own recycle bin. The journal
- * knows only names, so it would take that artifact for purged.
- */
-async function isInNamesake(
-  reader: Reader,
-  { path, digest }: Pick<TrashEntry, "path" | "digest">,
-  namesakes: readonly number[],
-): Promise<boolean> {
-  for (const projectId of namesakes) {
-    const entry = await findNewestEntry(reader, { projectId, path, digest, ...anyRole });
-    if (entry !== null) return true;
-  }
-  return false;
 }
 
 const notedTogether = 100;
@@ -220,17 +192,17 @@ async function noteDependants(
   store: Store,
   entry: TrashEntry,
   digests: readonly Digest[],
-  { project, namesakes, nowMs: purgedMs }: EntryPurge,
+  { project, inProject, nowMs: purgedMs }: EntryPurge,
 ): Promise<Result<null, CommitFailure>> {
   const { projectId, path } = entry;
   const repository = repositoryOf({ name: project }, entry);
+  const how = inProject && { endings: [{ ...inProject, deletedMs: purgedMs, isPermanent: true }] };
   for (let start = 0; start < digests.length; start += notedTogether) {
     const noted = await runTransaction<null, never>(store, async (transaction) => {
       for (const digest of digests.slice(start, start + notedTogether)) {
         const member = { projectId, path, digest };
         if ((await findNewestEntry(transaction, { ...member, ...anyRole })) !== null) continue;
-        if (await isInNamesake(transaction, member, namesakes)) continue;
-        noteForJournal(transaction, { type: "manifest", repository, digest, purgedMs });
+        noteForJournal(transaction, { type: "manifest", repository, digest, purgedMs, ...how });
       }
       return ok(null);
     });
@@ -241,17 +213,18 @@ async function noteDependants(
 
 interface Purger extends Pick<Purge, "actor" | "nowMs" | "isProjectDeleted"> {
   readonly withdrawsNothing?: boolean | undefined;
+  readonly inProject?: ProjectIdentity | undefined;
 }
 
 /** Logs a purge or a permanent deletion. The name starts with the project's. */
 export function auditPurge(
   transaction: Transaction,
-  { actor, nowMs, isProjectDeleted, withdrawsNothing }: Purger,
+  { actor, nowMs, isProjectDeleted, withdrawsNothing, inProject }: Purger,
   what: { readonly resource: "artifact" | "repository" | "project"; readonly name: string },
 ): void {
   const project = isProjectDeleted ? null : (what.name.split("/")[0] as ProjectName);
   const outbox = createOutbox(transaction, { actor, occurredMs: nowMs });
-  const how = withdrawsNothing && { withdrawsNothing };
+  const how = { ...(withdrawsNothing && { withdrawsNothing }), ...(inProject && { inProject }) };
   outbox.add({ type: "managed", operation: "purge", ...what, project, ...how });
 }
 
