@@ -15,6 +15,7 @@ import { projectTabs } from "./pages/project/routes.ts";
 import { replicationRoutes } from "./pages/replication/routes.ts";
 import { retentionTabs } from "./pages/retention/routes.ts";
 import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
+import { storeRoutes } from "./pages/store/routes.ts";
 import { systemRoutes, systemTabs } from "./pages/system/routes.ts";
 import { tagHistoryRoutes, trashRoutes, trashTabs } from "./pages/undo/routes.ts";
 import { webhookRoutes, webhookTabs } from "./pages/webhooks/routes.ts";
@@ -57,6 +58,7 @@ const adminRoute: RouteObject = {
     ...securityRoutes,
     ...systemRoutes,
     ...clusterRoutes,
+    ...storeRoutes,
     ...preheatRoutes,
     ...policyRoutes,
     ...webhookRoutes,

@@ -1,6 +1,6 @@
 // Figures that the pages derive from the API's counts.
 
-import type { ApiKvCluster, ApiP2pTraffic } from "@sampan/registry/schema";
+import type { ApiP2pTraffic } from "@sampan/registry/schema";
 
 /** Everything that did not come from a peer has loaded the origin or its supernode. */
 export function originBytes(traffic: ApiP2pTraffic): number {
@@ -10,14 +10,6 @@ export function originBytes(traffic: ApiP2pTraffic): number {
 /** Returns 0 to 100, and 0 if `whole` is 0. */
 export function percent(part: number, whole: number): number {
   return whole > 0 ? Math.min(100, Math.max(0, (100 * part) / whole)) : 0;
-}
-
-export type Health = "healthy" | "degraded" | "failing";
-
-export function clusterHealth(cluster: ApiKvCluster): Health {
-  if (cluster.regions_without_quorum > 0) return "failing";
-  const isWhole = cluster.stores_disconnected === 0 && cluster.members.every((m) => m.reachable);
-  return isWhole ? "healthy" : "degraded";
 }
 
 /** Read options for data that changes all the time. */

@@ -9,7 +9,7 @@ import { PageHeader, Section, Stat } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { ClusterOverview } from "./cluster-overview.tsx";
-import { live } from "./figures.ts";
+import { live } from "../cluster/figures.ts";
 import { useText } from "./messages.ts";
 import { DiskUsage, HealthStat } from "./store-values.tsx";
 

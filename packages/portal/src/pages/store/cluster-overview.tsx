@@ -11,7 +11,8 @@ import { Section, Stat } from "../../components/page.tsx";
 import { EmptyState } from "../../components/states.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
-import { clusterHealth, live } from "./figures.ts";
+import { live } from "../cluster/figures.ts";
+import { clusterHealth } from "./health.ts";
 import { useText } from "./messages.ts";
 import { DiskUsage, HealthStat } from "./store-values.tsx";
 

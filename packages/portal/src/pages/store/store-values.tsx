@@ -5,7 +5,8 @@ import type { ApiDisk } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Stat } from "../../components/page.tsx";
 import { useFormats } from "../../components/values.tsx";
-import { type Health, percent } from "./figures.ts";
+import { percent } from "../cluster/figures.ts";
+import type { Health } from "./health.ts";
 import { useText } from "./messages.ts";
 
 const healthColors = { healthy: "green", degraded: "orange", failing: "red" } as const;

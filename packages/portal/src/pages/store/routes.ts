@@ -1,0 +1,10 @@
+// The key-value store: its stores and moves, the heat map, and the times that a backup can restore.
+
+import type { RouteObject } from "react-router";
+
+export const storeRoutes: RouteObject[] = [
+  {
+    path: "store",
+    lazy: async () => ({ Component: (await import("./store-page.tsx")).StorePage }),
+  },
+];
