@@ -6,8 +6,9 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import { buildImage } from "@sampan/oci/testing";
 import { filesLayer } from "@sampan/scanner/testing";
 import { waitFor } from "../../../harness/wait.ts";
-import { createRegistryClient, type RegistryClient } from "../../replication/registry-client.ts";
-import { type AgentNode, type Supernode, startAgent, startSupernode } from "../../swarm/cluster.ts";
+import { createRegistryClient } from "../../replication/registry-client.ts";
+import { type AgentNode, type Supernode, startSupernode } from "../../swarm/cluster.ts";
+import { pullThrough, startAgents } from "./agents.ts";
 import { administrator } from "./site.ts";
 
 export interface DemoSwarm {
@@ -65,39 +66,18 @@ export async function startDemoSwarm(
         model,
         "1.0",
       );
-      for (const [index, zone] of zones.entries()) {
-        const environment = {
-          SAMPAN_ZONE: zone,
-          SAMPAN_DEFAULT_REGISTRY: host,
-          SAMPAN_PLAIN_HTTP: host,
-        };
-        const agent = await startAgent({
-          folder: join(folder, `agent-${index}`),
-          invitation,
-          environment,
-        });
-        atEnd(agent.stop);
-        agents.push(agent);
+      const specs = zones.map((zone) => ({ zone }));
+      agents.push(
+        ...(await startAgents({ folder, invitation, registry: host, agents: specs, atEnd })),
+      );
+      for (const agent of agents) {
         await waitFor(
           "both supernodes",
           async () =>
             (await agent.status()).supernodes.filter((each) => each.reachable).length === 2,
         );
-        const mirror = createRegistryClient(`http://${agent.mirror}`, administrator);
-        for (const [repository, tag] of images) await pull(mirror, repository, tag);
+        for (const [repository, tag] of images) await pullThrough(agent, repository, tag);
       }
     },
   };
-}
-
-async function pull(mirror: RegistryClient, repository: string, reference: string): Promise<void> {
-  const get = async (path: string) => {
-    const response = await mirror.request("GET", `/v2/${repository}/${path}`);
-    if (!response.ok) throw new Error(`cannot pull ${repository}: ${await response.text()}`);
-    return response;
-  };
-  const manifest = await (await get(`manifests/${reference}`)).json();
-  const { manifests = [], layers = [] } = manifest as Record<string, { digest: string }[]>;
-  for (const { digest } of manifests) await pull(mirror, repository, digest);
-  for (const { digest } of layers) await (await get(`blobs/${digest}`)).arrayBuffer();
 }
