@@ -128,7 +128,12 @@ export { type Initialised, initialise, resetPassword } from "./auth/first-start.
 export type { PieceLists } from "./distribution/piece-hashing.ts";
 export type { ReferenceClock } from "./features/clocks/index.ts";
 export { type CopyOptions, searchForOriginal } from "./features/copies/index.ts";
-export type { KvReport, KvSource, P2pSource } from "./features/infrastructure/index.ts";
+export type {
+  KvReport,
+  KvSource,
+  P2pSource,
+  RollOutSource,
+} from "./features/infrastructure/index.ts";
 export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
 export {
   checkMasterKey,

@@ -49,6 +49,7 @@ export * from "./retention.ts";
 export * from "./retention-rule.ts";
 export * from "./robot.ts";
 export * from "./role.ts";
+export * from "./roll-outs.ts";
 export * from "./rule-matches.ts";
 export * from "./sbom.ts";
 export * from "./scan.ts";

@@ -76,6 +76,8 @@ const supernodeSchema = {
     allows_unlisted_sources: boolean,
     /** Since `start_time`. */
     received_bytes: trafficSchema,
+    /** What origins have sent since then, to it and to its agents. Absent before release 0.6.0. */
+    origin_bytes: integer,
   },
 } as const;
 export type ApiSupernode = XStatic<typeof supernodeSchema>;

@@ -83,7 +83,7 @@ function conditionOf(node: NodeActivity, isEvicted: boolean): Pick<ApiP2pNode, "
 function summarize(supernode: RunningSupernode): ApiSupernode {
   const { cache, isCacheFull, node, supernodes, swarms, unreachableSupernodes } =
     supernode.status();
-  const { nodes, receivedBytes, startedMs } = supernode.activity();
+  const { nodes, originBytes, receivedBytes, startedMs } = supernode.activity();
   const unlisted = supernode.unlistedSources?.();
   const connected = nodes.filter(({ isConnected }) => isConnected).length;
   return {
@@ -105,6 +105,7 @@ function summarize(supernode: RunningSupernode): ApiSupernode {
     allows_unlisted_sources: unlisted?.allowed ?? false,
     unlisted_sources: unlisted?.hosts ?? [],
     received_bytes: trafficOf(receivedBytes),
+    origin_bytes: originBytes,
   };
 }
 

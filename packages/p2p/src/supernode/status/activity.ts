@@ -28,6 +28,7 @@ export class Activity {
   readonly #clock: Clock;
   readonly #startedMs: number;
   readonly #total = noBytes();
+  #readBytes = 0;
   readonly #connected = new Map<NodeId, ConnectedNode>();
   readonly #disconnected = new BoundedCache<NodeId, NodeActivity>({ max: disconnectedMax });
 
@@ -70,6 +71,11 @@ export class Activity {
     if (node !== undefined) addBytes(node.receivedBytes, added);
   }
 
+  /** Counts bytes that the supernode itself has read from an origin. */
+  readFromOrigin(bytes: number): void {
+    this.#readBytes += bytes;
+  }
+
   status(): SupernodeActivity {
     const connected = [...this.#connected.values()].flatMap((node) =>
       node.links.slice(0, 1).map((link) => describe(link, node, null)),
@@ -81,6 +87,7 @@ export class Activity {
     return {
       startedMs: this.#startedMs,
       receivedBytes: { ...this.#total },
+      originBytes: this.#readBytes + this.#total.fromSource,
       nodes: [...connected, ...recent],
     };
   }

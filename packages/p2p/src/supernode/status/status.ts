@@ -54,6 +54,8 @@ export interface SupernodeActivity {
   /** Wall-clock time. */
   readonly startedMs: number;
   readonly receivedBytes: ReceivedBytes;
+  /** What origins have sent to this supernode, plus `receivedBytes.fromSource`. */
+  readonly originBytes: number;
   /** The connected agents, and those that disconnected recently. */
   readonly nodes: readonly NodeActivity[];
 }

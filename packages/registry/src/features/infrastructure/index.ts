@@ -11,6 +11,7 @@ import type { Infrastructure } from "./sources.ts";
 import { swarmChecks } from "./swarm.health.ts";
 import { type SwarmView, viewOfSupernodes } from "./swarm-view.core.ts";
 
+export type { RollOutSource } from "./roll-out-source.ts";
 export type { Infrastructure, KvReport, KvSource, P2pSource } from "./sources.ts";
 
 /** For a registry that is used as a library, without a server around it. */

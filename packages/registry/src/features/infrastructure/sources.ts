@@ -9,6 +9,7 @@ import type {
   ApiP2pNode,
   ApiP2pStatus,
 } from "../../schema/index.ts";
+import type { RollOutSource } from "./roll-out-source.ts";
 
 /** Reads the supernode in this process. The lists are empty if there is none. */
 export interface P2pSource {
@@ -41,6 +42,8 @@ export interface Infrastructure {
   /** The version of this registry, with which those of the nodes are compared. */
   readonly version?: string;
   readonly p2p: P2pSource;
+  /** The roll-outs of the supernode in this process. It is empty while none runs. */
+  readonly rollOuts?: RollOutSource;
   readonly remoteSupernodes?: RemoteSupernodes;
   readonly kv: KvSource;
 }

@@ -1,0 +1,36 @@
+// Counts the content that a node receives from origins, as it arrives.
+
+import { ok, type Result } from "@sampan/env";
+import type { Digest } from "@sampan/oci/model";
+import type { FileSource } from "../files/file-source.ts";
+import type { Refusal, Source } from "./source.ts";
+
+type Read = Result<AsyncIterable<Uint8Array>, Refusal>;
+
+/** Calls `add` for each chunk of a blob that is read. */
+export function countingBlobs<Counted extends Pick<Source, "read">>(
+  source: Counted,
+  add: (digest: Digest, bytes: number) => void,
+): Counted {
+  const read: Source["read"] = async (wanted, range, signal) =>
+    counted(await source.read(wanted, range, signal), (bytes) => add(wanted.digest, bytes));
+  return { ...source, read };
+}
+
+export function countingFiles(source: FileSource, add: (bytes: number) => void): FileSource {
+  return {
+    stat: (file, signal) => source.stat(file, signal),
+    read: async (file, info, range, signal) =>
+      counted(await source.read(file, info, range, signal), add),
+  };
+}
+
+function counted(read: Read, add: (bytes: number) => void): Read {
+  async function* count(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      add(chunk.length);
+      yield chunk;
+    }
+  }
+  return read.ok ? ok(count(read.value)) : read;
+}
