@@ -12,7 +12,7 @@ const output = join(root, "build");
 const stampFile = join(output, "stamp");
 /** The highest quality takes ten times as long, for files that are a tenth smaller. */
 const brotli = { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } };
-const shared = /node_modules\/(@mantine|lucide-react)\/|src\/components\/(?!markdown)/;
+const shared = /node_modules\/(@mantine|lucide-react)\/|src\/components\/(?!markdown|chart)/;
 
 const stamp = hashSources();
 if (!existsSync(stampFile) || readFileSync(stampFile, "utf8") !== stamp) {

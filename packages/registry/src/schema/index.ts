@@ -17,6 +17,7 @@ export * from "./error-codes.ts";
 export * from "./event.ts";
 export * from "./group.ts";
 export * from "./health.ts";
+export * from "./history.ts";
 export * from "./immutable.ts";
 export * from "./import-ids.ts";
 export * from "./import-ledger.ts";

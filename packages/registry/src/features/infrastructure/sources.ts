@@ -9,6 +9,7 @@ import type {
   ApiP2pNode,
   ApiP2pStatus,
 } from "../../schema/index.ts";
+import type { HistorySources } from "./history-source.ts";
 import type { RollOutSource } from "./roll-out-source.ts";
 
 /** Reads the supernode in this process. The lists are empty if there is none. */
@@ -46,4 +47,5 @@ export interface Infrastructure {
   readonly rollOuts?: RollOutSource;
   readonly remoteSupernodes?: RemoteSupernodes;
   readonly kv: KvSource;
+  readonly history?: HistorySources;
 }

@@ -1,0 +1,20 @@
+// A short history of a few series, for the portal's charts. See docs/adr/0070-history.md.
+
+export { createHistory, type History, type HistoryDeps } from "./history.ts";
+export {
+  addSample,
+  type Cells,
+  type HistoryView,
+  indexOf,
+  type Points,
+  type Sample,
+  type SeriesName,
+  type Span,
+  sampleMs,
+  slotOf,
+  spanNames,
+  spans,
+  type Unit,
+  viewOf,
+} from "./points.core.ts";
+export { runSampler, type Series } from "./sampler.ts";
