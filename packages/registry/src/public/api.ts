@@ -50,6 +50,8 @@ type AnyRoute =
   | In<typeof import("../features/imported-content/imported-content.api.ts")>
   | In<typeof import("../features/imported-ids/ids.api.ts")>
   | In<typeof import("../features/infrastructure/infrastructure.api.ts")>
+  | In<typeof import("../features/infrastructure/roll-outs.api.ts")>
+  | In<typeof import("../features/infrastructure/store.api.ts")>
   | In<typeof import("../features/keys/keys.api.ts")>
   | In<typeof import("../features/labels/artifact-labels.api.ts")>
   | In<typeof import("../features/labels/labels.api.ts")>
@@ -95,6 +97,8 @@ type AnyRoute =
   | In<typeof import("../features/signing/signers.api.ts")>
   | In<typeof import("../features/storage/scrub/scrub.api.ts")>
   | In<typeof import("../features/storage/storage.api.ts")>
+  | In<typeof import("../features/swarm-actions/jobs.api.ts")>
+  | In<typeof import("../features/swarm-actions/nodes.api.ts")>
   | In<typeof import("../features/system-policy/policies.api.ts")>
   | In<typeof import("../features/system/job-service.api.ts")>
   | In<typeof import("../features/system/overview.api.ts")>

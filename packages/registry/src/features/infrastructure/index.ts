@@ -8,6 +8,7 @@ import { infrastructureRoutes } from "./infrastructure.api.ts";
 import { createP2pReader } from "./p2p-network.ts";
 import { cacheReports } from "./report-cache.ts";
 import type { Infrastructure } from "./sources.ts";
+import { cacheStoreReads, storeRoutes } from "./store.api.ts";
 import { swarmChecks } from "./swarm.health.ts";
 import { type SwarmView, viewOfSupernodes } from "./swarm-view.core.ts";
 
@@ -27,6 +28,7 @@ export function createInfrastructureFeature(env: Env, sources: Infrastructure = 
   const deps = {
     readP2p: createP2pReader(env, sources),
     readKv: cacheReports(env.clock, sources.kv),
+    store: sources.store && cacheStoreReads(env.clock, sources.store),
   };
   const view = async (): Promise<SwarmView> => {
     const { status, nodes } = await deps.readP2p(probeMs);
@@ -34,7 +36,7 @@ export function createInfrastructureFeature(env: Env, sources: Infrastructure = 
   };
   const swarm = { clock: env.clock, version: sources.version ?? "", view };
   return {
-    routes: withDeps(deps, infrastructureRoutes),
+    routes: [...withDeps(deps, infrastructureRoutes), ...withDeps(deps, storeRoutes)],
     healthChecks: bindChecks(swarm, swarmChecks),
   };
 }

@@ -133,9 +133,15 @@ const downloadList: ListRules<ApiP2pDownload> = {
 };
 
 const storeList: ListRules<ApiKvStore> = {
-  filters: { address: (store) => store.address, state: (store) => store.state },
+  filters: {
+    address: (store) => store.address,
+    state: (store) => store.state,
+    site: (store) => store.site ?? "",
+  },
   sorts: {
     id: (store) => store.id,
+    site: (store) => store.site ?? "",
+    bytes: (store) => store.bytes ?? 0,
     state: (store) => store.state,
     regions: (store) => store.regions,
     leaders: (store) => store.leaders,
