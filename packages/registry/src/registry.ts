@@ -97,6 +97,7 @@ import type { StoreCheckDeps } from "./features/storage/check.ts";
 import { createScrubFeature, createStorageFeature } from "./features/storage/index.ts";
 import type { ListReclaimable } from "./features/storage/reclaimable.ts";
 import type { RepairSource } from "./features/storage/repair-source.ts";
+import { createSwarmActionsFeature, type JobPorts } from "./features/swarm-actions/index.ts";
 import { createSystemFeature } from "./features/system/index.ts";
 import type { SystemDeps } from "./features/system/system.api.ts";
 import { createTagHistoryFeature } from "./features/tag-history/index.ts";
@@ -133,6 +134,9 @@ export type {
   KvSource,
   P2pSource,
   RollOutSource,
+  StoreFailure,
+  StoreResult,
+  StoreSource,
 } from "./features/infrastructure/index.ts";
 export { createSwarmKeys } from "./features/infrastructure/swarm-ca.ts";
 export {
@@ -185,6 +189,8 @@ export interface RegistryDeps
   /** Encrypt the stored keys. `checkMasterKey` must have passed. */
   readonly masterKeys?: MasterKeys | undefined;
   readonly swarmKeys?: SwarmKeys | undefined;
+  /** Lets administrators act on the swarm through its supernodes. */
+  readonly jobPorts?: JobPorts | undefined;
   readonly describeServer?: DiagnosisDeps["describeServer"];
   /** The clocks of the database and the blob store. */
   readonly referenceClocks?: readonly ReferenceClock[] | undefined;
@@ -237,6 +243,7 @@ export interface FeatureDeps
       | "infrastructure"
       | "swarm"
       | "swarmKeys"
+      | "jobPorts"
       | "convertLayer"
       | "healthChecks"
       | "outcomes"
@@ -280,6 +287,7 @@ export function createApiFeatures(env: Env, deps: FeatureDeps, options: FeatureO
     createCopiesFeature(),
     createKeysFeature(env, deps),
     createInfrastructureFeature(env, deps.infrastructure),
+    createSwarmActionsFeature(env, deps),
     createLoginsFeature(),
     createSecondFactorFeature(env, deps),
     createOidcFeature(env, deps),

@@ -38,21 +38,37 @@ export interface StoreHealth {
   readonly leaders: number;
   /** The size and free space of its filesystem in bytes. Null if it has not reported them. */
   readonly disk: { readonly capacity: number; readonly available: number } | null;
+  /** Only from a PD that keeps totals. `bytes` is the size of its regions before compression. */
+  readonly details?: {
+    readonly bytes: number;
+    readonly isEvicted: boolean;
+    readonly isReachable: boolean;
+  };
 }
+
+/** What PD has summed up, so that no region needs to be read. */
+export interface ClusterTotals {
+  readonly regions: ClusterHealth["regions"];
+  readonly stores: ReadonlyMap<bigint, StoreTotals>;
+}
+
+type StoreTotals = Pick<StoreHealth, "details" | "disk" | "leaders" | "regions">;
 
 interface HealthDeps {
   readonly transport: Transport;
   readonly placement: Placement;
   readonly retryTimeoutMs: number;
+  readonly totals?: ClusterTotals | undefined;
 }
 
 const regionsMax = 100_000;
 const probeMsMax = 2_000;
 /** Concurrent GetStore calls. */
 const storeBatch = 16;
+const noCounts: ReadonlyMap<bigint, number> = new Map();
 
 export async function readClusterHealth(env: Env, deps: HealthDeps): Promise<ClusterHealth> {
-  const { placement, retryTimeoutMs } = deps;
+  const { placement, retryTimeoutMs, totals } = deps;
   const backoffer = new Backoffer(env, { forMs: retryTimeoutMs });
   const { header } = await placement.leader(backoffer);
   const { members, leader } = await placement.ask(backoffer, ({ pd }, signal) =>
@@ -75,7 +91,10 @@ export async function readClusterHealth(env: Env, deps: HealthDeps): Promise<Clu
   const silent = stores.filter(
     (store) => stateOf({ ...store, state: StoreState.up }, nowMs) !== "up",
   );
-  const counts = await countPeers(placement, backoffer, new Set(silent.map(({ id }) => id)));
+  const counts =
+    totals === undefined
+      ? await countPeers(placement, backoffer, new Set(silent.map(({ id }) => id)))
+      : { regions: totals.regions, peers: noCounts, leaders: noCounts };
   const found: StoreHealth[] = [];
   for (let start = 0; start < stores.length; start += storeBatch) {
     const batch = stores.slice(start, start + storeBatch).map(async (store) => {
@@ -87,9 +106,11 @@ export async function readClusterHealth(env: Env, deps: HealthDeps): Promise<Clu
         labels,
         state: stateOf(store, nowMs),
         lastHeartbeatMs: lastHeartbeat > 0n ? Number(lastHeartbeat / nsPerMs) : null,
-        regions: counts.peers.get(id) ?? 0,
-        leaders: counts.leaders.get(id) ?? 0,
-        disk: await readDisk(placement, backoffer, id),
+        ...(totals?.stores.get(id) ?? {
+          regions: counts.peers.get(id) ?? 0,
+          leaders: counts.leaders.get(id) ?? 0,
+          disk: await readDisk(placement, backoffer, id),
+        }),
       };
     });
     found.push(...(await Promise.all(batch)));

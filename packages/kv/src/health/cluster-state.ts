@@ -13,6 +13,8 @@ export interface ClusterState {
   readonly regions: {
     readonly count: number;
     readonly withoutLeader: RegionSample;
+    /** Those of them that have no majority of their voters. Absent before release 0.6.0. */
+    readonly withoutQuorum?: number;
     /** Only regions that have a leader are counted. */
     readonly shortOfReplicas: RegionSample;
     /** True if PD has not yet checked all regions, so the two samples may be incomplete or outdated. */
@@ -48,6 +50,9 @@ export interface StoreState {
   /** The time since its last heartbeat. Null if the store is up. */
   readonly downMs: number | null;
   readonly isLeaving: boolean;
+  /** This and `isEvicted` are absent before release 0.6.0. `bytes` is an estimate before compression. */
+  readonly totals?: { readonly regions: number; readonly leaders: number; readonly bytes: number };
+  readonly isEvicted?: boolean;
   /** True if other stores report that it runs but cannot reach PD. */
   readonly isCutFromPd?: boolean;
   /** True if it has refused requests in the last seconds. */

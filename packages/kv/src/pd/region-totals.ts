@@ -22,6 +22,13 @@ export interface StoreTotals {
   readonly pendingCount: number;
   readonly regionMebibytes: number;
   readonly leaderMebibytes: number;
+  /** Unlike `regionMebibytes`, this does not round each region up. */
+  readonly regionBytes: number;
+}
+
+export function bytesOf({ kibibytes, mebibytes }: RegionStats): number {
+  // An empty region is reported as 1 MiB and no kibibytes.
+  return 1024 * (kibibytes ?? (mebibytes === 1 ? 0 : 1024 * mebibytes));
 }
 
 class Totals implements StoreTotals {
@@ -30,6 +37,7 @@ class Totals implements StoreTotals {
   pendingCount = 0;
   regionMebibytes = 0;
   leaderMebibytes = 0;
+  regionBytes = 0;
 }
 
 export class RegionTotals {
@@ -59,6 +67,7 @@ export class RegionTotals {
       const totals = this.#of(storeId);
       totals.reportedCount += sign;
       totals.regionMebibytes += sign * stats.mebibytes;
+      totals.regionBytes += sign * bytesOf(stats);
       if (pending.includes(id)) totals.pendingCount += sign;
     }
   }

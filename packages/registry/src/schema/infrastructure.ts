@@ -112,6 +112,8 @@ const p2pTotalsSchema = {
     blobs: integer,
     active_downloads: integer,
     received_bytes: trafficSchema,
+    /** Absent unless every supernode that is up reports it. */
+    origin_bytes: integer,
   },
 } as const;
 export type ApiP2pTotals = XStatic<typeof p2pTotalsSchema>;
@@ -300,6 +302,14 @@ export const kvStoreSchema = {
     leaders: integer,
     /** Absent until the store has reported it. */
     disk: diskSchema,
+    /** Its `zone` label, or empty. */
+    site: text,
+    /** The size of its regions before compression. This and the next two need a PD of release 0.6.0. */
+    bytes: integer,
+    /** True if its leaders are evicted. */
+    evicted: boolean,
+    /** False if it sends no heartbeats, which `offline` does not show. */
+    reachable: boolean,
   },
 } as const;
 export type ApiKvStore = XStatic<typeof kvStoreSchema>;

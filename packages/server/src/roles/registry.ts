@@ -49,8 +49,13 @@ import type { Records } from "../storage/records.ts";
 import { listReferenceClocks } from "../storage/reference-clocks.ts";
 import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import type { ColocatedDeps } from "../supernode/colocated.ts";
+import { ownNamesHere } from "../supernode/own-names.ts";
 import { createP2pSource } from "../supernode/p2p-source.ts";
-import { type ColocatedPreheater, createPreheatSwarm } from "../supernode/preheat-swarm.ts";
+import {
+  type ColocatedPreheater,
+  createPreheatSwarm,
+  registryName,
+} from "../supernode/preheat-swarm.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import type { Workers } from "../workers/workers.ts";
 import { createBackground, type Life, untilAborted } from "./life.ts";
@@ -131,7 +136,9 @@ export async function runRegistry(
     const { blobs, watch } = opened.value;
     const remote = await openRemoteSupernodes(env, role.config);
     if (!remote.ok) return remote;
+    let ownNames: ReadonlySet<string> = new Set();
     const infrastructure = {
+      isOwnName: (name: string) => ownNames.has(name),
       ...(remote.value && { remoteSupernodes: remote.value }),
       version: role.version,
       p2p: createP2pSource(() => parts.supernode),
@@ -140,9 +147,15 @@ export async function runRegistry(
     let colocated: ColocatedPreheater | null = null;
     const swarmKeys = createSwarmKeys(env, infrastructure);
     const swarm = createPreheatSwarm(role.config, () => colocated);
+    const jobPorts = {
+      remote: remote.value,
+      builtIn: () => parts.supernode?.jobPort ?? null,
+      registryName: () => registryName(role.config, parts.listen ?? role.config.listen),
+    };
     let schedule: ScheduledBackups | null = null;
     const backupHost = {
       readSchedule: async () => schedule?.status(),
+      wakeSchedule: () => schedule?.wake(),
       openLookup: async () => schedule?.openLookup(),
       readFiles: () => readBackupFiles(directory),
       blobLocation: role.config.blobs && formatBucketLocation(role.config.blobs),
@@ -166,6 +179,7 @@ export async function runRegistry(
         ...deps,
         masterKeys,
         swarmKeys,
+        jobPorts,
         referenceClocks,
         outcomes,
         describeServer: () => describeForBundle(env, parts),
@@ -221,6 +235,7 @@ export async function runRegistry(
     life.state = "ready";
     // The supernode starts last, so that the registry does not wait for its keys and cache.
     const { listen, adminListen } = ports.value;
+    ownNames = ownNamesHere(role.config, listen);
     const beside = role.withSupernode
       ? await startSupernode(env, { ...role, local: local.value, blobs, listen, registry }, closers)
       : ok(null);
@@ -320,6 +335,8 @@ interface PortDeps {
   supernode: RunningSupernode | null;
   /** Set after the records are prepared, if there is more than one worker. */
   workers: Workers | null;
+  /** The bound address of the registry's port. Set with the ports. */
+  listen?: Address;
   /** Set with the ports. Null if TLS is off. */
   certificate?: CertificateReload | null;
 }
@@ -351,6 +368,7 @@ async function openPorts(
   parts.certificate = certificate;
   const main = await listen(env, server, { address: config.listen, flag: "--listen" });
   if (!main.ok) return main;
+  parts.listen = main.value.address;
   closers.add("registry port", async () => {
     await Promise.all([main.value.drain(config.drainTimeout), parts.workers?.stop()]);
   });

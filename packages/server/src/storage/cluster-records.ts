@@ -28,6 +28,7 @@ import {
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { watchFilesUntilClosed } from "../file-watch.ts";
 import { readAuthorities, readKeyPair } from "../http/key-pair.ts";
+import { createClusterSources } from "../kv/cluster-sources.ts";
 import { nameOfCluster } from "./cluster-note.ts";
 import type { RecordStore, Records } from "./records.ts";
 import { recordSharedStore, retryUntilUp } from "./shared-store.ts";
@@ -86,7 +87,7 @@ export async function openClusterRecords(
       instance,
       sharedBy: `tikv ${cluster}`,
       checkpoint: null,
-      clusterHealth: () => client.health(),
+      clusterSources: createClusterSources(reader),
       clusterChecks: bindChecks(checkDeps, clusterChecks),
       describe: () => [
         ["cluster", `${formatClusterLocation(place)} (${client.clusterId})`],

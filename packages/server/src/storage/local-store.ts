@@ -54,7 +54,7 @@ export async function openLocalStore(
       // Only one process uses the embedded store, so a constant name is enough.
       instance: "local",
       sharedBy: null,
-      clusterHealth: null,
+      clusterSources: null,
       checkpoint: (path) => engine.checkpoint(path),
       describe: () => describe(store),
       close: () => closers.close(),

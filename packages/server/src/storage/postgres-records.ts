@@ -58,7 +58,7 @@ export async function openPostgresRecords(
       sharedBy,
       fingerprint: store.fingerprint,
       checkpoint: null,
-      clusterHealth: null,
+      clusterSources: null,
       database: store,
       describe: () => [
         ["database", `${store.address} (${store.id})`],

@@ -1,10 +1,10 @@
 // A registry's metadata store, embedded or shared, together with its local data directory.
 
 import type { HealthCheck } from "@sampan/env/health";
-import type { ClusterHealth } from "@sampan/kv/client";
 import type { PostgresStore } from "@sampan/kv/postgres";
 import type { LongSnapshots, Store } from "@sampan/kv/txn";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
+import type { ClusterSources } from "../kv/cluster-sources.ts";
 
 export interface Records {
   readonly directory: DataDirectory;
@@ -17,8 +17,8 @@ export interface Records {
   readonly fingerprint?: string;
   /** Writes a consistent copy of the store to a new directory. Null for a shared store. */
   readonly checkpoint: ((directory: string) => Promise<void>) | null;
-  /** Queries PD. Null unless the store is a cluster. */
-  readonly clusterHealth: (() => Promise<ClusterHealth>) | null;
+  /** They query PD. Null unless the store is a cluster. */
+  readonly clusterSources: ClusterSources | null;
   /** Set only for a cluster. */
   readonly clusterChecks?: readonly HealthCheck[];
   /** Set only for PostgreSQL. */

@@ -99,17 +99,20 @@ function memberStates(
 }
 
 function storeState(
-  { isStandalone, scheduler, stores, votes }: ObserverDeps,
+  { isStandalone, regions, scheduler, stores, votes }: ObserverDeps,
   store: StoreMessage,
 ): StoreState {
   const id = Number(store.id);
   const silenceMs = isStandalone() ? 0 : Math.round(scheduler.silenceMs(id));
   const disk = stores.diskOf(store.id);
+  const own = regions.onStore(id);
   return {
     id,
     address: store.address ?? "",
     downMs: silenceMs < downMsMin ? null : silenceMs,
     isLeaving: stores.isLeaving(id),
+    totals: { regions: own.regions.size, leaders: own.leaders.size, bytes: own.regionBytes },
+    isEvicted: stores.evicted().includes(store.id),
     isSlow: isSlowScore(stores.slowScoreOf(store.id)),
     isOverloaded: disk?.isBusy ?? false,
     catchingUpMs: Number(disk?.catchingUpMs ?? 0n),

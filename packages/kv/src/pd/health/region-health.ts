@@ -34,6 +34,7 @@ export class RegionHealth {
   /** The stores whose regions must be judged again. */
   readonly #due = new Set<StoreId | "all">();
   readonly #withoutLeader = new Set<RegionId>();
+  readonly #withoutQuorum = new Set<RegionId>();
   readonly #short = new Set<RegionId>();
   #basis: Basis | null = null;
   #judging: Promise<void> | null = null;
@@ -66,6 +67,7 @@ export class RegionHealth {
     return {
       count: this.#regions.count,
       withoutLeader: sample(this.#withoutLeader),
+      withoutQuorum: this.#withoutQuorum.size,
       shortOfReplicas: sample(this.#short),
       ...(this.#judging !== null && { isCounting: true }),
     };
@@ -100,16 +102,16 @@ export class RegionHealth {
 
   #forget(id: RegionId): void {
     this.#withoutLeader.delete(id);
+    this.#withoutQuorum.delete(id);
     this.#short.delete(id);
   }
 
   #judge({ leader, region }: RegionState): void {
     if (this.#basis === null) return;
     const { live, rules, up } = this.#basis;
-    if (
-      !hasQuorum(region, ({ storeId }) => live.has(storeId)) ||
-      (leader !== null && !up.has(leader))
-    ) {
+    const isStuck = !hasQuorum(region, ({ storeId }) => live.has(storeId));
+    if (isStuck) this.#withoutQuorum.add(region.id);
+    if (isStuck || (leader !== null && !up.has(leader))) {
       this.#withoutLeader.add(region.id);
       return;
     }

@@ -7,6 +7,9 @@ import { withDeps } from "../../management/route.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";
 import { createP2pReader } from "./p2p-network.ts";
 import { cacheReports } from "./report-cache.ts";
+import { findViewerByPermissions } from "./roll-out-access.ts";
+import { rollOutRoutes } from "./roll-outs.api.ts";
+import { createRollOutReader } from "./roll-outs.ts";
 import type { Infrastructure } from "./sources.ts";
 import { cacheStoreReads, storeRoutes } from "./store.api.ts";
 import { swarmChecks } from "./swarm.health.ts";
@@ -14,6 +17,7 @@ import { type SwarmView, viewOfSupernodes } from "./swarm-view.core.ts";
 
 export type { RollOutSource } from "./roll-out-source.ts";
 export type { Infrastructure, KvReport, KvSource, P2pSource } from "./sources.ts";
+export type { StoreFailure, StoreResult, StoreSource } from "./store-source.ts";
 
 /** For a registry that is used as a library, without a server around it. */
 const absent: Infrastructure = {
@@ -30,13 +34,17 @@ export function createInfrastructureFeature(env: Env, sources: Infrastructure = 
     readKv: cacheReports(env.clock, sources.kv),
     store: sources.store && cacheStoreReads(env.clock, sources.store),
   };
+  const rollOuts = {
+    reader: createRollOutReader(env, sources),
+    findViewer: findViewerByPermissions(sources.isOwnName ?? (() => false)),
+  };
   const view = async (): Promise<SwarmView> => {
     const { status, nodes } = await deps.readP2p(probeMs);
     return viewOfSupernodes(status.supernodes ?? [], nodes);
   };
   const swarm = { clock: env.clock, version: sources.version ?? "", view };
   return {
-    routes: [...withDeps(deps, infrastructureRoutes), ...withDeps(deps, storeRoutes)],
+    routes: [...withDeps(deps, infrastructureRoutes), ...withDeps(rollOuts, rollOutRoutes), ...withDeps(deps, storeRoutes)],
     healthChecks: bindChecks(swarm, swarmChecks),
   };
 }

@@ -9,6 +9,7 @@ import type {
   ApiP2pNode,
   ApiP2pStatus,
 } from "../../schema/index.ts";
+import type { StoreSource } from "./store-source.ts";
 import type { HistorySources } from "./history-source.ts";
 import type { RollOutSource } from "./roll-out-source.ts";
 
@@ -45,7 +46,11 @@ export interface Infrastructure {
   readonly p2p: P2pSource;
   /** The roll-outs of the supernode in this process. It is empty while none runs. */
   readonly rollOuts?: RollOutSource;
+  /** Returns true if the host of an image reference names this registry. It is in lower case. */
+  readonly isOwnName?: (registry: string) => boolean;
   readonly remoteSupernodes?: RemoteSupernodes;
   readonly kv: KvSource;
+  /** Absent unless the metadata store is a cluster. */
+  readonly store?: StoreSource;
   readonly history?: HistorySources;
 }
