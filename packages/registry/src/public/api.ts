@@ -49,6 +49,7 @@ type AnyRoute =
   | In<typeof import("../features/import-ledger/ledger.api.ts")>
   | In<typeof import("../features/imported-content/imported-content.api.ts")>
   | In<typeof import("../features/imported-ids/ids.api.ts")>
+  | In<typeof import("../features/infrastructure/history.api.ts")>
   | In<typeof import("../features/infrastructure/infrastructure.api.ts")>
   | In<typeof import("../features/infrastructure/roll-outs.api.ts")>
   | In<typeof import("../features/infrastructure/store.api.ts")>

@@ -37,6 +37,7 @@ import { followPreheatToken } from "../config/secret-file.ts";
 import { unusedByRegistry } from "../config/unused.ts";
 import { readBackupFiles } from "../data-directory/backup-files.ts";
 import type { DataDirectoryOptions } from "../data-directory/data-directory.ts";
+import { createRegistryHistory } from "../history/registry-history.ts";
 import type { CertificateReload } from "../http/certificate-reload.ts";
 import { listen } from "../http/listener.ts";
 import { createRegistryServer } from "../http/registry-server.ts";
@@ -137,7 +138,10 @@ export async function runRegistry(
     const remote = await openRemoteSupernodes(env, role.config);
     if (!remote.ok) return remote;
     let ownNames: ReadonlySet<string> = new Set();
+    const outcomes = new RequestOutcomes(env.clock);
+    const history = createRegistryHistory(env, { records: local.value, outcomes, swarm: () => parts.supernode?.history });
     const infrastructure = {
+      history: history.sources,
       isOwnName: (name: string) => ownNames.has(name),
       ...(remote.value && { remoteSupernodes: remote.value }),
       version: role.version,
@@ -170,13 +174,13 @@ export async function runRegistry(
       certificate: () => parts.certificate ?? null,
       supernode: () => parts.supernode,
     });
-    const deps = { store, blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
+    const deps = { blobs, infrastructure, swarm, backupHost, rootCertificate, healthChecks };
     const referenceClocks = listReferenceClocks(role.config, local.value, opened.value.state);
-    const outcomes = new RequestOutcomes(env.clock);
     const registry = createRegistry(
       withoutRepeatedWarnings(env),
       {
         ...deps,
+        store: history.store,
         masterKeys,
         swarmKeys,
         jobPorts,
@@ -224,6 +228,7 @@ export async function runRegistry(
     background.start("search for an original", search.value.run);
     background.start("MVCC garbage collection", (until) => store.run(until));
     background.start("registry background jobs", (until) => registry.run(until));
+    background.start("history", history.run);
     if (watch !== null) background.start("blob store claim check", watch);
     if (backups.value !== null) background.start("backup schedule", backups.value.run);
     const { certificate, server } = ports.value;

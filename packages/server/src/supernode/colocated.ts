@@ -1,7 +1,6 @@
 // Starts the supernode of `sampan up`, in the registry's process. If it has no configured port and
 // cannot start, the registry runs without it.
 
-import { hostname, networkInterfaces } from "node:os";
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import { sleepUnlessAborted } from "@sampan/env/async";
 import type { NodeEnv } from "@sampan/env/node";
@@ -14,7 +13,7 @@ import type { Records } from "../storage/records.ts";
 import { listenAddress } from "./addresses.ts";
 import { openSupernode, type SupernodeStores } from "./open-supernode.ts";
 import { createOwnPieces, createOwnSource } from "./own-blobs.ts";
-import { ownNames } from "./own-names.ts";
+import { ownNamesHere } from "./own-names.ts";
 import type { RunningSupernode } from "./running-supernode.ts";
 
 export interface ColocatedDeps {
@@ -94,12 +93,7 @@ function withOwnBlobs(
   closers: Closers,
 ): SupernodeStores {
   const { blobs, config, listen, local } = parts;
-  const names = ownNames({
-    listen,
-    externalUrl: config.externalUrl,
-    registryNames: config.registryNames,
-    hosts: [hostname(), ...addressesOfMachine()],
-  });
+  const names = ownNamesHere(config, listen);
   const own = createRegistrySource(env, {
     registries: null,
     plainHttp: [],
@@ -122,10 +116,4 @@ function withOwnBlobs(
   };
   const epochOf = (registry: string) => (deps.isOwn(registry) ? parts.registry.epoch() : null);
   return { source: { ...createOwnSource(deps), epochOf }, pieces: createOwnPieces(env, deps) };
-}
-
-function addressesOfMachine(): string[] {
-  return Object.values(networkInterfaces()).flatMap((addresses) => {
-    return (addresses ?? []).map(({ address }) => address);
-  });
 }

@@ -1,7 +1,8 @@
 // Lists the host names of the registry in this process. The supernode reads blobs for these names
 // from the blob store instead of over the network.
 
-import { type Address, isLoopback } from "../config/config.ts";
+import { hostname, networkInterfaces } from "node:os";
+import { type Address, type Config, isLoopback } from "../config/config.ts";
 
 export interface OwnNamesOptions {
   /** The registry's bound address. */
@@ -11,6 +12,13 @@ export interface OwnNamesOptions {
   readonly registryNames: readonly string[];
   /** Names and addresses of this machine. */
   readonly hosts: readonly string[];
+}
+
+export function ownNamesHere(config: Config, listen: Address): ReadonlySet<string> {
+  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  const hosts = [hostname(), ...addresses.map(({ address }) => address)];
+  const { externalUrl, registryNames } = config;
+  return ownNames({ listen, externalUrl, registryNames, hosts });
 }
 
 /** Returns lower-case names as they appear in image references. */

@@ -4,6 +4,8 @@ import type { Env } from "@sampan/env";
 import { bindChecks } from "@sampan/env/health";
 import type { Feature } from "../../management/feature.ts";
 import { withDeps } from "../../management/route.ts";
+import { historyRoutes } from "./history.api.ts";
+import { createHistoryReader } from "./history-reader.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";
 import { createP2pReader } from "./p2p-network.ts";
 import { cacheReports } from "./report-cache.ts";
@@ -31,6 +33,7 @@ const probeMs = 3_000;
 export function createInfrastructureFeature(env: Env, sources: Infrastructure = absent): Feature {
   const deps = {
     readP2p: createP2pReader(env, sources),
+    readHistory: createHistoryReader(env, sources),
     readKv: cacheReports(env.clock, sources.kv),
     store: sources.store && cacheStoreReads(env.clock, sources.store),
   };
@@ -44,7 +47,7 @@ export function createInfrastructureFeature(env: Env, sources: Infrastructure = 
   };
   const swarm = { clock: env.clock, version: sources.version ?? "", view };
   return {
-    routes: [...withDeps(deps, infrastructureRoutes), ...withDeps(rollOuts, rollOutRoutes), ...withDeps(deps, storeRoutes)],
+    routes: [...withDeps(deps, infrastructureRoutes), ...withDeps(deps, historyRoutes), ...withDeps(rollOuts, rollOutRoutes), ...withDeps(deps, storeRoutes)],
     healthChecks: bindChecks(swarm, swarmChecks),
   };
 }

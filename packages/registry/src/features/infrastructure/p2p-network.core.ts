@@ -49,6 +49,7 @@ export function mergeReadings(all: readonly Reading[]): P2pNetwork {
     blobs: downloads.length,
     active_downloads: downloads.reduce((sum, each) => sum + each.downloading_nodes, 0),
     received_bytes: trafficOf(reports.map((report) => report.supernode)),
+    ...originBytesOf(reports),
   };
   const own = readings.find(({ url }) => url === undefined)?.report;
   const supernodes = readings.map(({ report, ...state }) =>
@@ -60,6 +61,13 @@ export function mergeReadings(all: readonly Reading[]): P2pNetwork {
     ...(reports.length > 0 && { totals }),
   };
   return { status, nodes, downloads };
+}
+
+/** A sum without some supernode's part would understate the load on the origin. */
+function originBytesOf(reports: readonly ApiSupernodeReport[]): { origin_bytes?: number } {
+  const known = reports.flatMap(({ supernode }) => supernode.origin_bytes ?? []);
+  if (known.length < reports.length) return {};
+  return { origin_bytes: known.reduce((sum, bytes) => sum + bytes, 0) };
 }
 
 /** Keeps the preferred item of each key, with the traffic of all and any field that it lacks. */

@@ -11,22 +11,47 @@ const stallMs = 4_000;
 const requestMsMax = 30_000;
 const reportBytesMax = 32 * 1024 * 1024;
 
+/** `body` is null if the supernode does not have the object. */
+export type Answer<Body> =
+  | { readonly state: "up"; readonly body: Body | null }
+  | { readonly state: "refused" | "unsupported"; readonly error: string };
+
+interface Question {
+  readonly token: string;
+  readonly schema: Shape;
+  /** The first release that has the endpoint. */
+  readonly since: string;
+}
+
 /** Throws an IoError if the supernode is down. */
-export async function readSupernode(env: Env, url: string, token: string): Promise<Reading> {
-  const { status, text } = await send(env, new URL("/status", url), token);
+export async function askSupernode<Body>(
+  env: Env,
+  url: URL,
+  { token, schema, since }: Question,
+): Promise<Answer<Body>> {
+  const { status, text } = await send(env, url, token);
   if (status === 401)
     return { state: "refused", error: "its preheat token differs from the registry's" };
-  // The job API of 0.2.0 names its own path in this error.
-  if (status === 404 && text.includes("/oapi/v1/jobs")) {
-    return {
-      state: "unsupported",
-      error: "it runs, but reports its status only from version 0.3.0",
-    };
-  }
-  const report = tryParseJson(text);
-  if (status === 200 && fits(supernodeReportSchema, report))
-    return { state: "up", report: report as ApiSupernodeReport };
-  throw new IoError(
+  // The job API names its own path in the error for an unknown one.
+  if (status === 404 && text.includes("/oapi/v1/jobs"))
+    return { state: "unsupported", error: `it runs, but reports this only from version ${since}` };
+  if (status === 404) return { state: "up", body: null };
+  const body = tryParseJson(text);
+  if (status === 200 && fits(schema, body)) return { state: "up", body: body as Body };
+  throw notASupernode(status);
+}
+
+/** Throws an IoError if the supernode is down. */
+export async function readSupernode(env: Env, url: string, token: string): Promise<Reading> {
+  const question = { token, schema: supernodeReportSchema, since: "0.3.0" };
+  const answer = await askSupernode<ApiSupernodeReport>(env, new URL("/status", url), question);
+  if (answer.state !== "up") return answer;
+  if (answer.body === null) throw notASupernode(404);
+  return { state: "up", report: answer.body };
+}
+
+function notASupernode(status: number): IoError {
+  return new IoError(
     "protocol",
     `the response (HTTP ${status}) is not a supernode's status; is this its preheat port?`,
   );
@@ -40,7 +65,10 @@ export async function rotateRemoteCa(
   revoke: boolean,
 ): Promise<Result<null, string>> {
   try {
-    const { status, text } = await send(env, new URL("/ca/rotate", url), token, { revoke });
+    const { status, text } = await send(env, new URL("/ca/rotate", url), token, {
+      method: "POST",
+      body: { revoke },
+    });
     const body = tryParseJson(text) as { stage?: unknown; message?: unknown } | undefined;
     if (status === 200 && body?.stage !== undefined) return ok(null);
     return err(String(body?.message ?? `unexpected response from ${url} (HTTP ${status})`));
@@ -51,18 +79,28 @@ export async function rotateRemoteCa(
   }
 }
 
-/** With a body, the request is a POST, which may wait for other supernodes. */
-async function send(env: Env, url: URL, token: string, body?: object) {
-  const http = createHttpClient(env, { stallMs: body ? requestMsMax : stallMs, connectionsMax: 1 });
+interface Call {
+  readonly method?: "GET" | "POST" | "PUT" | "DELETE";
+  readonly body?: object | undefined;
+  readonly timeoutMs?: number;
+}
+
+/** A request other than GET may wait for the disk or for other supernodes. Throws an IoError. */
+export async function send(env: Env, url: URL, token: string, call: Call = {}) {
+  const { method = "GET", body, timeoutMs = requestMsMax } = call;
+  const isRead = method === "GET";
+  const http = createHttpClient(env, { stallMs: isRead ? stallMs : timeoutMs, connectionsMax: 1 });
   const late = new AbortController();
-  const timer = env.clock.timer(requestMsMax, () => late.abort());
+  const timer = env.clock.timer(timeoutMs, () =>
+    late.abort(new IoError("timeout", `no response within ${timeoutMs / 1000} s`)),
+  );
   try {
     const response = await http.send({
-      method: body ? "POST" : "GET",
+      method,
       url,
       headers: { authorization: `Bearer ${token}` },
       ...(body && { body: jsonBody(body) }),
-      repeatable: !body,
+      repeatable: isRead,
       signal: late.signal,
     });
     return {
@@ -80,7 +118,7 @@ function jsonBody(value: object) {
   return { bytes: content.length, open: () => Readable.from([content]) };
 }
 
-interface Shape {
+export interface Shape {
   readonly type: string;
   readonly required?: readonly string[];
   readonly properties?: Readonly<Record<string, Shape>>;

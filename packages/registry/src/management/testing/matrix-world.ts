@@ -11,6 +11,7 @@ import { createMemoryBlobs } from "../../blobs/memory.ts";
 import type { ProjectPermission, SystemPermission } from "../../core/permission.ts";
 import type { ProjectName } from "../../core/project-name.ts";
 import type { RobotGrant, Role } from "../../core/rbac.ts";
+import type { Infrastructure } from "../../features/infrastructure/index.ts";
 import { createLabel } from "../../features/labels/labels.store.ts";
 import { addMember } from "../../features/members/members.store.ts";
 import { findProject, type Project } from "../../features/projects/projects.store.ts";
@@ -35,12 +36,15 @@ export interface MatrixWorld extends AuthWorld {
   send(request: SampleRequest, authorization: string | null): Promise<Answer>;
 }
 
-export function withRegistry(body: (world: MatrixWorld) => Promise<void>): Promise<void> {
+export function withRegistry(
+  body: (world: MatrixWorld) => Promise<void>,
+  infrastructure?: Infrastructure,
+): Promise<void> {
   return withAuth(async (world) => {
     const { env, store } = world;
     const registry = createRegistry(
       env,
-      { store, blobs: createMemoryBlobs(env) },
+      { store, blobs: createMemoryBlobs(env), ...(infrastructure && { infrastructure }) },
       {
         version: "1.2.3",
         externalUrl: null,

@@ -1,0 +1,65 @@
+// Decides which roll-outs a caller may see, and which of their nodes.
+
+import type { Identity } from "../../auth/auth.ts";
+import { isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
+import { onlyRepositoryOf } from "../../auth/identity.ts";
+import { parseProjectName } from "../../core/project-name.ts";
+import { mayUseRepository, repositoriesFor } from "../../core/rbac.ts";
+import { type Context, read } from "../../management/route.ts";
+import type { ApiRollOut, ApiRollOutView } from "../../schema/index.ts";
+import { findProjects } from "../projects/projects.store.ts";
+
+export interface Viewer {
+  readonly seesSupernodes: boolean;
+  /** Returns null if the caller may not see the roll-out at all. */
+  visibleNodes(rollOut: ApiRollOut): ApiRollOutView["visible_nodes"] | null;
+}
+
+/** The viewer is valid for the given roll-outs. */
+export type FindViewer = (
+  context: Context,
+  identity: Identity,
+  rollOuts: readonly ApiRollOut[],
+) => Promise<Viewer>;
+
+export const administrator: Viewer = { seesSupernodes: true, visibleNodes: () => "all" };
+
+/**
+ * A caller who may read a repository of this registry sees its roll-outs as counts. One who may also push
+ * to it sees the nodes that have pulled it. Only administrators see the rest of the cluster.
+ *
+ * `isOwnName` must come from the configuration. A caller chooses the Host header, and could name another
+ * registry in it.
+ */
+export function findViewerByPermissions(isOwnName: (registry: string) => boolean): FindViewer {
+  const projectNameOf = ({ registry, repository }: ApiRollOut) =>
+    isOwnName(registry) && repository.includes("/")
+      ? parseProjectName(repository.slice(0, repository.indexOf("/")))
+      : null;
+  return async (context, identity, rollOuts) => {
+    if (isAdmin(identity)) return administrator;
+    const names = [...new Set(rollOuts.flatMap((rollOut) => projectNameOf(rollOut) ?? []))];
+    const [found, subjectOf] = await read(context, (reader) =>
+      Promise.all([findProjects(reader, names), subjectsIn(reader, identity)]),
+    );
+    // A virtual project's images belong to its members, which the caller may be unable to read.
+    const projects = new Map(found.flatMap((each) => (each.virtualOf ? [] : [[each.name, each]])));
+    return {
+      seesSupernodes: false,
+      visibleNodes(rollOut) {
+        const { repository } = rollOut;
+        const name = projectNameOf(rollOut);
+        const project = name === null ? undefined : projects.get(name);
+        // An older roll-out is of a deleted project that had the same name.
+        if (project === undefined || Date.parse(rollOut.update_time) < project.createdMs) return null;
+        if ((onlyRepositoryOf(identity) ?? repository) !== repository) return null;
+        const subject = subjectOf(project.name);
+        if (mayUseRepository(subject, project, "push", repository)) return "pulled";
+        const mayRead =
+          mayUseRepository(subject, project, "pull", repository) ||
+          repositoriesFor(subject, project, "artifact:read").has(repository);
+        return mayRead ? "none" : null;
+      },
+    };
+  };
+}
