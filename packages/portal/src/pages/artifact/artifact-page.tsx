@@ -9,13 +9,14 @@ import { flushSync } from "react-dom";
 import { Navigate, useParams, useSearchParams } from "react-router";
 import { ApiError } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
-import { useProject } from "../../api/session.ts";
+import { type Session, useProject, useSession } from "../../api/session.ts";
 import { PageHeader } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { TabLinks } from "../../components/tab-links.tsx";
 import { isUnfinished } from "../../components/values.tsx";
 import { artifactLink, projectLink, repositoryLink } from "../../links.ts";
 import { NotFoundPage } from "../../shell/status-pages.tsx";
+import { NodesTab } from "../roll-outs/nodes-tab.tsx";
 import { ArtifactVulnerabilities } from "../security/findings/artifact-vulnerabilities.tsx";
 import { ArtifactSbom } from "../security/sbom/artifact-sbom.tsx";
 import { ArtifactSignatures } from "../security/signing/artifact-signatures.tsx";
@@ -49,6 +50,7 @@ const isChart = (artifact: ApiArtifact): boolean => artifact.type === "CHART" &&
 const hasModel = ({ model }: ApiArtifact): boolean => model !== undefined;
 /** The layers of a model are its files. */
 const hasLayers = (artifact: ApiArtifact): boolean => !isIndex(artifact) && !hasModel(artifact);
+const isSignedIn = (_: ApiArtifact, { user, isAdmin }: Session): boolean => user !== null || isAdmin;
 
 const tabs = [
   { name: "overview", Content: OverviewTab, isShown: always },
@@ -65,6 +67,7 @@ const tabs = [
   { name: "signatures", Content: ArtifactSignatures, isShown: always },
   { name: "tags", Content: TagsTab, isShown: always },
   { name: "accessories", Content: AccessoriesTab, isShown: always },
+  { name: "nodes", Content: NodesTab, isShown: isSignedIn },
 ] as const;
 
 export function ArtifactPage(): ReactNode {
@@ -107,7 +110,8 @@ function Artifact({
   const [parameters] = useSearchParams();
   const [action, setAction] = useState<OpenAction | null>(null);
   const allowed = useAllowedActions(artifact);
-  const shown = tabs.filter(({ isShown }) => isShown(artifact));
+  const session = useSession();
+  const shown = tabs.filter(({ isShown }) => isShown(artifact, session));
   const active = shown.find(({ name }) => name === parameters.get("tab")) ?? tabs[0];
   // The page is named after the tag through which the user came.
   const opened = artifact.tags?.find(({ name }) => name === parameters.get("tag"));
