@@ -33,6 +33,10 @@ export const overviewVerb: Verb = verb({
       "from peers": binarySize(totals.received_bytes.from_peers),
       "from supernodes": binarySize(totals.received_bytes.from_supernode),
       "from the origin, directly": binarySize(totals.received_bytes.from_source),
+      "sent by the origin":
+        totals.origin_bytes === undefined
+          ? "unknown, because a supernode is older than 0.6.0"
+          : `${binarySize(totals.origin_bytes)}, to supernodes and nodes`,
     };
     printObject(call, {
       title: "P2P network",

@@ -47,7 +47,7 @@ export function DownloadsTable(): ReactNode {
       cell: (row) => <Time value={row.start_time} />,
     },
     {
-      title: t("peersAndOrigin"),
+      title: t("received"),
       width: 250,
       visibleFrom: "sm",
       cell: (row) => <TrafficCell traffic={row.received_bytes} />,

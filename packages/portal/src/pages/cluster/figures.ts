@@ -2,9 +2,8 @@
 
 import type { ApiP2pTraffic } from "@sampan/registry/schema";
 
-/** Everything that did not come from a peer has loaded the origin or its supernode. */
-export function originBytes(traffic: ApiP2pTraffic): number {
-  return traffic.from_supernode + traffic.from_source;
+export function totalBytes(traffic: ApiP2pTraffic): number {
+  return traffic.from_peers + traffic.from_supernode + traffic.from_source;
 }
 
 /** Returns 0 to 100, and 0 if `whole` is 0. */

@@ -1,6 +1,6 @@
 // The agents that are connected to the supernode, or were recently.
 
-import { Badge, Text } from "@mantine/core";
+import { Badge, Button, Text } from "@mantine/core";
 import type { ApiP2pNode } from "@sampan/registry/schema";
 import { Network } from "lucide-react";
 import type { ReactNode } from "react";
@@ -12,17 +12,27 @@ import { EmptyState } from "../../components/states.tsx";
 import { Toolbar } from "../../components/toolbar.tsx";
 import { Time } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { useText as useActionText } from "./action-messages.ts";
+import type { EvictionChange } from "./eviction-dialog.tsx";
 import { live } from "./figures.ts";
 import { useText } from "./messages.ts";
 import { TrafficCell } from "./traffic.tsx";
 
-export function NodesTable(): ReactNode {
+interface NodesTableProps {
+  /** Without it, the rows have no buttons. */
+  readonly onChange?: ((change: EvictionChange) => void) | undefined;
+}
+
+const isEvicted = (node: ApiP2pNode): boolean => node.condition?.departure === "evicted";
+
+export function NodesTable({ onChange }: NodesTableProps): ReactNode {
+  const actionText = useActionText();
   const t = useText();
   const common = useCommonText();
   const list = useListState({ prefix: "nodes_" });
   const query = { ...list.query, q: contains("name", list.search) };
   const nodes = usePage("GET /system/p2p/nodes", { ...live, query });
-  const columns: Column<ApiP2pNode>[] = [
+  const columns: (Column<ApiP2pNode> | false)[] = [
     {
       title: common("name"),
       sort: "name",
@@ -41,11 +51,14 @@ export function NodesTable(): ReactNode {
       title: common("status"),
       sort: "connected",
       width: 150,
-      cell: ({ connected }) => (
-        <Badge color={connected ? "green" : "gray"}>
-          {t(connected ? "connected" : "disconnected")}
-        </Badge>
-      ),
+      cell: (node) =>
+        isEvicted(node) ? (
+          <Badge color="red">{actionText("evicted")}</Badge>
+        ) : (
+          <Badge color={node.connected ? "green" : "gray"}>
+            {t(node.connected ? "connected" : "disconnected")}
+          </Badge>
+        ),
     },
     { title: t("zone"), sort: "zone", visibleFrom: "md", cell: ({ zone }) => zone || "—" },
     { title: t("address"), visibleFrom: "lg", cell: ({ address }) => address || "—" },
@@ -56,10 +69,27 @@ export function NodesTable(): ReactNode {
       cell: (node) => <Time value={node.last_seen} />,
     },
     {
-      title: t("peersAndOrigin"),
+      title: t("received"),
       width: 250,
       visibleFrom: "sm",
       cell: (node) => <TrafficCell traffic={node.received_bytes} />,
+    },
+    onChange !== undefined && {
+      title: common("actions"),
+      align: "right",
+      cell: (node) => {
+        const action = isEvicted(node) ? "readmit" : "evict";
+        return (
+          <Button
+            variant="default"
+            size="xs"
+            aria-label={actionText(`${action}Named`, { name: node.name })}
+            onClick={() => onChange({ action, node: node.id, name: node.name })}
+          >
+            {actionText(action)}
+          </Button>
+        );
+      },
     },
   ];
   return (

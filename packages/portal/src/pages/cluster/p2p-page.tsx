@@ -2,16 +2,23 @@
 
 import { Alert, Button, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
 import type { ApiP2pStatus, ApiP2pTotals } from "@sampan/registry/schema";
-import { Network, Plus, Unplug } from "lucide-react";
+import { Eraser, Flame, Network, Plus, Unplug } from "lucide-react";
 import { type ReactNode, useState } from "react";
+import { Link } from "react-router";
+import { consolePart } from "../../api/console.ts";
 import { useJson } from "../../api/queries.ts";
 import { CopyLine } from "../../components/code.tsx";
 import { Dialog } from "../../components/dialogs.tsx";
 import { PageHeader, Section, Stat } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
+import { HistoryCharts } from "../history/history-charts.tsx";
+import { useText as useActionText } from "./action-messages.ts";
+import { type CacheAction, CacheDialog } from "./cache-dialog.tsx";
 import { DownloadsTable } from "./downloads-table.tsx";
-import { live, originBytes, percent } from "./figures.ts";
+import { EvictedTable } from "./evicted-table.tsx";
+import { type EvictionChange, EvictionDialog } from "./eviction-dialog.tsx";
+import { live, percent, totalBytes } from "./figures.ts";
 import { JoinSteps } from "./join-steps.tsx";
 import { useText } from "./messages.ts";
 import { NodesTable } from "./nodes-table.tsx";
@@ -20,26 +27,54 @@ import { TrafficChart } from "./traffic.tsx";
 
 export function P2pPage(): ReactNode {
   const t = useText();
+  const actionText = useActionText();
   const status = useJson("GET /system/p2p", live);
-  const [isAdding, setAdding] = useState(false);
+  const [dialog, setDialog] = useState<CacheAction | "add" | null>(null);
+  const close = () => setDialog(null);
   const address = status.data?.supernodes?.find((each) => each.status)?.status?.address;
-  const add = (
-    <Button leftSection={<Plus size={16} />} onClick={() => setAdding(true)}>
-      {t("addNode")}
-    </Button>
+  const actions = (
+    <>
+      <Button component={Link} to="/admin/roll-outs" variant="subtle">
+        {actionText("rollOuts")}
+      </Button>
+      {consolePart === null && (
+        <>
+          <Button
+            variant="default"
+            leftSection={<Eraser size={15} />}
+            onClick={() => setDialog("remove")}
+          >
+            {actionText("remove")}
+          </Button>
+          <Button
+            variant="default"
+            leftSection={<Flame size={15} />}
+            onClick={() => setDialog("preheat")}
+          >
+            {actionText("preheat")}
+          </Button>
+          <Button leftSection={<Plus size={16} />} onClick={() => setDialog("add")}>
+            {t("addNode")}
+          </Button>
+        </>
+      )}
+    </>
   );
   return (
     <>
       <PageHeader
         title={t("p2pTitle")}
         description={t("p2pDescription")}
-        actions={address && add}
+        actions={address && actions}
       />
       <Loaded query={status}>{(data) => <Swarm {...data} address={address} />}</Loaded>
-      {isAdding && address && (
-        <Dialog title={t("addNode")} size="lg" onClose={() => setAdding(false)}>
-          <JoinSteps address={address} />
+      {dialog === "add" && (
+        <Dialog title={t("addNode")} size="lg" onClose={close}>
+          <JoinSteps address={address ?? "SUPERNODE"} />
         </Dialog>
+      )}
+      {(dialog === "preheat" || dialog === "remove") && (
+        <CacheDialog action={dialog} onClose={close} />
       )}
     </>
   );
@@ -68,6 +103,8 @@ function Swarm({
   address,
 }: ApiP2pStatus & { address?: string }): ReactNode {
   const t = useText();
+  const [change, setChange] = useState<EvictionChange | null>(null);
+  const onChange = consolePart === null ? setChange : undefined;
   if (supernodes.length === 0) return <NoSupernode />;
   const unread = supernodes.filter(({ state }) => state !== "up").length;
   const hasNodes = totals && totals.connected_nodes + totals.disconnected_nodes + totals.blobs > 0;
@@ -81,7 +118,7 @@ function Swarm({
       {hasNodes && <Overview totals={totals} />}
       <SupernodesTable supernodes={supernodes} />
       {hasNodes && <DownloadsTable />}
-      {hasNodes && <NodesTable />}
+      {hasNodes && <NodesTable onChange={onChange} />}
       {!hasNodes && address && (
         <Paper withBorder>
           <EmptyState icon={Network} title={t("noNodes")} hint={t("noNodesHint")}>
@@ -89,6 +126,9 @@ function Swarm({
           </EmptyState>
         </Paper>
       )}
+      {onChange && <EvictedTable onChange={onChange} />}
+      <HistoryCharts part="swarm" />
+      {change && <EvictionDialog {...change} onClose={() => setChange(null)} />}
     </Stack>
   );
 }
@@ -97,7 +137,7 @@ function Overview({ totals }: { readonly totals: ApiP2pTotals }): ReactNode {
   const t = useText();
   const format = useFormats();
   const traffic = totals.received_bytes;
-  const total = traffic.from_peers + originBytes(traffic);
+  const total = totalBytes(traffic);
   const share = (bytes: number): string =>
     t("shareOfTraffic", { share: `${format.number(percent(bytes, total))}%` });
   return (
@@ -120,8 +160,8 @@ function Overview({ totals }: { readonly totals: ApiP2pTotals }): ReactNode {
         />
         <Stat
           label={t("fromOrigin")}
-          value={format.bytes(originBytes(traffic))}
-          hint={share(originBytes(traffic))}
+          value={totals.origin_bytes === undefined ? "—" : format.bytes(totals.origin_bytes)}
+          hint={t(totals.origin_bytes === undefined ? "originUnknown" : "originHint")}
         />
       </SimpleGrid>
       <Section title={t("traffic")} description={t("trafficDescription")}>

@@ -59,7 +59,7 @@ export function SupernodesTable({
       cell: ({ status }) => status && <Time value={status.start_time} />,
     },
     {
-      title: t("peersAndOrigin"),
+      title: t("received"),
       width: 250,
       visibleFrom: "sm",
       cell: ({ status }) => status && <TrafficCell traffic={status.received_bytes} />,

@@ -1,10 +1,10 @@
-// Bars that compare the bytes from peers with the bytes from the origin.
+// Bars that show where the bytes that nodes received came from.
 
 import { ColorSwatch, Group, Progress, Stack, Text } from "@mantine/core";
 import type { ApiP2pTraffic } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { useFormats } from "../../components/values.tsx";
-import { originBytes, percent } from "./figures.ts";
+import { percent, totalBytes } from "./figures.ts";
 import { useText } from "./messages.ts";
 
 const parts = [
@@ -19,7 +19,7 @@ interface TrafficProps {
 
 /** Screen readers skip it, because the figures are always next to it. */
 function Bar({ traffic, size }: TrafficProps & { readonly size: number }): ReactNode {
-  const total = traffic.from_peers + originBytes(traffic);
+  const total = totalBytes(traffic);
   return (
     <Progress.Root size={size} transitionDuration={400} aria-hidden>
       {parts.map(([part, color]) => (
@@ -53,7 +53,7 @@ export function TrafficChart({ traffic }: TrafficProps): ReactNode {
 export function TrafficCell({ traffic }: TrafficProps): ReactNode {
   const t = useText();
   const { bytes } = useFormats();
-  const split = { peers: bytes(traffic.from_peers), origin: bytes(originBytes(traffic)) };
+  const split = { peers: bytes(traffic.from_peers), total: bytes(totalBytes(traffic)) };
   return (
     <Stack gap={4}>
       <Bar traffic={traffic} size={6} />
