@@ -17,10 +17,13 @@ export interface SupernodeList {
 
 /** Returns the roll-outs that are in progress first, and then the most recently started. */
 export function mergeRollOuts(lists: readonly SupernodeList[]): MergedRollOut[] {
-  const copies = lists.flatMap(({ url, rollOuts }) =>
-    rollOuts.map((rollOut) => ({ url, rollOut })),
-  );
-  const merged = [...Map.groupBy(copies, ({ rollOut }) => rollOut.id).values()].map((same) => {
+  const copies = new Map<string, Pick<MergedRollOut, "url" | "rollOut">[]>();
+  for (const { url, rollOuts } of lists) {
+    for (const rollOut of rollOuts) {
+      copies.set(rollOut.id, [...(copies.get(rollOut.id) ?? []), { url, rollOut }]);
+    }
+  }
+  const merged = [...copies.values()].map((same) => {
     const owner = same.reduce((best, each) => (hasMore(each.rollOut, best.rollOut) ? each : best));
     // Two URLs may lead to one supernode. Its copies are equal, and count once.
     const others = new Map(same.map(({ rollOut }) => [JSON.stringify(rollOut), ownBytes(rollOut)]));

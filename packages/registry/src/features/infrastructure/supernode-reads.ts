@@ -30,14 +30,17 @@ export function createGather<Report>(
 ): (options: GatherOptions) => Promise<Gathered<Report>[]> {
   const supernodes = urls.map((url) => followSupernode(clock, url, read));
   return ({ hasOwn, timeoutMs }) => {
-    const first = Promise.withResolvers<void>();
-    if (hasOwn) first.resolve();
+    let startGrace = (): void => {};
+    const first = new Promise<void>((resolve) => {
+      startGrace = resolve;
+    });
+    if (hasOwn) startGrace();
     return Promise.all(
       supernodes.map(async (supernode) => {
         const result = await (timeoutMs === undefined
-          ? supernode.readSoonAfter(first.promise)
+          ? supernode.readSoonAfter(first)
           : supernode.read(timeoutMs));
-        if (result.ok) first.resolve();
+        if (result.ok) startGrace();
         return { url: supernode.url, result };
       }),
     );
