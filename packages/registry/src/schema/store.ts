@@ -90,6 +90,10 @@ const keySchema = {
     text,
     /** Present for a key of an API V2 keyspace. `text` is then the part after the keyspace's prefix. */
     keyspace_id: integer,
+    /** The keyspace's name, which commands take, if PD knows it. */
+    keyspace: text,
+    /** True for a key in the raw part of its keyspace. */
+    raw: { type: "boolean" },
     /** Present for TiDB's keys, as 64-bit numbers in decimal. */
     table_id: text,
     index_id: text,
