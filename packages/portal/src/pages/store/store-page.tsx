@@ -1,41 +1,43 @@
 // /admin/store: the health of the key-value store, embedded, in PostgreSQL or in a cluster.
 
-import { Badge, SimpleGrid, Stack, Text } from "@mantine/core";
-import type { ApiEmbeddedKv, ApiKvStatus, ApiPostgresKv } from "@sampan/registry/schema";
+import { SimpleGrid, Stack, Text } from "@mantine/core";
+import type { ApiEmbeddedKv, ApiPostgresKv } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
-import { useJson } from "../../api/queries.ts";
 import { CopyLine } from "../../components/code.tsx";
-import { PageHeader, Section, Stat } from "../../components/page.tsx";
-import { Loaded } from "../../components/states.tsx";
+import { Section, Stat } from "../../components/page.tsx";
 import { useFormats } from "../../components/values.tsx";
-import { ClusterOverview } from "./cluster-overview.tsx";
-import { live } from "../cluster/figures.ts";
+import { HistoryCharts } from "../history/history-charts.tsx";
+import { ClusterFigures, Members } from "./cluster-overview.tsx";
 import { useText } from "./messages.ts";
+import { Moves } from "./moves.tsx";
+import { Sites } from "./sites-table.tsx";
+import { useStoreState } from "./store-layout.tsx";
 import { DiskUsage, HealthStat } from "./store-values.tsx";
+import { Stores } from "./stores-table.tsx";
+import { Viewed } from "./view.tsx";
 
 export function StorePage(): ReactNode {
-  const t = useText();
-  const status = useJson("GET /system/kv", live);
-  const kind = status.data && <Badge>{t(kindOf(status.data))}</Badge>;
+  const { status, isCluster } = useStoreState();
+  // The list of stores comes from the same read of PD as the status.
+  const cluster = status.data?.cluster;
   return (
-    <>
-      <PageHeader title={t("storeTitle")} description={t("storeDescription")} badges={kind} />
-      <Loaded query={status}>
-        {({ cluster, embedded, postgres }) => (
+    <Stack gap="lg">
+      <Viewed view={status}>
+        {({ embedded, postgres }) => (
           <>
-            {cluster && <ClusterOverview cluster={cluster} />}
+            {cluster && <ClusterFigures cluster={cluster} />}
             {postgres && <Postgres store={postgres} />}
             {embedded && <Embedded store={embedded} />}
           </>
         )}
-      </Loaded>
-    </>
+      </Viewed>
+      {isCluster && <Sites />}
+      {cluster && <Stores />}
+      {isCluster && <Moves />}
+      <HistoryCharts part="store" />
+      {cluster && <Members members={cluster.members} />}
+    </Stack>
   );
-}
-
-function kindOf({ cluster, postgres }: ApiKvStatus): "cluster" | "postgres" | "embedded" {
-  if (cluster) return "cluster";
-  return postgres ? "postgres" : "embedded";
 }
 
 function Postgres({ store }: { readonly store: ApiPostgresKv }): ReactNode {

@@ -1,8 +1,9 @@
-// Displays the health and the disk usage of the key-value store.
+// Displays the health, the disk usage and the shares of the key-value store's parts.
 
-import { Progress, Stack, Text } from "@mantine/core";
+import { Group, Progress, Stack, Text } from "@mantine/core";
 import type { ApiDisk } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
+import { CopyLine } from "../../components/code.tsx";
 import { Stat } from "../../components/page.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { percent } from "../cluster/figures.ts";
@@ -41,6 +42,40 @@ export function DiskUsage({ disk }: { readonly disk: ApiDisk | undefined }): Rea
       <Text size="xs" c="dimmed" className="nowrap">
         {t("diskUsage", { used: bytes(used), total: bytes(disk.capacity) })}
       </Text>
+    </Stack>
+  );
+}
+
+export interface ShareProps {
+  readonly value: number;
+  /** The value that fills the bar. */
+  readonly highest: number;
+  readonly text: string;
+}
+
+/** A figure with a bar, so that an imbalance between rows stands out. */
+export function Share({ value, highest, text }: ShareProps): ReactNode {
+  return (
+    <Group gap="xs" wrap="nowrap" justify="flex-end" className="nowrap">
+      {text}
+      <Progress
+        value={percent(value, highest)}
+        size={6}
+        w={80}
+        color="sea.5"
+        visibleFrom="sm"
+        aria-hidden
+      />
+    </Group>
+  );
+}
+
+/** A command to copy, below a line that says what it does. */
+export function Command({ label, text }: { label: string; text: string }): ReactNode {
+  return (
+    <Stack gap={4}>
+      <Text size="sm">{label}</Text>
+      <CopyLine text={text} />
     </Stack>
   );
 }
