@@ -129,6 +129,7 @@ export { type Initialised, initialise, resetPassword } from "./auth/first-start.
 export type { PieceLists } from "./distribution/piece-hashing.ts";
 export type { ReferenceClock } from "./features/clocks/index.ts";
 export { type CopyOptions, searchForOriginal } from "./features/copies/index.ts";
+export { createRegistrySeries, createSharedHistory } from "./features/history/index.ts";
 export type {
   KvReport,
   KvSource,
@@ -152,6 +153,7 @@ export { Connections } from "./http/connections.ts";
 export { clientAddressOf } from "./http/forwarding.ts";
 export type { Network } from "./http/networks.ts";
 export { RequestOutcomes, type Tallies } from "./http/outcomes.ts";
+export type { RequestCounts } from "./http/request-totals.ts";
 export {
   createHttpServer,
   createHttpsServer,

@@ -4,6 +4,7 @@ export { createHistory, type History, type HistoryDeps } from "./history.ts";
 export {
   addSample,
   type Cells,
+  emptyView,
   type HistoryView,
   indexOf,
   type Points,

@@ -105,6 +105,11 @@ export function viewOf(
   };
 }
 
+/** The view of a part that records no series. */
+export function emptyView(span: Span, endMs: number): HistoryView {
+  return viewOf({ get: () => ({}) }, [], { span, endMs });
+}
+
 /** More digits would only make the response longer. */
 const digits = 6;
 

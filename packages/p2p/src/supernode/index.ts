@@ -12,6 +12,7 @@ export type {
   PreheatStatus,
 } from "./preheat/preheat.ts";
 export { openStartFiles } from "./requests/start-records.ts";
+export type { RollOutNode, RollOutReader, RollOutSummary } from "./roll-outs/status.ts";
 export { openAgentPulls } from "./status/lost-agents.ts";
 export type {
   LinkedNode,
@@ -19,6 +20,7 @@ export type {
   ReceivedBytes,
   SupernodeActivity,
   SupernodeStatus,
+  SupernodeTotals,
   SwarmStatus,
 } from "./status/status.ts";
 export {

@@ -5,6 +5,7 @@
 //                     ├─ requests ─────────► agent-requests ─► permissions, manifests ─► source
 //                     ├─ preheat reports ──► preheat-jobs
 //                     ├─ recorded starts ──► start-records
+//                     ├─ pull reports ─────► roll-outs
 //                     └─ tracker messages ─► swarms ─┬─► members, budget
 //                                                    └─► source-fetch ─► source
 //
@@ -22,10 +23,13 @@ import type { FileSource } from "../files/file-source.ts";
 import { hasherOf } from "../hashing/hasher.ts";
 import { type Signer, type Trust, ticketLifeMs, type Verifier } from "../identity/identity.ts";
 import { recognizingOwnTickets } from "../identity/signing.ts";
+import { BlobFile } from "../pieces/blob-file.ts";
 import { isCacheFull } from "../pieces/disk-room.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
 import { runShrinking } from "../pieces/shrinking.ts";
+import type { RemoveCached } from "../preheat/task.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
+import { countingBlobs, countingFiles } from "../source/counted-reads.ts";
 import type { PrivateContent } from "../source/private-content.ts";
 import type { PublicContent } from "../source/public-content.ts";
 import type { UnsentPulls } from "../source/pull-reports.ts";
@@ -44,15 +48,18 @@ import { createSupernodeLoader } from "./preheat/loader.ts";
 import type { Preheater } from "./preheat/preheat.ts";
 import { AgentRequests } from "./requests/agent-requests.ts";
 import { StartRecords, type StartRecordsDeps } from "./requests/start-records.ts";
+import { Receipts } from "./roll-outs/receipts.ts";
+import { RollOuts } from "./roll-outs/roll-outs.ts";
+import type { RollOutReader } from "./roll-outs/status.ts";
 import { Roster } from "./roster.ts";
 import { Activity } from "./status/activity.ts";
 import { type AgentPullStore, LostAgents } from "./status/lost-agents.ts";
-import type { LinkedNode, SupernodeActivity, SupernodeStatus } from "./status/status.ts";
+import type { LinkedNode, SupernodeActivity, SupernodeStatus, SupernodeTotals } from "./status/status.ts";
 import { HeldLayers } from "./swarms/held-layers.ts";
 import { Holders } from "./swarms/holders.ts";
 import { Members } from "./swarms/members.ts";
 import { SeederSearch } from "./swarms/seeder-search.ts";
-import { Swarms } from "./swarms/swarms.ts";
+import { Swarms, type SwarmsDeps } from "./swarms/swarms.ts";
 
 export interface Supernode {
   /** Takes over an inbound link. */
@@ -68,6 +75,8 @@ export interface Supernode {
   /** Returns the connected agents. */
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
+  readonly rollOuts?: RollOutReader;
+  totals(): SupernodeTotals;
   /** Stops sharing a cached item. Returns false if a node is downloading it. */
   release(digest: Digest): boolean;
   readonly preheat: Preheater;
@@ -84,6 +93,7 @@ export interface SupernodeDeps {
   /** The origin of files. Without it, the supernode distributes only blobs. */
   readonly files?: FileSource;
   readonly origin?: OriginHooks;
+  readonly removeCached?: RemoveCached | undefined;
   /** Returns the evicted nodes. */
   readonly evicted?: () => Iterable<NodeId>;
   /** The grants and records of private images, which `source` keeps up to date. */
@@ -123,8 +133,9 @@ export function createSupernode(
   // Every request in flight adds a listener.
   setMaxListeners(0, ending.signal);
   const links = new Set<Link>();
-  const closed = new ClosedRegistries(env, { ...given, agents: links }, ending.signal);
-  const deps = { ...given, source: closed.source };
+  const { activity, counted, onReceived, receipts, rollOuts } = createRecords(env, given);
+  const closed = new ClosedRegistries(env, { ...counted, agents: links }, ending.signal);
+  const deps = { ...counted, receipts, source: closed.source };
   const agents = new Members(env);
   const upstreams = (options.upstreams ?? []).slice(0, upstreamsMax);
   const relayBlock = createBlockRelay(env, deps.privateContent, links);
@@ -133,7 +144,6 @@ export function createSupernode(
   const search = new SeederSearch(env.clock);
   const heldLayers = new HeldLayers(env, holders, search, hasherOf(deps.pieces));
   const { signer, verifier } = recognizingOwnTickets(deps);
-  const activity = new Activity(env.clock);
   const lostAgents = new LostAgents(env.clock, deps.node, deps.agentPulls);
   const starts = new StartRecords(env, deps);
   const siblings = new Siblings(env, deps, ending.signal);
@@ -153,7 +163,7 @@ export function createSupernode(
         neighboursAim: 0,
       }),
       others: (link, message) => {
-        if ([holders, starts, closed, swarms].some((part) => part.take(link, message))) return;
+        if ([holders, starts, closed, swarms, rollOuts].some((part) => part.take(link, message))) return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (message.type === "division") search.divided(link, message);
         else if (message.type === "condition") activity.reported(link, message);
@@ -174,7 +184,7 @@ export function createSupernode(
     holders,
     search,
     heldLayers,
-    onReceived: (link, added) => activity.received(link, added),
+    onReceived,
     createTicket: (digest, trust) => createTicket(digest, deps.node, trust),
   });
   const requests = new AgentRequests(
@@ -206,6 +216,7 @@ export function createSupernode(
       name: options.name ?? "supernode",
       loader,
       agents: () => links,
+      sendTag: (link, name) => rollOuts.sendTag(link, name),
       supernodes: () => roster.addresses,
     },
     ending.signal,
@@ -213,6 +224,7 @@ export function createSupernode(
 
   return {
     preheat,
+    rollOuts,
     acceptStream: exchange.attachStream,
     accept(link) {
       if (link.isDataLink) return exchange.attach(link);
@@ -228,6 +240,7 @@ export function createSupernode(
         links.delete(link);
         agents.remove(link);
         activity.disconnected(link, reason);
+        rollOuts.gone(link);
         swarms.gone(link);
         holders.gone(link);
         search.gone(link);
@@ -257,9 +270,33 @@ export function createSupernode(
     requiresLogin: (registry) => closed.has(registry),
     others: () => roster.addresses,
     activity: () => activity.status(),
+    totals: () => ({ ...activity.totals(), failedRequests: requests.failures, cacheBytes: deps.pieces.usage.bytes }),
     release: (digest) => swarms.release(digest),
     nodes: () => [...links].map(({ node, hello: { address, name } }) => ({ node, name, address })),
   };
+}
+
+/** Creates the records of traffic and roll-outs. `counted` has the sources whose reads they count. */
+function createRecords({ clock }: Env, deps: SupernodeDeps) {
+  const activity = new Activity(clock);
+  const receipts = new Receipts(clock, deps.signer);
+  const rollOuts = new RollOuts(clock, {
+    receipts,
+    agents: () => activity.links(),
+    isConnected: (node) => activity.isConnected(node),
+  });
+  const countBlob = (digest: Digest, bytes: number): void => {
+    activity.readFromOrigin(bytes);
+    rollOuts.readFromOrigin(digest, bytes);
+  };
+  const files = deps.files && countingFiles(deps.files, (bytes) => activity.readFromOrigin(bytes));
+  const counted = { ...deps, source: countingBlobs(deps.source, countBlob), ...(files && { files }) };
+  const onReceived: SwarmsDeps["onReceived"] = (link, added, held) => {
+    activity.received(link, added);
+    // The local registry's blobs are not cached, so each piece that is sent is read from its store.
+    if (held instanceof BlobFile) countBlob(held.digest, added.fromSupernode);
+  };
+  return { activity, counted, onReceived, receipts, rollOuts };
 }
 
 function sendSettings(link: Link, deps: SupernodeDeps, upstreams: readonly Upstream[]): void {

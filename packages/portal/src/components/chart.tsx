@@ -182,7 +182,8 @@ function optionsOf(props: Omit<PlotProps, "data">): Omit<uPlot.Options, "width">
         ...axis,
         size: 24,
         space: 70,
-        values: (_, times, __, ___, stepMs) => times.map((ms) => formats.tick(ms, stepMs)),
+        values: (_, times) =>
+          times.map((ms) => formats.tick(ms, (times[1] ?? ms + 60_000) - (times[0] ?? ms))),
       },
       {
         ...axis,

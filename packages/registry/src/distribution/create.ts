@@ -140,7 +140,7 @@ export function createDistributionServices(
     hashes,
     pieceHashing,
     damage,
-    intake: createUploadIntake(env, { pool }),
+    intake: createUploadIntake(env, { pool, totals: deps.outcomes?.totals }),
     sessions,
     uploadBodies: new PerClientLimit(
       new ConcurrencyLimit(uploadBodiesMax, { set: countUploads }),

@@ -2,6 +2,7 @@
 // A request that the client got wrong or abandoned is neither, so it cannot raise or hide a finding.
 
 import type { Clock } from "@sampan/env";
+import { RequestTotals } from "./request-totals.ts";
 
 /** Each step is counted alone, so that many manifest requests do not hide failing downloads. */
 export const activityOfStep = {
@@ -54,6 +55,7 @@ export function addTally(sum: Tally, { successes, failures, causes }: Tally): Ta
 }
 
 export class RequestOutcomes {
+  readonly totals = new RequestTotals();
   readonly #clock: Clock;
   readonly #slots = new Map<Step, Slot[]>();
 

@@ -43,6 +43,7 @@ export const featureBytes = {
   health: 61,
   epoch: 62,
   journal: 63,
+  history: 64,
   clocks: 70,
   keys: 80,
   lists: 41,

@@ -13,6 +13,7 @@
 //     blobs/        blob contents
 //     BLOBS         the S3 location, if the blobs are not in blobs/ (storage/blob-store.ts)
 //     USAGE         the daily disk usage (storage/disk-usage.ts); may be deleted
+//     history/      the points of the portal's charts (history/history-file.ts); may be deleted
 //     CLOCK         the history of the wall clock, except for a registry (clock-file.ts)
 //     blob-cache/   the disk cache of blobs in S3; may be deleted
 //     checkpoints/  copies of kv/ from before each migration; may be deleted

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ok } from "@sampan/env";
+import { emptyView } from "@sampan/env/history";
 import { createNodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
 import type { Preheater, PreheatRequest, PreheatStatus } from "@sampan/p2p/supernode";
@@ -11,6 +12,7 @@ import { Closers } from "../closers.ts";
 import { readEnvironment, resolveConfig } from "../config/config.ts";
 import { openJobPorts } from "./job-ports.ts";
 import { readLocalAccess } from "./local-access.ts";
+import type { Members } from "./node-api.ts";
 
 const token = "0123456789abcdef-token";
 const manifestUrl = "https://harbor.example/v2/team/app/manifests/v1";
@@ -86,8 +88,11 @@ async function open(
       config: { ...resolved.value.config, preheatManagesKeys },
       dataDirectory,
       keys,
+      // The tests of `/nodes` use a real supernode.
+      members: {} as Members,
       preheater,
       report: () => ({}),
+      history: { read: (span) => emptyView(span, 0) },
     },
     closers,
   );

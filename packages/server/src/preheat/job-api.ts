@@ -4,31 +4,33 @@
 //   GET /_ping      POST, GET /preheats        GET, DELETE /preheats/ID        earlier releases
 //
 // `GET /status` and `POST /ca/rotate` are Sampan's own, for a registry's P2P page and `sampan keys`.
+// So is everything under `/nodes` (node-api.ts) and `/roll-outs` (roll-out-requests.ts).
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { err, ok, type Result } from "@sampan/env";
+import type { History } from "@sampan/env/history";
 import type { ClusterSync } from "@sampan/p2p/identity";
 import type { Preheater } from "@sampan/p2p/supernode";
+import type { RollOutSource } from "@sampan/registry";
+import { answerHistory } from "../history/history-endpoint.ts";
 import { formatKeyStatus } from "../supernode/key-status.ts";
+import { answerRollOutRequest } from "../supernode/roll-out-requests.ts";
+import { failure, type Reply, readJson, wrongMethod } from "./job-reply.ts";
 import { parseJob, parseLegacyJob } from "./job-request.ts";
 import { formatJob, formatLegacyJob } from "./job-response.ts";
+import { type NodeApiDeps, routeNodes } from "./node-api.ts";
 
 export interface JobApiDeps {
   readonly preheater: Preheater;
   readonly token: string;
+  readonly nodes: NodeApiDeps;
   /** Null if the token gives no right to change the keys. */
   readonly keys: Pick<ClusterSync, "rotate"> | null;
   readonly report: () => object;
+  readonly rollOuts: RollOutSource;
+  readonly history: Pick<History, "read">;
 }
 
-interface Reply {
-  readonly status: number;
-  readonly body: unknown;
-  readonly headers?: Readonly<Record<string, string>>;
-}
-
-const bodyBytesMax = 128 * 1024;
 /** A list has only the newest jobs. */
 const listedMax = 100;
 const healthPaths = ["/healthy", "/_ping"];
@@ -54,7 +56,7 @@ export async function serveJobApi(
 }
 
 async function route(
-  { keys, preheater, token, report }: JobApiDeps,
+  { history, keys, nodes, preheater, rollOuts, token, report }: JobApiDeps,
   request: IncomingMessage,
 ): Promise<Reply> {
   const { authorization } = request.headers;
@@ -69,7 +71,13 @@ async function route(
   if (path === "/status") {
     return request.method === "GET" ? { status: 200, body: report() } : wrongMethod("GET");
   }
+  if (path === "/history") return answerHistory(history, request);
+  if (/^\/roll-outs(\/|$)/.test(path)) {
+    if (request.method !== "GET") return wrongMethod("GET");
+    return answerRollOutRequest(rollOuts, request.url ?? "");
+  }
   if (path === "/ca/rotate") return await rotateCa(keys, request);
+  if (/^\/nodes(\/|$)/.test(path)) return await routeNodes(nodes, path, request);
   const [, base, id] = /^\/(oapi\/v1\/jobs|preheats)(?:\/(\d{1,15}))?\/?$/.exec(path) ?? [];
   if (base === undefined) return failure(404, "not found; jobs are at /oapi/v1/jobs");
   const { format, parse } = base === "preheats" ? legacy : current;
@@ -120,28 +128,4 @@ function hasToken(authorization: string | undefined, token: string): boolean {
   const [, given = ""] = /^Bearer +(.+)$/i.exec(authorization ?? "") ?? [];
   const hash = (text: string) => createHash("sha256").update(text).digest();
   return timingSafeEqual(hash(given), hash(token));
-}
-
-async function readJson(request: IncomingMessage): Promise<Result<unknown, Reply>> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  // The rest of a large body is read and dropped, so that the client receives the response.
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes <= bodyBytesMax) chunks.push(chunk);
-  }
-  if (bytes > bodyBytesMax) return err(failure(413, `the body exceeds ${bodyBytesMax} bytes`));
-  try {
-    return ok(JSON.parse(new TextDecoder().decode(Buffer.concat(chunks))));
-  } catch {
-    return err(failure(400, "the body is not valid JSON"));
-  }
-}
-
-function wrongMethod(allow: string): Reply {
-  return { ...failure(405, `this path supports ${allow}`), headers: { allow } };
-}
-
-function failure(status: number, message: string): Reply {
-  return { status, body: { message } };
 }

@@ -4,22 +4,28 @@
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { type Env, errorMessage, IoError, type Result } from "@sampan/env";
+import type { History } from "@sampan/env/history";
 import type { ClusterSync } from "@sampan/p2p/identity";
 import type { Preheater } from "@sampan/p2p/supernode";
+import type { RollOutSource } from "@sampan/registry";
 import type { Closers } from "../closers.ts";
 import { type Config, formatAddress, isLoopback, localUrl, schemeOf } from "../config/config.ts";
 import { followPreheatToken } from "../config/secret-file.ts";
 import { createCertificateReload } from "../http/certificate-reload.ts";
 import { readKeyPair } from "../http/key-pair.ts";
 import { type ListenOptions, listen } from "../http/listener.ts";
-import { removeLocalAccess, saveLocalAccess } from "./local-access.ts";
+import { type PreheatAccess, removeLocalAccess, saveLocalAccess } from "./local-access.ts";
+import type { Members } from "./node-api.ts";
 
 export interface JobPortsDeps {
   readonly config: Config;
   readonly dataDirectory: string;
   readonly preheater: Preheater;
   readonly keys: Pick<ClusterSync, "rotate">;
+  readonly members: Members;
   readonly report: () => object;
+  readonly rollOuts: RollOutSource;
+  readonly history: Pick<History, "read">;
 }
 
 const connectionsMax = 256;
@@ -27,16 +33,28 @@ const timeouts = { requestTimeout: 30_000, headersTimeout: 10_000 };
 /** Requests to these ports are short. */
 const drainMs = 1_000;
 
-/** Registers its resources with `closers`. Throws an IoError if `preheatListen` cannot be served. */
-export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closers): Promise<void> {
+/**
+ * Returns the private port, or null if it cannot be opened. Registers its resources with `closers`.
+ * Throws an IoError if `preheatListen` cannot be served.
+ */
+export async function openJobPorts(
+  env: Env,
+  deps: JobPortsDeps,
+  closers: Closers,
+): Promise<PreheatAccess | null> {
   const { config, dataDirectory, preheater, report } = deps;
   // Harbor and build jobs hold the preheat token too, and a revocation locks nodes out.
   const keys = config.preheatManagesKeys ? deps.keys : null;
-  const handlerFor = (readToken: () => Promise<string>): RequestListener => {
+  const handlerFor = (readToken: () => Promise<string>, managesNodes: boolean): RequestListener => {
+    const nodes = { ...deps.members, dataDirectory, isAllowed: managesNodes };
     return (request, response) => {
       Promise.all([import("./job-api.ts"), readToken()])
         .then(([{ serveJobApi }, token]) =>
-          serveJobApi({ keys, preheater, token, report }, request, response),
+          serveJobApi(
+            { history: deps.history, keys, nodes, preheater, rollOuts: deps.rollOuts, token, report },
+            request,
+            response,
+          ),
         )
         .catch((error: unknown) => {
           env.log.warn("a request to the job API failed", { reason: errorMessage(error) });
@@ -52,27 +70,30 @@ export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closer
   };
 
   const flag = "--preheat-listen";
+  let local: PreheatAccess | null = null;
   try {
     const token = Buffer.from(env.random.bytes(32)).toString("base64url");
     const address = { host: "127.0.0.1", port: 0 };
     const bound = await open(
       createServer(
         timeouts,
-        handlerFor(async () => token),
+        // A user who can read this token can also read and change the cluster's keys.
+        handlerFor(async () => token, true),
       ),
       { address, flag },
     );
-    await saveLocalAccess(dataDirectory, { url: localUrl(bound), token });
+    local = { url: localUrl(bound), token };
+    await saveLocalAccess(dataDirectory, local);
     closers.add("preheat access file", () => removeLocalAccess(dataDirectory));
   } catch (error) {
     // The supernode can still serve pulls, for example on a full disk.
     env.log.warn("sampan preheat will need --supernode", { reason: errorMessage(error) });
   }
 
-  if (config.preheatListen === null) return;
+  if (config.preheatListen === null) return local;
   const token = await followPreheatToken(env, config);
   if (!token.ok) throw new IoError("config", token.error);
-  const handler = handlerFor(token.value);
+  const handler = handlerFor(token.value, config.preheatManagesNodes);
   const server = await createPublicServer(env, { config, handler }, closers);
   const bound = await open(server, { address: config.preheatListen, flag });
   env.log.info("the preheat port is open", { preheat: localUrl(bound, schemeOf(config)) });
@@ -82,6 +103,7 @@ export async function openJobPorts(env: Env, deps: JobPortsDeps, closers: Closer
         "are not encrypted; set --tls-certificate and --tls-key, or --insecure-listen",
     );
   }
+  return local;
 }
 
 async function createPublicServer(

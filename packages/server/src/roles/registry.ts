@@ -52,6 +52,7 @@ import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import type { ColocatedDeps } from "../supernode/colocated.ts";
 import { ownNamesHere } from "../supernode/own-names.ts";
 import { createP2pSource } from "../supernode/p2p-source.ts";
+import { createRollOutSource } from "../supernode/roll-out-source.ts";
 import {
   type ColocatedPreheater,
   createPreheatSwarm,
@@ -145,6 +146,7 @@ export async function runRegistry(
       isOwnName: (name: string) => ownNames.has(name),
       ...(remote.value && { remoteSupernodes: remote.value }),
       version: role.version,
+      rollOuts: createRollOutSource(() => parts.supernode),
       p2p: createP2pSource(() => parts.supernode),
       kv: createKvSource(local.value),
     };

@@ -36,11 +36,13 @@ import { openNodeCache } from "../cache/node-cache.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, type Config, formatAddress } from "../config/config.ts";
 import type { DataDirectory } from "../data-directory/data-directory.ts";
+import { createSwarmHistory } from "../history/swarm-history.ts";
 import { createLazyOrigin } from "../lazy-origin.ts";
 import { openJobPorts } from "../preheat/job-ports.ts";
 import { advertisedAddress } from "./addresses.ts";
 import { saveAdvertisedAddress } from "./advertised-address.ts";
 import { reportOf } from "./p2p-source.ts";
+import { createRollOutSource } from "./roll-out-source.ts";
 import type { RunningSupernode } from "./running-supernode.ts";
 import { createSourceGuard, isUpgradedCluster } from "./source-guard.ts";
 
@@ -129,6 +131,7 @@ export async function openSupernode(
       unsentPulls,
       startFiles,
       agentPulls,
+      removeCached: cache.removeCached,
       evicted: () => cluster.evicted ?? [],
       privateContent,
       publicContent,
@@ -166,7 +169,9 @@ export async function openSupernode(
   assert(bound.ok, `the supernode listens on an invalid address: ${server.address}`);
   address = advertisedAddress(config, { ...parts.listen, port: bound.value.port });
   await saveAdvertisedAddress(directory.path, address);
+  const history = createSwarmHistory(env, directory.path, () => supernode.totals());
   const running: RunningSupernode = {
+    history,
     address,
     listen: server.address,
     version: parts.version,
@@ -178,6 +183,7 @@ export async function openSupernode(
     requiresLogin: (registry) => supernode.requiresLogin?.(registry) === true,
     nodes: () => supernode.nodes(),
     activity: () => supernode.activity(),
+    rollOuts: supernode.rollOuts,
     unlistedSources: guard.unlisted,
     preheat: supernode.preheat,
     run: async (signal) => {
@@ -185,14 +191,17 @@ export async function openSupernode(
       await Promise.all([
         supernode.run(signal),
         keys.run(signal),
+        history.run(signal),
         evictions,
         followRemovals(supernode, signal),
       ]);
     },
   };
-  const jobs = { config, dataDirectory: directory.path, preheater: supernode.preheat };
-  await openJobPorts(env, { ...jobs, keys, report: () => reportOf(running) }, closers);
-  return running;
+  const jobs = { history, config, dataDirectory: directory.path, preheater: supernode.preheat };
+  const members = { supernode: running, evicted: () => [...(cluster.evicted ?? [])] };
+  const rollOuts = createRollOutSource(() => running);
+  const jobPort = await openJobPorts(env, { ...jobs, keys, members, rollOuts, report: () => reportOf(running) }, closers);
+  return { ...running, jobPort };
 }
 
 async function openKeys(env: Env, { config, directory }: SupernodeDeps) {

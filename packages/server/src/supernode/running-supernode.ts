@@ -1,12 +1,15 @@
 // A supernode as the rest of its process sees it.
 
+import type { History } from "@sampan/env/history";
 import type { ClusterSync } from "@sampan/p2p/identity";
 import type {
   LinkedNode,
   Preheater,
+  RollOutReader,
   SupernodeActivity,
   SupernodeStatus,
 } from "@sampan/p2p/supernode";
+import type { PreheatAccess } from "../preheat/local-access.ts";
 import type { UnlistedSources } from "./source-guard.ts";
 
 export interface RunningSupernode {
@@ -24,7 +27,11 @@ export interface RunningSupernode {
   requiresLogin?(registry: string): boolean;
   nodes(): readonly LinkedNode[];
   activity(): SupernodeActivity;
+  readonly rollOuts?: RollOutReader | undefined;
   unlistedSources?(): UnlistedSources;
+  readonly history: Pick<History, "read">;
   readonly preheat: Preheater;
+  /** The private port of the job API. Null if it could not be opened. */
+  readonly jobPort?: PreheatAccess | null;
   run(signal: AbortSignal): Promise<void>;
 }

@@ -2,7 +2,7 @@
 //
 //   main → start;  worker → opened;  main → listen;  worker → listening;  …  main → stop
 
-import type { Tallies } from "@sampan/registry";
+import type { RequestCounts, Tallies } from "@sampan/registry";
 import type { Config } from "../config/config.ts";
 import type { RelayTarget } from "./relay.ts";
 
@@ -27,7 +27,7 @@ export type ToWorker =
 
 export type FromWorker =
   /** Carries the results of the requests since the last one. */
-  | { readonly type: "heartbeat"; readonly tallies: Tallies }
+  | { readonly type: "heartbeat"; readonly tallies: Tallies; readonly counts: RequestCounts }
   | { readonly type: "opened" }
   | { readonly type: "listening" }
   | { readonly type: "metrics"; readonly text: string }

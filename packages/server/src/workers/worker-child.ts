@@ -71,6 +71,7 @@ export function spawnWorker(
     child.on("message", (message: FromWorker) => {
       switch (message.type) {
         case "heartbeat":
+          outcomes.totals.add(message.counts);
           return outcomes.add(message.tallies);
         case "opened":
           // Otherwise the registry is stopping.

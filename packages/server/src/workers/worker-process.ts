@@ -52,7 +52,11 @@ async function run(start: WorkerStart): Promise<void> {
   keepNextTickFast();
   const plain = createChildEnv("registry", start.config, { worker: start.worker });
   const outcomes = new RequestOutcomes(plain.clock);
-  setInterval(() => void send({ type: "heartbeat", tallies: outcomes.take() }), heartbeatMs);
+  setInterval(
+    () =>
+      void send({ type: "heartbeat", tallies: outcomes.take(), counts: outcomes.totals.take() }),
+    heartbeatMs,
+  );
   const budgeted = withMemoryBudget(plain, start.config.workers);
   env = await withTracing(budgeted, { service: "registry", version: start.version });
   const ended = await runWorker(

@@ -40,12 +40,13 @@ import { answerLogin } from "../access/offline-logins.ts";
 import { Permissions } from "../access/permissions.ts";
 import { FileRequests, type FileRequestsDeps } from "../files/file-requests.ts";
 import type { SegmentedFileDeps } from "../files/segmented-file.ts";
+import type { Receipts } from "../roll-outs/receipts.ts";
 import type { LostAgents } from "../status/lost-agents.ts";
 import type { Swarms } from "../swarms/swarms.ts";
 import { type AllowedBlob, Blobs } from "./blobs.ts";
 import { Manifests } from "./manifests.ts";
 import { PullQueue } from "./pull-queue.ts";
-import { RollOuts } from "./roll-outs.ts";
+import { PullBursts } from "./pull-bursts.ts";
 import { SharedContents } from "./shared-contents.ts";
 
 /** Maximum requests in flight per agent, across all its links. Further ones get a 503. */
@@ -64,6 +65,7 @@ export interface AgentRequestsDeps extends FileRequestsDeps, SegmentedFileDeps {
   readonly swarms: SegmentedFileDeps["swarms"] & Pick<Swarms, "admitIfOpen">;
   readonly images: ImagePermissions;
   readonly lostAgents: LostAgents;
+  readonly receipts: Pick<Receipts, "issue">;
   readonly unsentPulls?: UnsentPulls | undefined;
   readonly privateContent?: PrivateContent | undefined;
   readonly createTicket: (digest: Digest, link: Link, trust: Trust) => Uint8Array;
@@ -108,7 +110,7 @@ export class AgentRequests {
   readonly #queue: PullQueue;
   /** The requests that are waiting in it. */
   readonly #queued = new WeakSet<AgentRequest>();
-  readonly #rollOuts: RollOuts;
+  readonly #bursts: PullBursts;
   readonly #manifests: Manifests;
   readonly #small: SharedContents;
   readonly #open = new Map<NodeId, number>();
@@ -122,6 +124,8 @@ export class AgentRequests {
   /** The agent gets these blobs elsewhere. A response only shows that this supernode is back. */
   readonly #withdrawn = new WeakSet<AgentRequest>();
   readonly #answered;
+  /** The number of refusals with a server error. */
+  failures = 0;
 
   /** `signal` aborts when the supernode stops. */
   constructor(env: Env, deps: AgentRequestsDeps, signal: AbortSignal) {
@@ -133,7 +137,7 @@ export class AgentRequests {
     const permissions = new Permissions(env, deps.source);
     this.#blobs = new Blobs(env, { ...deps, permissions }, signal);
     this.#queue = new PullQueue(env.clock);
-    this.#rollOuts = new RollOuts(env, { ...deps, blobs: this.#blobs });
+    this.#bursts = new PullBursts(env, { ...deps, blobs: this.#blobs });
     const manifest: Source["manifest"] = (wanted, until) => {
       const lostMs = [...deps.lostAgents.lostMs(), ...this.#manifests.overdueMs()];
       const identity = { id: deps.lostAgents.id, lostMs };
@@ -260,7 +264,7 @@ export class AgentRequests {
       this.#queued.add(query);
       const reply = this.#queue.run(link.node, query, () => {
         this.#queued.delete(query);
-        return this.#manifest(query);
+        return this.#manifest(link, query);
       });
       return await this.#fromSource(query, reply);
     }
@@ -286,7 +290,7 @@ export class AgentRequests {
   /** Starts no read outside a roll-out, because the client may never request some of the layers. */
   async #image(link: Link, query: MessageOf<"find-image">): Promise<Reply> {
     const { credential, digests, registry, repository, request } = query;
-    await this.#rollOuts.add(link.node, query);
+    await this.#bursts.add(link.node, query);
     const allowed = await this.#blobs.findCached({ credential, registry, repository }, digests);
     const admit = async ({ bytes, digest, until }: AllowedBlob): Promise<FoundLayer[]> => {
       const caller = { credential, digest, registry, repository };
@@ -371,7 +375,7 @@ export class AgentRequests {
     throw new IoError("corrupt", what);
   }
 
-  async #manifest(query: ManifestQuery): Promise<Result<Reply, Refusal>> {
+  async #manifest(link: Link, query: ManifestQuery): Promise<Result<Reply, Refusal>> {
     const found = await this.#manifests.find({ ...query, isPreheat: query.type !== "manifest" });
     if (!found.ok) return found;
     const { bytes, content, mediaType } = found.value;
@@ -382,6 +386,9 @@ export class AgentRequests {
       const large = `the manifest is too large to relay (${bytes} bytes); pull it from the upstream registry`;
       return err(sourceFailure("too-large", 502, large));
     }
+    const { reference, registry, repository } = query;
+    const tag = parseDigest(reference).ok ? "" : reference;
+    const name = { registry, repository, tag, digest: digest.value };
     return ok({
       type: "manifest-found",
       request: query.request,
@@ -389,6 +396,7 @@ export class AgentRequests {
       digest: digest.value,
       bytes,
       content: content ?? new Uint8Array(),
+      ...(link.supports("roll-outs") && { receipt: this.#deps.receipts.issue(name) }),
     });
   }
 
@@ -405,6 +413,7 @@ export class AgentRequests {
 
   #refuse(link: Link, { request, type }: AgentRequest, refusal: Refusal): void {
     this.#answered.add(1, { about: type, answer: String(refusal.status) });
+    if (refusal.status >= 500) this.failures += 1;
     const { retryAfterMs, status } = refusal;
     const message = refusal.message.slice(0, messageCharsMax);
     const challenge = (refusal.challenge ?? "").slice(0, challengeCharsMax);

@@ -7,7 +7,7 @@ import type { ConditionMessage, NodeCondition } from "../../wire/condition-messa
 import type { Link } from "../../wire/link.ts";
 import type { NodeId } from "../../wire/messages.ts";
 import { addBytes, type ByteCounts, noBytes } from "./statistics.ts";
-import type { NodeActivity, ReceivedBytes, SupernodeActivity } from "./status.ts";
+import type { NodeActivity, ReceivedBytes, SupernodeActivity, SupernodeTotals } from "./status.ts";
 
 /** Limits on disconnected nodes. The one that disconnected first is dropped first. */
 const disconnectedMax = 1_000;
@@ -71,9 +71,27 @@ export class Activity {
     if (node !== undefined) addBytes(node.receivedBytes, added);
   }
 
+  isConnected(node: NodeId): boolean {
+    return this.#connected.has(node);
+  }
+
+  /** Returns the newest link of each connected agent. */
+  links(): Link[] {
+    return [...this.#connected.values()].flatMap(({ links }) => links[0] ?? []);
+  }
+
   /** Counts bytes that the supernode itself has read from an origin. */
   readFromOrigin(bytes: number): void {
     this.#readBytes += bytes;
+  }
+
+  totals(): Omit<SupernodeTotals, "failedRequests" | "cacheBytes"> {
+    return {
+      peerBytes: this.#total.fromPeers,
+      supernodeBytes: this.#total.fromSupernode,
+      originBytes: this.#readBytes + this.#total.fromSource,
+      connectedNodes: this.#connected.size,
+    };
   }
 
   status(): SupernodeActivity {
@@ -87,7 +105,7 @@ export class Activity {
     return {
       startedMs: this.#startedMs,
       receivedBytes: { ...this.#total },
-      originBytes: this.#readBytes + this.#total.fromSource,
+      originBytes: this.totals().originBytes,
       nodes: [...connected, ...recent],
     };
   }

@@ -50,6 +50,18 @@ export interface NodeActivity extends LinkedNode {
 }
 
 /** What has happened since the supernode started, including in swarms that are now closed. */
+/** Figures that cost nothing to read. The bytes and the requests are counted from the start. */
+export interface SupernodeTotals {
+  /** What the agents report having received from peers, and from this supernode. */
+  readonly peerBytes: number;
+  readonly supernodeBytes: number;
+  readonly originBytes: number;
+  readonly connectedNodes: number;
+  /** The requests of agents that were refused with a server error. */
+  readonly failedRequests: number;
+  readonly cacheBytes: number;
+}
+
 export interface SupernodeActivity {
   /** Wall-clock time. */
   readonly startedMs: number;

@@ -47,8 +47,11 @@ const chartsOf: Record<HistoryPart, readonly Chart[]> = {
     { title: "cache", labels: { cache: "used" } },
   ],
   store: [
-    { title: "requests", labels: { requests: "requests", errors: "errors" } },
-    { title: "latency", labels: { latency: "requests" } },
+    {
+      title: "requests",
+      labels: { requests: "requests", transactions: "transactions", errors: "errors" },
+    },
+    { title: "latency", labels: { latency: "requests", commit_latency: "commits" } },
     { title: "traffic", labels: { read: "read", written: "written" } },
     { title: "space", labels: { space: "used" } },
   ],

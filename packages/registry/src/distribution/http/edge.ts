@@ -54,7 +54,7 @@ export interface HttpEdgeDeps {
 export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
   const { distribution, originOf } = deps;
   const files = new FileResponses(env.clock, memoryBudget(env));
-  const metrics = createRequestMetrics(env.metrics);
+  const metrics = createRequestMetrics(env.metrics, deps.outcomes?.totals);
   const chunks = createChunkRelease();
   const joinBatch = createRequestBatches();
   const writes = new WriteAdmission();
@@ -95,6 +95,8 @@ export function createHttpEdge(env: Env, deps: HttpEdgeDeps): HttpEdge {
     }
     const ms = env.clock.monotonic() - startMs;
     metrics.answered(path, exchange.method, status, ms);
+    const isTransfer = step === "blob downloads" || step === "blob upload requests";
+    deps.outcomes?.totals.answered(status, isTransfer ? null : ms);
     // A storm's refusals are only counted, because a line for each would flood the log.
     if (turn !== null) log(exchange, status, ms);
   }

@@ -1,6 +1,7 @@
 // The request metrics of /v2/. Label sets are cached, one per route and status. Hot path.
 
 import type { Labels, Metrics } from "@sampan/env";
+import type { RequestTotals } from "../../http/request-totals.ts";
 import type { Reply } from "../reply.ts";
 
 export interface RequestMetrics {
@@ -17,7 +18,7 @@ interface RouteLabels {
 /** Seconds. */
 const buckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 60];
 
-export function createRequestMetrics(metrics: Metrics): RequestMetrics {
+export function createRequestMetrics(metrics: Metrics, totals?: RequestTotals): RequestMetrics {
   const requests = metrics.counter("sampan_registry_requests_total", {
     help: "Requests to /v2/. Status 499 means that the client disconnected.",
     labels: ["path", "method", "status"],
@@ -50,8 +51,11 @@ export function createRequestMetrics(metrics: Metrics): RequestMetrics {
     },
     sent({ body }) {
       if (body === null) return;
-      if (body.type === "bytes") sentBytes.add(body.bytes.byteLength);
-      else sentBytes.add(body.type === "file" ? body.end - body.start : body.bytes);
+      let bytes: number;
+      if (body.type === "bytes") bytes = body.bytes.byteLength;
+      else bytes = body.type === "file" ? body.end - body.start : body.bytes;
+      sentBytes.add(bytes);
+      if (totals) totals.counts.sentBytes += bytes;
     },
   };
 }

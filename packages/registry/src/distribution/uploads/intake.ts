@@ -5,6 +5,7 @@
 import { type Env, IoError } from "@sampan/env";
 import { type MemoryBudget, memoryBudget, type ResizableGrant } from "@sampan/env/memory";
 import type { BlobUpload } from "../../blobs/blobs.ts";
+import type { RequestTotals } from "../../http/request-totals.ts";
 import type { BufferPool, PooledBuffer } from "../buffer-pool.ts";
 import { copyInto, slowBufferBytes, smallestBytes } from "../buffer-pool.ts";
 import { ClientPace } from "../client-pace.ts";
@@ -49,7 +50,10 @@ export async function takeUploadMemory(
   return await budget.takeFor(client, "upload", uploadMemoryBytes);
 }
 
-export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }): UploadIntake {
+export function createUploadIntake(
+  env: Env,
+  deps: { readonly pool: BufferPool; readonly totals?: RequestTotals | undefined },
+): UploadIntake {
   const received = env.metrics.counter("sampan_registry_received_bytes_total", {
     help: "Bytes of blobs received from clients.",
   });
@@ -63,6 +67,7 @@ export function createUploadIntake(env: Env, deps: { readonly pool: BufferPool }
         await intake.drain().finally(() => {
           deps.pool.leave();
           received.add(intake.bytes);
+          if (deps.totals) deps.totals.counts.receivedBytes += intake.bytes;
         });
       }
       return intake.bytes;

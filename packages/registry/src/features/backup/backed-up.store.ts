@@ -16,7 +16,9 @@ import { suspectRows } from "../storage/suspects.store.ts";
  * registry take over the interrupted work.
  */
 const omittedPrefixes: readonly string[] = [
-  ...(["backup", "epoch", "journal"] as const).map((name) => featurePrefix(name, 0).slice(0, -1)),
+  ...(["backup", "epoch", "history", "journal"] as const).map((name) =>
+    featurePrefix(name, 0).slice(0, -1),
+  ),
   uploadRecords.prefix,
   sequencerLease.prefix,
   earlierLosses.prefix,

@@ -9,7 +9,7 @@ import { createHistoryReader } from "./history-reader.ts";
 import { infrastructureRoutes } from "./infrastructure.api.ts";
 import { createP2pReader } from "./p2p-network.ts";
 import { cacheReports } from "./report-cache.ts";
-import { findViewerByPermissions } from "./roll-out-access.ts";
+import { findViewerFor } from "./roll-out-access.ts";
 import { rollOutRoutes } from "./roll-outs.api.ts";
 import { createRollOutReader } from "./roll-outs.ts";
 import type { Infrastructure } from "./sources.ts";
@@ -39,7 +39,7 @@ export function createInfrastructureFeature(env: Env, sources: Infrastructure = 
   };
   const rollOuts = {
     reader: createRollOutReader(env, sources),
-    findViewer: findViewerByPermissions(sources.isOwnName ?? (() => false)),
+    findViewer: findViewerFor(sources),
   };
   const view = async (): Promise<SwarmView> => {
     const { status, nodes } = await deps.readP2p(probeMs);

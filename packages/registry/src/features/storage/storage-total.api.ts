@@ -3,8 +3,7 @@
 
 import { type Env, errorMessage } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
-import { blobRecords } from "../../content/blobs/blob-records.ts";
-import { oneSnapshot, withSnapshot } from "../../meta/snapshot.ts";
+import { sumBlobBytes } from "./blob-bytes.ts";
 
 export interface StorageTotal {
   /** Returns the total size of all distinct blobs, possibly a little out of date. */
@@ -21,7 +20,7 @@ export function createStorageTotal(env: Env, store: Store): StorageTotal {
 
   const sum = async (): Promise<number> => {
     const startedMs = env.clock.monotonic();
-    const bytes = await sumAll(env, store);
+    const bytes = await sumBlobBytes(env, store);
     const nowMs = env.clock.monotonic();
     const freshMs = Math.max(freshMsMin, (nowMs - startedMs) * freshTimes);
     known = { bytes, untilMs: nowMs + freshMs };
@@ -46,20 +45,4 @@ export function createStorageTotal(env: Env, store: Store): StorageTotal {
       return known.bytes;
     },
   };
-}
-
-async function sumAll(env: Env, store: Store): Promise<number> {
-  return withSnapshot(store, async (snapshot) => {
-    let total = 0;
-    for await (const page of blobRecords.readable.pages(
-      oneSnapshot(snapshot),
-      blobRecords.range(),
-      { limit: 1_000 },
-    )) {
-      for (const { value } of page) total += value.bytes;
-      // Yield to requests between two pages.
-      await env.clock.sleep(0);
-    }
-    return total;
-  });
 }

@@ -42,6 +42,7 @@ const login = { principal: "admin", password: adminPassword };
 
 /** Overrides for operations whose smallest request would not reach the authorization check. */
 const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
+  sampanGetHistory: () => ({ params: { part: "registry" } }),
   sampanPostToken: () => ({ body: { grant_type: "other" } }),
   setCliSecret: () => ({ body: { secret: "Chosen-123" } }),
   sampanImportUser: () => ({ body: { origin: "other", username: "admin" } }),
@@ -69,6 +70,9 @@ const samples: Readonly<Record<string, (targets: Targets) => Sample>> = {
   sampanDeleteImportedContent: () => ({ body: { repository: "library/none" } }),
   sampanUpdateImportLedger: () => ({ body: { entries: [] } }),
   sampanRotateKey: () => ({ params: { kind: "master" }, body: {} }),
+  sampanPreheatImage: () => ({ body: { repository: "library/app", tag: "v1" } }),
+  sampanRemoveFromCaches: () => ({ body: { repository: "library/app", tag: "v1" } }),
+  sampanCreateJoinToken: () => ({ body: { hours: 1 } }),
   sampanMuteFinding: () => ({ body: { check: "check-failed", seconds: 60, reason: "a test" } }),
   sampanUnmuteFinding: () => ({ query: "check=check-failed" }),
   sampanGetBackupBlob: () => ({ query: "location=none&bytes=0" }),
