@@ -6,6 +6,7 @@ import { CommandFailure } from "../failure.ts";
 import { parseHostPort } from "../input.ts";
 import { userAgentHeaders } from "../version.ts";
 
+export const defaultAdminAddress = "127.0.0.1:8081";
 const requestTimeoutMs = 5_000;
 
 /** `address` is `host:port`. Returns the parsed JSON response without validating it. */
@@ -46,9 +47,9 @@ export async function querySupernode(address: string, path: string): Promise<unk
 export function supernodeOption(): Option {
   return new Option("--admin <HOST:PORT>", "address of the supernode's admin port")
     .argParser(parseAdminAddress)
-    .default("127.0.0.1:8081");
+    .default(defaultAdminAddress);
 }
 
 export function parseAdminAddress(text: string): string {
-  return parseHostPort(text, "127.0.0.1:8081", ["http"]);
+  return parseHostPort(text, defaultAdminAddress, ["http"]);
 }

@@ -10,6 +10,7 @@ import type { Terminal } from "../terminal.ts";
 import { querySupernode, supernodeOption } from "./admin-port.ts";
 import { addEvict } from "./evict.ts";
 import { addNodes } from "./linked-nodes.ts";
+import { rollOutsVerb } from "./roll-outs.ts";
 
 /**
  * The displayed fields of the `GET /swarms` response (SupernodeStatus in @sampan/p2p/supernode).
@@ -56,6 +57,7 @@ export function addSwarm(program: Command, terminal: Terminal): void {
     .summary("show P2P transfers, and list and evict nodes")
     .description("Show P2P transfers, and list and evict the nodes of a cluster.");
   addVerb(swarm, terminal, overviewVerb);
+  addVerb(swarm, terminal, rollOutsVerb);
   addNodes(swarm, terminal);
   addEvict(swarm, terminal);
   swarm
