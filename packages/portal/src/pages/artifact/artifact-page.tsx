@@ -50,7 +50,8 @@ const isChart = (artifact: ApiArtifact): boolean => artifact.type === "CHART" &&
 const hasModel = ({ model }: ApiArtifact): boolean => model !== undefined;
 /** The layers of a model are its files. */
 const hasLayers = (artifact: ApiArtifact): boolean => !isIndex(artifact) && !hasModel(artifact);
-const isSignedIn = (_: ApiArtifact, { user, isAdmin }: Session): boolean => user !== null || isAdmin;
+const isSignedIn = (_: ApiArtifact, { user, isAdmin }: Session): boolean =>
+  user !== null || isAdmin;
 
 const tabs = [
   { name: "overview", Content: OverviewTab, isShown: always },

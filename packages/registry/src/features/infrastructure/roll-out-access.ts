@@ -1,13 +1,14 @@
 // Decides which roll-outs a caller may see, and which of their nodes.
 
 import type { Identity } from "../../auth/auth.ts";
-import { isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
 import { onlyRepositoryOf } from "../../auth/identity.ts";
+import { isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { mayUseRepository, repositoriesFor } from "../../core/rbac.ts";
 import { type Context, read } from "../../management/route.ts";
 import type { ApiRollOut, ApiRollOutView } from "../../schema/index.ts";
 import { findProjects } from "../projects/projects.store.ts";
+import type { Infrastructure } from "./sources.ts";
 
 export interface Viewer {
   readonly seesSupernodes: boolean;
@@ -22,7 +23,11 @@ export type FindViewer = (
   rollOuts: readonly ApiRollOut[],
 ) => Promise<Viewer>;
 
-export const administrator: Viewer = { seesSupernodes: true, visibleNodes: () => "all" };
+const unrestricted: Viewer = { seesSupernodes: true, visibleNodes: () => "all" };
+
+export function findViewerFor({ isConsole, isOwnName = () => false }: Infrastructure): FindViewer {
+  return isConsole ? async () => unrestricted : findViewerByPermissions(isOwnName);
+}
 
 /**
  * A caller who may read a repository of this registry sees its roll-outs as counts. One who may also push
@@ -31,13 +36,13 @@ export const administrator: Viewer = { seesSupernodes: true, visibleNodes: () =>
  * `isOwnName` must come from the configuration. A caller chooses the Host header, and could name another
  * registry in it.
  */
-export function findViewerByPermissions(isOwnName: (registry: string) => boolean): FindViewer {
+function findViewerByPermissions(isOwnName: (registry: string) => boolean): FindViewer {
   const projectNameOf = ({ registry, repository }: ApiRollOut) =>
     isOwnName(registry) && repository.includes("/")
       ? parseProjectName(repository.slice(0, repository.indexOf("/")))
       : null;
   return async (context, identity, rollOuts) => {
-    if (isAdmin(identity)) return administrator;
+    if (isAdmin(identity)) return unrestricted;
     const names = [...new Set(rollOuts.flatMap((rollOut) => projectNameOf(rollOut) ?? []))];
     const [found, subjectOf] = await read(context, (reader) =>
       Promise.all([findProjects(reader, names), subjectsIn(reader, identity)]),
@@ -51,7 +56,8 @@ export function findViewerByPermissions(isOwnName: (registry: string) => boolean
         const name = projectNameOf(rollOut);
         const project = name === null ? undefined : projects.get(name);
         // An older roll-out is of a deleted project that had the same name.
-        if (project === undefined || Date.parse(rollOut.update_time) < project.createdMs) return null;
+        if (project === undefined || Date.parse(rollOut.update_time) < project.createdMs)
+          return null;
         if ((onlyRepositoryOf(identity) ?? repository) !== repository) return null;
         const subject = subjectOf(project.name);
         if (mayUseRepository(subject, project, "push", repository)) return "pulled";

@@ -20,7 +20,12 @@ const own = "registry.example";
 const future = "2999-01-01T00:00:00.000Z";
 const node: ApiRollOutNode = { id: "1f", name: "secret-host", connected: true, state: "done" };
 const progress = { start_time: future, step_seconds: 1, done: [], pulling: [], failed: [] };
-const detailOf = (listed: ApiRollOut) => ({ ...listed, progress, slowest: [node], median_seconds: 1 });
+const detailOf = (listed: ApiRollOut) => ({
+  ...listed,
+  progress,
+  slowest: [node],
+  median_seconds: 1,
+});
 
 function rollOut(id: string, repository: string, changes: Partial<ApiRollOut> = {}): ApiRollOut {
   return {
@@ -56,7 +61,10 @@ function sourcesOf(rollOuts: readonly ApiRollOut[], urls: readonly string[] = []
 }
 
 async function get(world: MatrixWorld, path: string, login: string | null = admin) {
-  const answer = await world.send({ method: "GET", path: `/api/v2.0/p2p${path}`, body: null }, login);
+  const answer = await world.send(
+    { method: "GET", path: `/api/v2.0/p2p${path}`, body: null },
+    login,
+  );
   return { ...answer, json: JSON.parse(answer.text) };
 }
 
@@ -137,7 +145,12 @@ async function serve(
 }
 
 test("supernodes are merged, and those that cannot be read are named to administrators", async (context) => {
-  const bytes = (from_origin: number, direct = 0) => ({ from_peers: 0, from_supernode: 0, from_origin, direct });
+  const bytes = (from_origin: number, direct = 0) => ({
+    from_peers: 0,
+    from_supernode: 0,
+    from_origin,
+    direct,
+  });
   const counts = { done: 0, pulling: 0, failed: 0, not_pulled: 1, not_reporting: 0 };
   const owned = rollOut("app", "team/app", { bytes: bytes(70, 10) });
   const owner = await serve(context, (path) => {
@@ -157,14 +170,23 @@ test("supernodes are merged, and those that cannot be read are named to administ
     const states = async (login: string) => (await get(world, "/roll-out-supernodes", login)).json;
     const expected = ["up", "up", "up", "unsupported", "refused", "down"];
     const named = await states(admin);
-    deepEqual(named.map(({ state }: { state: string }) => state), expected);
+    deepEqual(
+      named.map(({ state }: { state: string }) => state),
+      expected,
+    );
     match(`${named[3].url} ${named[3].error}`, /^http:.* only from version 0\.6\.0$/);
     const guest = (await world.addUser("guest", "guest")).authorization;
-    deepEqual(await states(guest), expected.map((state) => ({ state })));
+    deepEqual(
+      await states(guest),
+      expected.map((state) => ({ state })),
+    );
 
     deepEqual((await get(world, "/roll-outs")).json, [{ ...owned, bytes: bytes(100, 10) }]);
     deepEqual((await get(world, "/roll-outs/app")).json.bytes, bytes(100, 10));
-    const nodes = await get(world, "/roll-outs/app/nodes?state=done&name=a%26b&page=3&page_size=20");
+    const nodes = await get(
+      world,
+      "/roll-outs/app/nodes?state=done&name=a%26b&page=3&page_size=20",
+    );
     equal(nodes.json[0].name, "/roll-outs/app/nodes?state=done&name=a%26b&offset=40&limit=20");
     equal(nodes.headers.get("x-total-count"), "41");
     const unknown = await get(world, "/roll-outs/unknown", guest);

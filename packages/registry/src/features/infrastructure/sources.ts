@@ -48,6 +48,8 @@ export interface Infrastructure {
   readonly rollOuts?: RollOutSource;
   /** Returns true if the host of an image reference names this registry. It is in lower case. */
   readonly isOwnName?: (registry: string) => boolean;
+  /** Set for a console. It has no login, so its sources hide names themselves and no permission applies. */
+  readonly isConsole?: true;
   readonly remoteSupernodes?: RemoteSupernodes;
   readonly kv: KvSource;
   /** Absent unless the metadata store is a cluster. */

@@ -47,7 +47,11 @@ export function createGather<Report>(
   };
 }
 
-function followSupernode<Report>(clock: Clock, url: string, send: (url: string) => Promise<Report>) {
+function followSupernode<Report>(
+  clock: Clock,
+  url: string,
+  send: (url: string) => Promise<Report>,
+) {
   type Outcome = Result<Report, string>;
   const cached = cacheReports(clock, { read: () => send(url) });
   let last: { readonly outcome: Outcome; readonly atMs: number } | null = null;
