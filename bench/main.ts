@@ -135,7 +135,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
   kv-overload    that cluster with limited CPU time, offered five times its capacity (needs root
                  and cgroup v1); peers: 0.5.0 (--only one-phase or two-phase)
   kv-pd          three PD members with many regions on light stores: idle, lists, a failover, a new member
-                 and a rebuild (--only service or rebuild); a million regions need 10 GB of memory
+                 and a rebuild, and what the store's pages read (--only service, rebuild or console);
+                 a million regions need 10 GB of memory
   kv-profile     CPU profile of that cluster, by process and by category (needs perf)
   kv-regions     three stores with 1 GiB of memory and many regions, beside 300 regions: idle, through a
                  store's failure and return, and under load (--only failure or load)
@@ -194,7 +195,8 @@ const usage = `usage: npm run bench -- NAME [--peers a,b] [--rounds N] [--json F
                kv-ycsb, lazy, management, p2p, p2p-files, p2p-image, p2p-large, p2p-rollout, p2p-simulated,
                p2p-small, portal, production, replication, scan, tidb and undo; kv, kv-cluster and tidb
                accept alternatives: "read-write|TPC-C"
-  --seconds N  for production: duration of each load (10); for tidb: of the long load (600)
+  --seconds N  for production: duration of each load (10); for tidb: of the long load (600);
+               for kv-pd: of the traffic (30)
   --nodes N, --size MB, --rate MBIT  for p2p and p2p-files: number of nodes (16 and 8),
                blob size (100), link rate (50); for lazy: 4, 500 and 100
   --size MIB, --row-size BYTES  for kv-data: all rows (8192) and one (4096); it needs three times the
@@ -333,6 +335,7 @@ try {
     kvData,
     regions,
     stores,
+    trafficSeconds: Number(values.seconds ?? 30),
     swarm,
     replication,
     production,

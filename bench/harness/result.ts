@@ -45,6 +45,8 @@ export interface BenchOptions {
   readonly regions: number;
   /** The number of light stores in the benchmark `kv-pd`. */
   readonly stores: number;
+  /** How long those stores report traffic. */
+  readonly trafficSeconds: number;
   readonly swarm: SwarmOptions;
   readonly replication: ReplicationOptions;
   readonly production: ProductionOptions;

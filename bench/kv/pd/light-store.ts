@@ -40,7 +40,8 @@ export interface LightOptions {
 
 export interface LightStore {
   readonly placement: RemotePlacement;
-  report(region: Region): Promise<void>;
+  /** `requests` is the number of reads, and of writes, in the last window. */
+  report(region: Region, requests?: number): Promise<void>;
   /** Sends the safe ranges of all its regions without the usual pauses. */
   sendSafeRanges(): Promise<void>;
   /** True if PD has all of them. */
@@ -107,7 +108,12 @@ export async function startLightStore(env: Env, options: LightOptions): Promise<
     async sendSafeRanges() {
       while (!ranges.isSettled()) await ranges.exchange(++timestamp);
     },
-    report: (region) => placement.report([region], id, leading),
+    report(region, requests = 0) {
+      if (requests === 0) return placement.report([region], id, leading);
+      const flow = { bytes: 200 * requests, keys: requests, queries: requests, hotDegree: 0 };
+      const stats = { ...leading.stats, read: flow, write: flow };
+      return placement.report([region], id, { ...leading, stats });
+    },
   };
 }
 

@@ -10,6 +10,8 @@ const shownLinesMax = 30;
 
 export class Members {
   readonly endpoints: readonly string[];
+  /** The status port of the first member. */
+  readonly statusUrl: string;
   readonly #commands: readonly Command[];
   readonly #spareStatus: string;
   #running: Running[] = [];
@@ -18,6 +20,7 @@ export class Members {
   constructor({ members }: Addresses, directory: string) {
     const first = members.slice(0, memberCount);
     this.endpoints = first.map(({ clients }) => clients);
+    this.statusUrl = `http://${first[0]?.status}`;
     const spare = commandsOf(
       { members: members.slice(memberCount), stores: [] },
       directory,

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Env } from "@sampan/env";
 import { createNodeEnv } from "@sampan/env/node";
 import { freeAddress } from "@sampan/env/testing/ports";
-import type { Region } from "@sampan/kv/core";
+import { loadWindowMs, type Region } from "@sampan/kv/core";
 import { waitFor } from "#harness/wait";
 import { chooseAddresses } from "../../contenders/sampan-kv-cluster.ts";
 import { type BenchOptions, BenchRefusal, type Row, row } from "../../harness/result.ts";
@@ -35,9 +35,19 @@ const pages = [
   "regions",
 ];
 
+const consolePaths = [
+  "health/state",
+  "activity/moves",
+  "activity/heat-map?span=hour",
+  "activity/heat-map?span=day",
+  "activity/history?span=month",
+];
+const activeEvery = 100;
+
 interface Site {
   readonly env: Env;
   readonly tasks: Tasks;
+  readonly trafficSeconds: number;
   readonly layout: Layout;
   readonly members: Members;
   readonly stores: readonly LightOptions[];
@@ -55,7 +65,7 @@ export async function benchKvPd(options: BenchOptions): Promise<Row[]> {
     rows.push(row({ work, unit, better: "less", bar: 1, rounds: 1 }, [figure], peer));
     console.error(`${work}: ${figure.toFixed(1)} ${unit}`);
   };
-  for (const [name, measure] of Object.entries({ service, rebuild })) {
+  for (const [name, measure] of Object.entries({ service, rebuild, console: consolePages })) {
     if (!name.includes(options.only)) continue;
     const directory = mkdtempSync(join(tmpdir(), "sampan-bench-"));
     const members = new Members(await chooseAddresses(memberCount + 1), directory);
@@ -76,7 +86,15 @@ export async function benchKvPd(options: BenchOptions): Promise<Row[]> {
           tasks,
         });
       }
-      await measure({ env, layout, members, note, stores, tasks });
+      await measure({
+        env,
+        layout,
+        members,
+        note,
+        stores,
+        tasks,
+        trafficSeconds: options.trafficSeconds,
+      });
     } catch (error) {
       console.error(members.logs);
       throw error;
@@ -140,6 +158,40 @@ async function service(site: Site): Promise<void> {
   note("a new member catches up", "s", await seconds(() => members.join()));
   note("peak memory of a member after the failover", "MB", members.peakMegabytes, megabytesMax);
   await expectLeader(members, heir.name);
+}
+
+/** Measures what the store's pages read from PD, while one region in a hundred has traffic. */
+async function consolePages(site: Site): Promise<void> {
+  const { env, layout, members, note } = site;
+  const stores = await Promise.all(site.stores.map((options) => startLightStore(env, options)));
+  await fill(site, stores);
+  const leader = await members.leader();
+  console.error(`PD's pages are at ${members.statusUrl}`);
+  const cpuSeconds = leader.cpuSeconds();
+  const windows = (1_000 * site.trafficSeconds) / loadWindowMs;
+  const tookSeconds = await seconds(async () => {
+    for (let window = 0; window < windows; window++) {
+      for (let at = 0; at < layout.regions; at += activeEvery) {
+        const isHot = at === activeEvery * Math.floor(layout.regions / activeEvery / 2);
+        void stores[at % layout.stores]?.report(
+          layout.region(at),
+          isHot ? 50_000 : 1 + env.random.int(100),
+        );
+      }
+      await sleep(loadWindowMs);
+    }
+  });
+  note(
+    "leader with traffic",
+    "% of a core",
+    (100 * (leader.cpuSeconds() - cpuSeconds)) / tookSeconds,
+  );
+  for (const path of consolePaths) {
+    const startMs = performance.now();
+    const { byteLength } = await (await members.fetch(path)).arrayBuffer();
+    note(`GET ${path}`, "ms", performance.now() - startMs, 2_000);
+    note(`size of ${path}`, "KB", byteLength / 1_000, 300);
+  }
 }
 
 async function rebuild({ env, layout, members, note, stores }: Site): Promise<void> {

@@ -14,6 +14,7 @@ import {
   parsePointId,
   pointToResume,
   type RestoreProgress,
+  recordSummary,
   restoreCluster,
 } from "@sampan/kv/backup";
 import { confirm } from "../admin/client/results.ts";
@@ -68,7 +69,7 @@ export async function backUp(
     terminal,
     { access, interrupted },
     ({ env, destination, line, signal }) =>
-      withCluster(env, terminal, options, (cluster) => {
+      withCluster(env, terminal, options, async (cluster) => {
         const timeLeft = createTimeLeft(env.clock);
         const source = createClusterSource(env, cluster, {
           version: readVersion(),
@@ -82,7 +83,7 @@ export async function backUp(
             line.show(`read ${count}${timeLeft({ phase: "reading", done, total })}`);
           },
         });
-        return createBackup(
+        const result = await createBackup(
           env,
           { source, destination },
           {
@@ -95,6 +96,8 @@ export async function backUp(
           },
           signal,
         );
+        await recordSummary(env, { access: cluster, destination, name: access.name });
+        return result;
       }),
   );
 

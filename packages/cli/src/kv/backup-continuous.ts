@@ -4,7 +4,7 @@ import { openDestination } from "@sampan/backup";
 import { isLogRunning, type Notice, runContinuousBackup } from "@sampan/backup/log";
 import { type Env, IoError, unreachable } from "@sampan/env";
 import { backoffMs } from "@sampan/env/backoff";
-import { type ClusterAccess, endLog, openLogSource } from "@sampan/kv/backup";
+import { type ClusterAccess, endLog, followSummary, openLogSource } from "@sampan/kv/backup";
 import { formatTimestamp } from "../backup/log-times.ts";
 import {
   createBackupEnv,
@@ -64,9 +64,15 @@ export async function backUpContinuously(
           signal,
         );
         if (keep === null) warn("without --keep, no backup or log is ever deleted");
-        const onNotice = (notice: Notice): void => printNotice(terminal, notice);
+        const summary = followSummary(env, { access: cluster, destination, name: access.name });
+        const onNotice = (notice: Notice): void => {
+          printNotice(terminal, notice);
+          summary.onNotice(notice);
+        };
         const settings = { passphrase: access.passphrase, keep, fullEveryMs, onNotice };
-        return await runContinuousBackup(env, { source, destination }, settings, signal);
+        const result = await runContinuousBackup(env, { source, destination }, settings, signal);
+        await summary.end();
+        return result;
       }),
   );
   if (checkpoint === null)

@@ -14,3 +14,4 @@ export {
 } from "./restore.ts";
 export { abandonRestore } from "./restore-target.ts";
 export { createClusterSource, type SourceOptions } from "./source.ts";
+export { followSummary, recordSummary } from "./summary.ts";

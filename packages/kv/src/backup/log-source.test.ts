@@ -6,12 +6,16 @@ import { listLogIds, listLogs, openPoint, runContinuousBackup } from "@sampan/ba
 import { createMemoryDestination } from "@sampan/backup/testing";
 import { IoError } from "@sampan/env";
 import { Backoffer } from "../client/routing/backoffer.ts";
+import { summariesMax, summaryPrefix } from "../core/backup-summary.ts";
+import { physicalMs } from "../core/index.ts";
+import type { RestoreTimesReply } from "../health/activity-replies.ts";
 import { Tikv } from "../proto/tikvpb.ts";
 import { deletionRecordsOf } from "./feed/follow-deletions.ts";
 import { LogMarks } from "./log-marks.ts";
 import { endLog, openLogSource } from "./log-source.ts";
 import { asFullBackup, type Point, pointToResume } from "./point-restore.ts";
 import { type RestoreOptions, restoreCluster } from "./restore.ts";
+import { followSummary, recordSummary } from "./summary.ts";
 import {
   dump,
   numbered,
@@ -184,4 +188,35 @@ scenario("a lock that outlasts a full backup fails it like an outage", async ({ 
     session.items()[Symbol.asyncIterator]().next().finally(session.close),
     (error) => error instanceof IoError && /the key is locked/.test(error.message),
   );
+});
+
+scenario("PD lists what a destination can restore, up to its log's checkpoint", async (world) => {
+  const source = await world.start("v1");
+  const { access, admin } = source;
+  const read = async () => {
+    const { text } = await admin.call({ method: "GET", path: "activity/restore-times" });
+    return (JSON.parse(text) as RestoreTimesReply).backups;
+  };
+  await put(await source.connect(), { key: "1" });
+  const { catchUp, destination } = continuous(world, source);
+  await catchUp();
+  assert.deepEqual((await read())[0]?.ranges, []);
+  await followSummary(world.env, { access, destination, name: "memory" }).end();
+  await world.pass(5_000);
+  await catchUp();
+  const [span] = (await listLogs(destination))?.spans ?? [];
+  const [from, to] = [span?.from, span?.to].map((at = 0n) =>
+    new Date(physicalMs(at)).toISOString(),
+  );
+  const [backup] = await read();
+  assert.deepEqual([backup?.ranges, backup?.full_backups], [[{ from, to }], [from]]);
+  assert.equal(backup?.log?.state, "running");
+
+  await endLog(world.env, access, "memory");
+  await source.etcd.Put({ key: Buffer.from(`${summaryPrefix}0`), value: Buffer.from("{}") });
+  assert.equal((await read()).length, 1);
+  for (let at = 0; at <= summariesMax; at++)
+    await recordSummary(world.env, { access, destination, name: `copy-${at}` });
+  const names = (await read()).map(({ name }) => name);
+  assert.ok(names.length === summariesMax && !names.includes("copy-0"), `${names}`);
 });

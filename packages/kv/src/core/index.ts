@@ -249,6 +249,7 @@ export {
 export type { SmallSize } from "./region/small-size.ts";
 export { type SplitError, type SplitIds, splitRegion } from "./region/split.ts";
 export { SplitCheck, type SplitLimits } from "./region/split-check.ts";
+export type { RequestCounts } from "./request-counts.ts";
 export {
   apiVersionProbeKey,
   barrierIdOf,

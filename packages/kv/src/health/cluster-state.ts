@@ -93,6 +93,8 @@ export interface LogBackupState {
   readonly name: string;
   /** The log has every commit up to this time, in Unix milliseconds. */
   readonly checkpointMs: number;
+  /** When BR's task starts. Absent for a continuous backup, and before release 0.6.0. */
+  readonly startMs?: number;
   readonly lagMs: number;
   readonly isPaused: boolean;
   /** The time since a continuous backup last reported. It is null for BR. */

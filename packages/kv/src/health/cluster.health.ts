@@ -155,6 +155,7 @@ const mixedKeys = stateCheck(
 const storeOverloaded = stateCheck(
   {
     name: "kv-store-overloaded",
+    page: "/admin/store/heat-map",
     title: "A store is overloaded",
     severity: "warning",
     description: "A store has kept refusing requests with ServerIsBusy for a minute.",

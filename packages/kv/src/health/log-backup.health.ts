@@ -8,7 +8,7 @@ import { type ClusterCheck, command, stateCheck } from "./state-check.ts";
 const lagMsMax = 10 * 60_000;
 const failingLagMsMax = 60_000;
 /** A running continuous backup reports every minute. */
-const silentMsMax = 5 * 60_000;
+export const silentMsMax = 5 * 60_000;
 const emptyRestoreDays = 30;
 
 type Condition = "broken" | "stopped" | "behind";
@@ -16,6 +16,7 @@ type Condition = "broken" | "stopped" | "behind";
 const behind = stateCheck(
   {
     name: "kv-log-backup-behind",
+    page: "/admin/store/restore",
     title: "A log backup is behind",
     severity: "warning",
     description:
@@ -43,6 +44,7 @@ const behind = stateCheck(
 const stopped = stateCheck(
   {
     name: "kv-log-backup-stopped",
+    page: "/admin/store/restore",
     title: "A log backup has stopped",
     severity: "error",
     description:
@@ -63,6 +65,7 @@ const stopped = stateCheck(
 const broken = stateCheck(
   {
     name: "kv-log-backup-broken",
+    page: "/admin/store/restore",
     title: "GC has broken a log backup",
     severity: "error",
     description: "Garbage collection has passed a log backup's checkpoint.",

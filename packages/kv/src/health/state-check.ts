@@ -24,7 +24,8 @@ export function stateCheck(
 ): ClusterCheck {
   return {
     ...info,
-    run: async ({ page, state }) => find(await state()).map((problem) => ({ ...problem, page })),
+    run: async ({ page, state }) =>
+      find(await state()).map((problem) => ({ ...problem, page: info.page ?? page })),
   };
 }
 

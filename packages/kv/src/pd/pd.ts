@@ -26,6 +26,7 @@ import type { ResourceManager } from "../proto/resource-manager.ts";
 import { RecoveryCoordinator } from "../recovery/coordinator.ts";
 import type { Handlers } from "../rpc/handlers.ts";
 import type { RestoreCalls } from "../timestamps/restore-calls.ts";
+import { Activity } from "./activity/activity.ts";
 import { openClocks } from "./clocks.ts";
 import { openClusterFacts } from "./cluster-facts.ts";
 import { openClusterId } from "./cluster-id.ts";
@@ -131,6 +132,8 @@ export interface LocalPlacementDriver {
   attach(storeId: StoreId, commands: StoreCommands): void;
   /** Runs the scheduler and expires leases until the signal is aborted. */
   run(signal: AbortSignal): Promise<void>;
+  /** Saves the history and the heat map, and records no more. A leader calls it before it resigns. */
+  saveHistory?(): Promise<void>;
   /** The gRPC handlers, by service name in `proto`. */
   readonly handlers: Etcd["handlers"] & {
     readonly PD: Handlers<typeof PD.methods>;
@@ -226,7 +229,8 @@ export async function createPlacementDriver(
   const recovery = new RecoveryCoordinator(env, { ...parts, ...recovering });
   const pages = { ...parts, ...scheduling, clusterId, members, recovery, resolved, safePoints };
   const observed = { ...pages, etcdKeys: etcd.keys, gcLimit, timestampMs };
-  const healthRoutes = createHealthRoutes(env.clock, observed);
+  const activity = new Activity(env, observed);
+  const boundRoutes = { ...createHealthRoutes(env.clock, observed), ...activity.routes };
   return {
     clusterId,
     etcd: etcd.client,
@@ -251,14 +255,16 @@ export async function createPlacementDriver(
       scheduler.heard(storeId);
       stores.reportHealth(BigInt(storeId), slowScore, cutFromPd.map(BigInt));
       if (disk !== undefined) stores.reportDisk(BigInt(storeId), disk);
+      activity.requests.report(storeId, disk ?? {});
       await features.admit(BigInt(storeId), storeFeatures);
     },
     isEnabled: (feature) => features.isEnabled(feature),
     expectsPauses: () => regions.count > manyRegions || recovery.awaitsRebuild,
     raiseGeneration: (storeId, generation) => stores.raiseGeneration(BigInt(storeId), generation),
     run: async (signal) => {
-      await Promise.all([scheduling.run(signal), etcd.run(signal), time.run(signal)]);
+      await Promise.all([scheduling, etcd, time, activity].map((part) => part.run(signal)));
     },
+    saveHistory: () => activity.stop(),
     register: async (store) => {
       await features.admit(BigInt(store.id), storeFeatures, () =>
         stores.register(store, env.clock.now()),
@@ -273,7 +279,7 @@ export async function createPlacementDriver(
         ...gcHandlers({ headers, safePoints, time }),
         SyncRecovery: (request) => recovery.sync(request),
         ...safeTsHandlers(headers, resolved, gcLimit),
-        ...storeHandlers(env, { ...parts, headers, scheduler, attach, isStandalone }),
+        ...storeHandlers(env, { ...parts, activity, headers, scheduler, attach, isStandalone }),
       },
       Keyspace: keyspaceHandlers(headers, keyspaces),
       ResourceManager: resourceHandlers(env.clock, new ResourceGroups(etcd.keys)),
@@ -283,7 +289,7 @@ export async function createPlacementDriver(
     page: async (question) =>
       (await handleKeyspaceApi({ keyspaces, nowMs }, question)) ??
       (await handleResetTimestamp(oracle, question)) ??
-      handleHttpApi({ ...pages, healthRoutes }, question),
+      handleHttpApi({ ...pages, boundRoutes }, question),
     close: () => oracle.close(),
   };
 }

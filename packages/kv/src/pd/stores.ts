@@ -1,7 +1,7 @@
 // PD's records of the cluster's stores: their addresses, labels and states.
 
 import { Mutex } from "@sampan/env/async";
-import { hostOf, type StoreId } from "../core/index.ts";
+import { hostOf, type RequestCounts, type StoreId } from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import { createWriteBatch } from "../engine/write-batch.ts";
 import { bestSlowScore } from "../multiraft/slow-score.ts";
@@ -36,8 +36,8 @@ export type StoreMessage = Draft<metapb.Store> & { readonly id: bigint };
 
 type Labels = NonNullable<StoreMessage["labels"]>;
 
-/** The size and free space of a store's filesystem, in bytes. */
-export interface DiskUsage {
+/** The size and free space of a store's filesystem in bytes, and its load. */
+export interface DiskUsage extends Partial<RequestCounts> {
   readonly capacity: bigint;
   readonly available: bigint;
   /** The store is in its reserve, and accepts no new values. */

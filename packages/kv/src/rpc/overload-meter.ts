@@ -16,6 +16,8 @@ export type Refusal = keyof typeof refusalMessages;
 const overloadedForMs = 10_000;
 
 export class OverloadMeter {
+  /** The number of requests that were refused since the start. */
+  refusals = 0;
   readonly #env: Env;
   readonly #refused: Counter;
   #overloadedUntilMs = Number.NEGATIVE_INFINITY;
@@ -34,6 +36,7 @@ export class OverloadMeter {
   }
 
   count(reason: Refusal, requests = 1): void {
+    this.refusals += requests;
     this.#refused.add(requests, { reason });
     if (reason === "expired" || reason === "cancelled") return;
     if (!this.isOverloaded) this.#env.log.warn("overloaded: refusing some requests", { reason });

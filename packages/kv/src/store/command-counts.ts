@@ -3,6 +3,7 @@
 // only when they are scraped, and latency is sampled.
 
 import type { Clock, Counter, Env, Histogram } from "@sampan/env";
+import type { RequestCounts } from "../core/index.ts";
 import type { CommandName } from "./commands.ts";
 
 const requestsPerTiming = 16;
@@ -14,6 +15,8 @@ export class CommandCounts {
   readonly #requests: Counter;
   readonly #seconds: Histogram;
   readonly #counts = new Map<CommandName, { total: number; reported: number }>();
+  #timed = 0;
+  #timedMs = 0;
 
   constructor({ clock, metrics }: Env) {
     this.#clock = clock;
@@ -38,7 +41,24 @@ export class CommandCounts {
     count.total += 1;
     if (count.total % requestsPerTiming !== 1) return null;
     const startMs = this.#clock.monotonic();
-    return () => this.#seconds.observe((this.#clock.monotonic() - startMs) / 1000, { command });
+    return () => {
+      const tookMs = this.#clock.monotonic() - startMs;
+      this.#timed += 1;
+      this.#timedMs += tookMs;
+      this.#seconds.observe(tookMs / 1000, { command });
+    };
+  }
+
+  /** Returns the totals of all commands, for the store's heartbeat. */
+  totals(failed: number): RequestCounts {
+    const requests = [...this.#counts.values()].reduce((sum, { total }) => sum + total, 0);
+    return {
+      hasRequestCounts: true,
+      requests: BigInt(requests),
+      failedRequests: BigInt(failed),
+      timedRequests: BigInt(this.#timed),
+      timedMicroseconds: BigInt(Math.round(this.#timedMs * 1000)),
+    };
   }
 
   /** Copies the current counts into the metrics. */

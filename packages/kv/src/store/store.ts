@@ -3,7 +3,15 @@
 //   tikv-service.ts → dispatch.ts → raw/ or transactional/ → regions/propose.ts → Raft → apply.ts
 
 import { type Env, IoError } from "@sampan/env";
-import type { ApiVersion, Operator, Region, SplitLimits, StoreId, Wait } from "../core/index.ts";
+import type {
+  ApiVersion,
+  Operator,
+  Region,
+  RequestCounts,
+  SplitLimits,
+  StoreId,
+  Wait,
+} from "../core/index.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Envelope } from "../multiraft/message-form.ts";
 import type { Backup } from "../proto/brpb.ts";
@@ -146,6 +154,7 @@ export interface Store {
   isCutFromPd?(): boolean;
   /** Returns true if the store has refused requests for overload in the last seconds. */
   isOverloaded?(): boolean;
+  requestCounts?(): RequestCounts;
   /** Holds or releases the GC safe point of the whole cluster, for BR's log restore. */
   setGcEnabled?(isEnabled: boolean): Promise<void>;
   /**
@@ -323,6 +332,8 @@ export async function createStore(
     slowScore: backend.slowScore,
     isCutFromPd: backend.isCutFromPd,
     isOverloaded: () => dispatcher.queue.meter.isOverloaded,
+    requestCounts: () =>
+      dispatcher.counts.totals(sampler.failures + dispatcher.queue.meter.refusals),
     setGcEnabled: (isEnabled) => setGcEnabled(placement, isEnabled),
     resign: () => backend.resign().finally(() => logBackup.flushes.close()),
     untilCaughtUp: (signal) => backend.untilCaughtUp(signal),

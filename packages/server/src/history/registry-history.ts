@@ -37,6 +37,7 @@ export function createRegistryHistory(env: Env, { records, outcomes, swarm }: Re
         read: (span) => swarm()?.read(span) ?? emptyView(span, env.clock.now()),
       }),
       ...(ofStore && { store: historySourceOf(ofStore) }),
+      ...records.clusterSources?.history,
     },
     async run(signal: AbortSignal): Promise<void> {
       await Promise.all([measured, ofRegistry, space, ofStore].map((each) => each?.run(signal)));

@@ -10,7 +10,7 @@ import { setMaxListeners } from "node:events";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { err, errorCode, errorMessage, IoError, ok, type Result } from "@sampan/env";
-import { runPeriodically } from "@sampan/env/async";
+import { runPeriodically, waitAtMost } from "@sampan/env/async";
 import type { NodeEnv } from "@sampan/env/node";
 import { parseAddress } from "@sampan/env/parse";
 import type { Engine } from "@sampan/kv/engine";
@@ -37,6 +37,7 @@ import { unusedByPd, unusedByStore } from "../config/unused.ts";
 import { keepClockHistory } from "../data-directory/clock-file.ts";
 import { type DataDirectoryOptions, openDataDirectory } from "../data-directory/data-directory.ts";
 import { closeNode } from "../kv/close-node.ts";
+import { createKvConsole, type KvConsole } from "../kv/console.ts";
 import { createDiskSpaceMonitor, type DiskSpaceMonitor, readSpareBytes } from "../kv/disk-space.ts";
 import { fenceOlderReleases } from "../kv/format-fence.ts";
 import { type HostPlace, withHostLabel } from "../kv/host/host-config.ts";
@@ -69,7 +70,7 @@ export interface KvReady {
   readonly pd: string;
   /** The addresses of the host's stores, separated by commas. */
   readonly store: string;
-  /** The base URL of the metrics and status endpoints. */
+  /** The base URL of the console, the metrics and the status endpoints. */
   readonly status: string;
   readonly dataDirectory: string;
 }
@@ -163,7 +164,7 @@ async function serveStore(
   opened = await openNode(env, node, closers);
   const ready = { ...opened.places, dataDirectory: directory.value.path };
   life.state = "ready";
-  env.log.info("ready", { version, ...ready });
+  env.log.info("ready", { version, ...ready, console: `${ready.status}/` });
   role.showReady(ready, life);
   await untilAborted(AbortSignal.any([signal, fatal.signal]));
   life.state = "stopping";
@@ -231,9 +232,10 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
   const endPdCalls = async () => pdCalls.abort();
   signal.throwIfAborted();
   signal.addEventListener("abort", endPdCalls);
+  const pages = createKvConsole(env, { config, identity, role: "store" }, closers);
   const openedPd = await openPd(
     env,
-    { config, engine, identity, diskSpace, path, signal: pdCalls.signal },
+    { config, engine, identity, diskSpace, pages, path, signal: pdCalls.signal },
     closers,
   );
   const isDiskFull = () => diskSpace.isFull();
@@ -271,12 +273,14 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
     directory,
     memory,
     host,
+    console: pages.load,
   };
   const opened = await openStore(env, parts, closers);
   const { address, links, statusAddress, statusUrl, store } = opened;
   const background = createBackground(env, life);
   closers.add("background tasks", () => background.stop());
   const pd = await openedPd.join({ store, address, statusAddress }, background);
+  pages.serve(pd);
   const resolveLocks = lockCleanerOf(env, { pd, identity, apiVersion: config.apiVersion });
   background.start("store maintenance", (until) =>
     store.run(until, resolveLocks).catch((error: unknown) => {
@@ -344,6 +348,7 @@ const logBytesMax = 16 * 1024 ** 3;
 const backgroundJobsMax = 9;
 const fencing = "data format update";
 const diskReportMs = 1_000;
+const historySaveMsMax = 500;
 
 interface Joining {
   readonly store: Store;
@@ -363,7 +368,7 @@ interface Pd {
 async function openPd(
   env: NodeEnv,
   parts: PdDeps &
-    Pick<Node, "config" | "path" | "signal"> & { readonly diskSpace: DiskSpaceMonitor },
+    Pick<Node, "config" | "path" | "signal"> & { readonly diskSpace: DiskSpaceMonitor; readonly pages: KvConsole },
   closers: Closers,
 ): Promise<Pd> {
   const { config, identity, signal } = parts;
@@ -383,7 +388,7 @@ async function openPd(
         await pd.register({ id: store.id, address, statusAddress, labels });
         pd.attach(store.id, store);
         background.start(placing, (until) => pd.run(until));
-        const health = { identity, leader: async () => pd };
+        const health = { identity, leader: async () => pd, record: parts.pages.record };
         background.start("health checks", (until) => runPdHealth(env, health, until));
         if (store.applyOperator === null) {
           // A standalone store sends no heartbeats of its own.
@@ -487,9 +492,11 @@ async function serveMember(
     isDiskSlow: isSlowScore(opened?.slowScore ?? 0),
   });
   const life = createLife({ stats });
-  await openPdStatusPort(env, { config, life, member: () => opened }, closers);
+  const pages = createKvConsole(env, { config, identity: identity.value, role: "pd" }, closers);
+  await openPdStatusPort(env, { config, console: pages.load, life, member: () => opened }, closers);
   const { drain, member, pd } = await openMember(env, parts, closers, signal);
   opened = member;
+  pages.serve(pd);
   const background = createBackground(env, life);
   closers.add("background tasks", () => background.stop());
   background.start("PD member", (until) => member.run(until));
@@ -500,7 +507,7 @@ async function serveMember(
   const certificates = identity.value;
   const leader = async () => (member.isLeading ? (await member.driver()).driver : null);
   background.start("health checks", (until) =>
-    runPdHealth(env, { identity: certificates, leader }, until),
+    runPdHealth(env, { identity: certificates, leader, record: pages.record }, until),
   );
   if (certificates !== null) {
     background.start("TLS certificate reload", (until) => certificates.run(until));
@@ -508,6 +515,11 @@ async function serveMember(
   // These run first, in reverse order, while Raft still runs.
   closers.add("placement driver's port", drain);
   closers.add("PD leadership", () => member.resign());
+  closers.add("cluster's history", async () => {
+    const saved = leader().then((driver) => driver?.saveHistory?.());
+    // Without a quorum, or on a hung disk, the last points are lost.
+    await waitAtMost(env, historySaveMsMax, saved).catch(() => undefined);
+  });
   await member.untilLed(signal);
   if (member.failure !== null) return err(member.failure);
   life.state = "ready";
@@ -523,5 +535,5 @@ async function serveMember(
 /** Returns what a store's heartbeat reports about its disk and its load. */
 function usageOf(diskSpace: DiskSpaceMonitor, store: Store) {
   const disk = diskSpace.usage();
-  return disk && { ...disk, isBusy: store.isOverloaded?.() ?? false };
+  return disk && { ...disk, ...store.requestCounts?.(), isBusy: store.isOverloaded?.() ?? false };
 }

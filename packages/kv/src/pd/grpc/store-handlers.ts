@@ -23,6 +23,7 @@ import {
   type RegionHeartbeatResponse,
 } from "../../proto/pdpb.ts";
 import { type Call, CallRefused, type Handlers } from "../../rpc/handlers.ts";
+import type { Activity } from "../activity/activity.ts";
 import type { ClockVotes } from "../clock-votes.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
 import type { Features } from "../features.ts";
@@ -35,6 +36,7 @@ import type { Stores } from "../stores.ts";
 import type { Headers } from "./header.ts";
 
 export interface StoreCallDeps {
+  readonly activity: Pick<Activity, "requests">;
   readonly headers: Headers;
   readonly ids: Ids;
   readonly regions: Regions;
@@ -93,9 +95,11 @@ export function storeHandlers(env: Env, deps: StoreCallDeps) {
     StoreHeartbeat: headers.checked(async ({ stats, supportedFeatures }) => {
       if (stats !== null) await admit(stats.storeId, supportedFeatures);
       scheduler.heard(Number(stats?.storeId ?? 0));
-      if (stats !== null) stores.reportDisk(stats.storeId, stats);
-      if (stats !== null)
+      if (stats !== null && stores.byId(stats.storeId) !== null) {
+        stores.reportDisk(stats.storeId, stats);
         stores.reportHealth(stats.storeId, Number(stats.slowScore), stats.cutFromPd);
+        deps.activity.requests.report(Number(stats.storeId), stats);
+      }
       return { enabledFeatures: features.enabled };
     }),
     ExchangeTime: headers.checked(({ earliestMs, storeId, wallMs }) => {

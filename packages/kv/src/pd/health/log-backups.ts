@@ -19,7 +19,8 @@ const brPrefix = "/tidb/br-stream";
 const backupsMax = 100;
 const textCharsMax = 500;
 
-interface Backup extends Pick<LogBackupState, "error" | "isPaused" | "kind" | "name" | "silentMs"> {
+interface Backup
+  extends Pick<LogBackupState, "error" | "isPaused" | "kind" | "name" | "silentMs" | "startMs"> {
   readonly checkpoint: Timestamp;
 }
 
@@ -73,7 +74,17 @@ function brTasks({ etcdKeys }: LogBackupDeps): Backup[] {
       return decoded.ok ? `store ${decoded.value.storeId}: ${decoded.value.errorMessage}` : [];
     });
     const isPaused = etcdKeys.get(`${brPrefix}/pause/${name}`) !== null;
-    return [{ kind: "br", name, checkpoint, error, isPaused, silentMs: null }];
+    return [
+      {
+        kind: "br",
+        name,
+        checkpoint,
+        error,
+        isPaused,
+        silentMs: null,
+        startMs: physicalMs(startTs),
+      },
+    ];
   });
 }
 

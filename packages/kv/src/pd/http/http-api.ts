@@ -43,7 +43,8 @@ export interface HttpApiDeps
   readonly scheduler: Scheduler;
   readonly replicas: number;
   readonly settings: Settings;
-  readonly healthRoutes: RouteTable<unknown>;
+  /** The routes that bring their own state. */
+  readonly boundRoutes: RouteTable<unknown>;
 }
 
 /** A JSON value. Integers may be bigint, so that 64-bit IDs are rendered exactly. */
@@ -134,7 +135,7 @@ export async function handleHttpApi(
   deps: HttpApiDeps,
   question: HttpApiRequest,
 ): Promise<HttpApiResponse> {
-  const reply = await callRoute({ ...routes, ...deps.healthRoutes }, deps, question);
+  const reply = await callRoute({ ...routes, ...deps.boundRoutes }, deps, question);
   if (reply !== null) {
     const [status, value] = reply;
     if (value instanceof BodyPart)

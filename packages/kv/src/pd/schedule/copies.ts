@@ -10,6 +10,11 @@ export class Copies {
     return this.#stores.size;
   }
 
+  /** Yields each region with its leader's store, followed by the stores that receive it. */
+  entries(): Iterable<readonly [RegionId, ReadonlySet<StoreId>]> {
+    return this.#stores;
+  }
+
   has(id: RegionId): boolean {
     return this.#stores.has(id);
   }

@@ -137,6 +137,13 @@ export class Scheduler {
     return this.#steps.running;
   }
 
+  /** Returns the replicas that are being copied. `from` is known only for a move that balances. */
+  copies(): readonly { region: RegionId; from: StoreId | undefined; to: StoreId | undefined }[] {
+    return [...this.#steps.copying.entries()].map(([region, [, to]]) => {
+      return { region, from: this.#steps.moveOf(region)?.from, to };
+    });
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     let ticks = 0;
     const run = () =>

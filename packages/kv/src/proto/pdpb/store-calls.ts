@@ -75,6 +75,12 @@ const storeStats = {
   /** Sampan extensions: why the store is not ready. */
   catchingUpMs: uint64(1020),
   hasFailedTask: bool(1021),
+  /** Sampan extensions: see core/request-counts.ts. */
+  hasRequestCounts: bool(1030),
+  requests: uint64(1031),
+  failedRequests: uint64(1032),
+  timedRequests: uint64(1033),
+  timedMicroseconds: uint64(1034),
 };
 export interface StoreStats extends Values<typeof storeStats> {}
 export const StoreStats = message<StoreStats>("pdpb.StoreStats", storeStats);

@@ -43,6 +43,8 @@ interface Ended {
 }
 
 export class LoadSampler {
+  /** An estimate of the requests that have ended with a region error or an exception, since the start. */
+  failures = 0;
   readonly #random: Random;
   readonly #apiVersion: ApiVersion;
   #windows = new Map<RegionId, Window>();
@@ -113,8 +115,14 @@ export class LoadSampler {
     if (this.#samples % samplesPerRate === 0) this.#stride *= 2;
     // A fixed stride could always hit the same step of a repeated transaction.
     this.#untilSample = this.#stride === 1 ? 1 : 1 + this.#random.int(2 * this.#stride - 1);
-    const count = (value: object) => this.#count(sampleOf(command, value), weight);
-    if (response instanceof Promise) response.then(count, () => undefined);
+    const fail = (): void => {
+      this.failures += weight;
+    };
+    const count = (value: { readonly regionError?: unknown }): void => {
+      if (value.regionError != null) fail();
+      this.#count(sampleOf(command, value), weight);
+    };
+    if (response instanceof Promise) response.then(count, fail);
     else count(response);
   }
 
