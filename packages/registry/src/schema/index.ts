@@ -8,7 +8,7 @@ export * from "./account-import.ts";
 export * from "./advisory.ts";
 export * from "./allowlist.ts";
 export * from "./allowlist-text.ts";
-export { type ApiErrors, apiBase, arrayOf, errorsSchema, type Sent } from "./api.ts";
+export { type ApiErrors, apiBase, arrayOf, errorsSchema, pathParams, type Sent } from "./api.ts";
 export * from "./artifact.ts";
 export * from "./artifact-extras.ts";
 export * from "./backup.ts";
