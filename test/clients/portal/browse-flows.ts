@@ -27,6 +27,19 @@ async function tagsIn(site: DemoSite, name: string): Promise<string[]> {
 
 export const browseFlows: readonly TabCheck[] = [
   {
+    name: "sorts repositories by size, and shows the sizes once they are measured",
+    user: "admin",
+    async run({ page }) {
+      await page.goto("/projects/library");
+      const header = page.getByRole("columnheader", { name: "Size" });
+      await button(header, "Size").click();
+      await header.and(page.locator("[aria-sort=ascending]")).waitFor();
+      await button(header, "Size").click();
+      const firstRow = page.getByRole("row").nth(1);
+      await firstRow.filter({ hasText: /library\/weights.*16(\.0)?\sMiB/ }).waitFor();
+    },
+  },
+  {
     name: "scans, labels, copies and deletes selected rows, and finds them by tag, digest and label",
     user: "admin",
     async run({ page, allowStatus }, { site }) {

@@ -17,6 +17,11 @@ test("projects and their contents", async (context) => {
   await sampan("repository list team-a -q", /^team-a\/app\nteam-a\/web\/app\n$/);
   await sampan("repository show team-a/web/app", /artifacts +1\n.*size +\d.*reclaimable +\d/s);
   await sampan("repository list team-a --wide", /SIZE +RECLAIMABLE\n.* \d+ ?B\n/);
+  await sampan(
+    "repository list team-a --sort -size",
+    /SIZE\nteam-a\/.* (not measured yet|\d+ ?B)\n/,
+  );
+  await sampan("repository list team-a --sort pulls", /size or -size/, { code: 2 });
   await sampan("search 1.0 --by tag --project team-a -q", /^team-a\/app:1\.0\n/);
 
   await sampan("tag create team-a/app:1.0 stable");

@@ -6,6 +6,7 @@ import {
   type ApiRepositorySize,
   sumRepositorySize,
 } from "@sampan/registry/schema";
+import { invalidValue } from "../input.ts";
 import { pagesOf, printRows } from "./client/lists.ts";
 import { parseRepository, parseRepositoryOrArtifact } from "./client/names.ts";
 import { conditions, fuzzy } from "./client/paths.ts";
@@ -53,29 +54,64 @@ async function* withSizes(server: ServerClient, pages: AsyncIterable<readonly Me
 const sizeText = (bytes: number | undefined) =>
   bytes === undefined ? undefined : binarySize(bytes);
 
+function storedSizeText({ size, size_state: state }: Measured): string | undefined {
+  if (state === "unmeasured") return "not measured yet";
+  return state === "outdated" ? `≈ ${sizeText(size)}` : sizeText(size);
+}
+
+const sizeSorts = ["size", "-size"];
+
+function parseSort(text: string): string {
+  if (sizeSorts.includes(text)) return text;
+  throw invalidValue(text, "is not a sort order", sizeSorts.join(" or "));
+}
+
+/** Repositories without a size come last. */
+async function* sortedBySize(pages: AsyncIterable<readonly Measured[]>, sort: string) {
+  const rows: Measured[] = [];
+  for await (const page of pages) rows.push(...page);
+  const sign = sort === "size" ? 1 : -1;
+  const rank = ({ size }: Measured) => (size === undefined ? Number.MAX_SAFE_INTEGER : sign * size);
+  yield rows.sort((a, b) => rank(a) - rank(b));
+}
+
 const sizeColumns = {
   SIZE: ({ size }: Measured) => sizeText(size),
   RECLAIMABLE: ({ reclaimable_size }: Measured) => sizeText(reclaimable_size),
 };
 
-const list = verb<{ match?: string; wide?: boolean }>({
+const list = verb<{ match?: string; sort?: string; wide?: boolean }>({
   name: "list",
   words: { "[PROJECT]": "the project; default: all projects that you can see" },
   description: "List repositories.",
   options: [
     { flags: "--match <TEXT>", means: "filter by names that contain TEXT" },
+    {
+      flags: "--sort <ORDER>",
+      means: "sort by size, or by -size for the largest first",
+      parse: parseSort,
+    },
     { flags: "--wide", means: "also show each size, and what deleting the repository would free" },
   ],
   quiet: "the names",
-  examples: ["sampan repository list team-a", "sampan repository list --match nginx"],
+  examples: [
+    "sampan repository list team-a",
+    "sampan repository list --match nginx",
+    "sampan repository list --sort -size",
+  ],
   async run(call, project?: string) {
     const route = project === undefined ? "/repositories" : "/projects/:project/repositories";
     const { server, options } = call;
     const pages = pagesOf(server, `GET ${route}`, {
       params: { project: project ?? "" },
-      query: { q: conditions({ name: fuzzy(options.match) }) },
+      query: {
+        q: conditions({ name: fuzzy(options.match) }),
+        // Pages in the order of size would skip repositories that are measured meanwhile.
+        ...(options.sort !== undefined && !options.wide && { sort: "name,size" }),
+      },
     });
-    await printRows<Measured>(call, options.wide ? withSizes(server, pages) : pages, {
+    const rows = options.wide ? withSizes(server, pages) : pages;
+    await printRows<Measured>(call, options.sort ? sortedBySize(rows, options.sort) : rows, {
       plural: "repositories",
       name: ({ name }) => name,
       columns: {
@@ -83,6 +119,7 @@ const list = verb<{ match?: string; wide?: boolean }>({
         ARTIFACTS: ({ artifact_count }) => artifact_count,
         PULLS: ({ pull_count }) => pull_count,
         UPDATED: ({ update_time }) => wholeSeconds(update_time),
+        ...(options.sort ? { SIZE: storedSizeText } : {}),
         ...(options.wide ? sizeColumns : {}),
       },
     });

@@ -20,6 +20,11 @@ export const repositorySchema = {
     pull_count: { type: "integer" },
     creation_time: time,
     update_time: time,
+    /** Bytes at `size_time`. Only a list that is sorted by size has it, once it has been measured. */
+    size: { type: "integer" },
+    size_time: time,
+    /** In such a list, if the caller may see the size. An `outdated` one predates the last change. */
+    size_state: { type: "string", enum: ["current", "outdated", "unmeasured"] },
   },
 } as const;
 export type ApiRepository = XStatic<typeof repositorySchema>;

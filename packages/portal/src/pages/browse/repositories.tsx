@@ -22,7 +22,7 @@ import { useRepositoryColumns } from "./columns.tsx";
 import { DeleteRepositoriesDialog } from "./delete-repositories.tsx";
 import { Instructions } from "./instructions.tsx";
 import { useText } from "./messages.ts";
-import { RepositorySize } from "./repository-size.tsx";
+import { ListedSize, RepositorySize } from "./repository-size.tsx";
 import { VirtualProject } from "./virtual-project.tsx";
 
 export function RepositoriesPage(): ReactNode {
@@ -45,8 +45,10 @@ function Repositories(): ReactNode {
   const repositories = usePage("GET /projects/:project/repositories", {
     params: { project: project.name },
     query: { ...list.query, q: contains("name", list.search) },
-    // The first push appears while the user is looking at the instructions.
-    pollWhile: ({ total }) => total === 0 && list.search === "",
+    // The first push appears while the user is looking at the instructions, and so do first sizes.
+    pollWhile: ({ total, rows }) =>
+      (total === 0 && list.search === "") ||
+      rows.some(({ size_state }) => size_state === "unmeasured"),
   });
   const columns = useRepositoryColumns();
   const limit = useProject().limitOf("repository:delete");
@@ -115,8 +117,9 @@ function Repositories(): ReactNode {
           ...columns.slice(0, 2),
           can("artifact:list") && {
             title: common("size"),
+            sort: "size",
             align: "right",
-            cell: ({ name }) => <RepositorySize name={name} />,
+            cell: (repository) => <ListedSize repository={repository} />,
           },
           can("repository:delete") &&
             !limit && {

@@ -2,7 +2,7 @@
 
 import { Skeleton, Text } from "@mantine/core";
 import { repositoryParams, repositoryRoute } from "@sampan/registry/api";
-import { sumRepositorySize } from "@sampan/registry/schema";
+import { type ApiRepository, sumRepositorySize } from "@sampan/registry/schema";
 import { queryOptions, useQueries, useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { send } from "../../api/client.ts";
@@ -49,6 +49,26 @@ export function RepositorySize({
   const size = data?.[field];
   if (size === undefined) return <span title={error ? describeError(error) : undefined}>—</span>;
   return <span className="nowrap">{(data?.next ? "≥ " : "") + bytes(size)}</span>;
+}
+
+/** A list that is sorted by size shows the stored sizes, because its order comes from them. */
+export function ListedSize({ repository }: { repository: ApiRepository }): ReactNode {
+  const t = useText();
+  const { bytes } = useFormats();
+  const { name, size, size_state: state } = repository;
+  if (state === undefined) return <RepositorySize name={name} />;
+  if (size === undefined)
+    return (
+      <Text inherit span c="dimmed">
+        {t("notMeasured")}
+      </Text>
+    );
+  if (state === "current") return <span className="nowrap">{bytes(size)}</span>;
+  return (
+    <span className="nowrap" title={t("sizeOutdated")}>
+      ≈ {bytes(size)}
+    </span>
+  );
 }
 
 /** For several repositories it is a lower bound, because a layer that only they share counts as shared. */

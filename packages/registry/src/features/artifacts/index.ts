@@ -20,6 +20,7 @@ import {
   type ListIndexDeps,
 } from "./list-index/list-index.job.ts";
 import { createModelReader } from "./models/model-additions.api.ts";
+import { createSizeMeasurer } from "./repositories/measured-sizes.job.ts";
 import { repositoryRoutes } from "./repositories/repositories.api.ts";
 import { sizeRoute } from "./repositories/size.api.ts";
 import { updateTimesConsumer } from "./repositories/update-times.store.ts";
@@ -35,10 +36,11 @@ export function createArtifactsFeature(
   deps: ListIndexDeps & { readonly blobs: BlobStore; readonly verdicts: Verdicts },
 ): Feature & { readonly listIndex: ListIndex } {
   const listIndex = createListIndex(env, deps);
+  const sizeMeasurer = createSizeMeasurer(env, deps.store);
   const artifactContent = createArtifactContent(env, deps);
   return {
     routes: [
-      ...repositoryRoutes,
+      ...withDeps({ sizeMeasurer }, repositoryRoutes),
       sizeRoute,
       createSearchRoute(),
       ...withDeps(
@@ -64,7 +66,7 @@ export function createArtifactsFeature(
       ),
     ],
     consumers: [updateTimesConsumer],
-    loops: [createDeletionLoop(env, deps.store), ...listIndex.loops],
+    loops: [createDeletionLoop(env, deps.store), sizeMeasurer.loop, ...listIndex.loops],
     listIndex,
   };
 }

@@ -40,6 +40,7 @@ const ownFields: Readonly<Record<string, readonly string[]>> = {
     "prevent_vul_strict_coverage",
     "prevent_vul_unrated",
   ],
+  Repository: ["size", "size_time", "size_state"],
   SearchRepository: ["project_internal"],
   CVEAllowlist: ["expiring_items", "reasons"],
   GeneralInfo: [

@@ -4,7 +4,6 @@ import type { Snapshot } from "@sampan/kv/txn";
 import { actorOf, type Identity } from "../../../auth/auth.ts";
 import { isAdmin } from "../../../auth/permissions/permissions.ts";
 import type { ReachableProject } from "../../../auth/permissions/visible-projects.ts";
-import type { Repository } from "../../../content/repositories/repositories.ts";
 import { commitFailed, failed, tagImmutable } from "../../../management/failure.ts";
 import { jsonList, jsonTexts } from "../../../management/json-list.ts";
 import { listed } from "../../../management/listing.ts";
@@ -42,7 +41,13 @@ import {
   resolveRepository,
 } from "../path-params.api.ts";
 import { readDescriptions, setDescription } from "./repository-descriptions.store.ts";
-import { projectIdsOf, repositoriesOf, withCounts } from "./repository-listing.api.ts";
+import {
+  type ListedRepository,
+  projectIdsOf,
+  repositoriesOf,
+  withCounts,
+} from "./repository-listing.api.ts";
+import { type SizeSortDeps, sizeFields, sizeSortOf } from "./size-sort.api.ts";
 
 const listQuery = {
   type: "object",
@@ -65,8 +70,8 @@ export const repositoryRoutes = [
     path: repositoriesPath,
     access: { project: "repository:list", filtered: true },
     schema: { params: projectParams, query: listQuery, reply: arrayOf(repositorySchema) },
-    handle: async (context, request) =>
-      read(context, (reader) => answer(reader, [reachedIn(request)], request)),
+    handle: async (context, request, deps: SizeSortDeps) =>
+      read(context, (reader) => answer(reader, [reachedIn(request)], request, deps)),
   }),
   route({
     operation: "listAllRepositories",
@@ -74,10 +79,10 @@ export const repositoryRoutes = [
     path: "/api/v2.0/repositories",
     access: "anyone",
     schema: { query: listQuery, reply: arrayOf(repositorySchema) },
-    handle: async (context, request) =>
+    handle: async (context, request, deps: SizeSortDeps) =>
       read(context, async (reader) => {
         const projects = await projectsSeen(reader, request.identity);
-        return answer(reader, projects, request);
+        return answer(reader, projects, request, deps);
       }),
   }),
   route({
@@ -139,9 +144,11 @@ async function answer(
   reader: Snapshot,
   projects: readonly ReachableProject[] | null,
   request: ApiRequest<unknown, PageQuery>,
+  deps: SizeSortDeps,
 ): Promise<ListReply<ApiRepository>> {
   const { url, query } = request;
-  const page = await listed(repositoriesOf(reader, projects), query);
+  const sizes = sizeSortOf(reader, projects, request, deps);
+  const page = await listed(repositoriesOf(reader, projects, sizes), query);
   if (!page.ok) return page.error;
   const { items, total } = page.value;
   const body = await jsonList(request, items, async (batch) =>
@@ -152,7 +159,7 @@ async function answer(
 
 async function apiRepositories(
   reader: Snapshot,
-  repositories: readonly Repository[],
+  repositories: readonly ListedRepository[],
 ): Promise<ApiRepository[]> {
   const names = repositories.map(({ name }) => name);
   const [counted, projectIds, descriptions] = await Promise.all([
@@ -171,6 +178,7 @@ async function apiRepositories(
       pull_count: pullCount,
       creation_time: isoTime(createdMs),
       update_time: isoTime(updatedMs),
+      ...sizeFields(repositories[index]?.size),
     };
   });
 }

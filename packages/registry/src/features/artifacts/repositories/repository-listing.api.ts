@@ -16,6 +16,7 @@ import { batchesOf, type Listing } from "../../../management/listing.ts";
 import { numberOf } from "../../../management/number.ts";
 import { findProjects } from "../../projects/projects.store.ts";
 import { readPullCounts } from "../../pulls/pulls.store.ts";
+import type { SizeState } from "./measured-sizes.store.ts";
 import { readDescriptions } from "./repository-descriptions.store.ts";
 import { readUpdateTimes } from "./update-times.store.ts";
 
@@ -26,7 +27,9 @@ interface CountedRepository extends Repository {
   readonly updatedMs?: number;
 }
 
-interface ListedRepository extends CountedRepository {
+export interface ListedRepository extends CountedRepository {
+  /** Read only for a sort by size. It is null if the caller may not see the size. */
+  readonly size?: SizeState | null;
   /** The blob by which the repository was found. */
   readonly blobDigest?: string;
 }
@@ -37,11 +40,19 @@ const batchItems = 100;
 /** A search by blob considers this many of its repositories. A client needs one to mount from. */
 const holdersMax = 1_000;
 
+export interface SizeSort {
+  readonly isDescending: boolean;
+  read(repositories: readonly Repository[]): Promise<(SizeState | null)[]>;
+}
+
 /** If `projects` is null, lists the repositories of all projects. */
 export function repositoriesOf(
   reader: Snapshot,
   projects: readonly FilteredProject[] | null,
+  sizes: SizeSort,
 ): Listing<ListedRepository> {
+  // Repositories without a size come last in both directions.
+  const noSize = sizes.isDescending ? -1 : Number.MAX_SAFE_INTEGER;
   const sorts = {
     name: ({ name }: ListedRepository) => name,
     creation_time: ({ createdMs }: ListedRepository) => createdMs,
@@ -53,8 +64,12 @@ export function repositoriesOf(
     order: "name",
     searched: "name",
     isLowerCase: true,
-    // Harbor's IDs increase over time; ours are hashes.
-    sorts: { ...sorts, repository_id: sorts.creation_time },
+    sorts: {
+      ...sorts,
+      // Harbor's IDs increase over time; ours are hashes.
+      repository_id: sorts.creation_time,
+      size: ({ size }) => size?.measured?.bytes ?? noSize,
+    },
     fields: [
       ...Object.keys(sorts).filter((field) => field !== "name"),
       "repository_id",
@@ -85,7 +100,14 @@ export function repositoriesOf(
       const batches = blob?.type === "is" ? [await findHolders(reader, projects, blob.value)] : all;
       for await (const found of batches) {
         for (let start = 0; start < found.length; start += batchItems) {
-          yield await withCounts(reader, found.slice(start, start + batchItems), fields);
+          const batch = found.slice(start, start + batchItems);
+          const [counted, states] = await Promise.all([
+            withCounts(reader, batch, fields),
+            fields.has("size") ? sizes.read(batch) : null,
+          ]);
+          yield states
+            ? counted.map((each, at) => ({ ...each, size: states[at] ?? null }))
+            : counted;
         }
       }
     },

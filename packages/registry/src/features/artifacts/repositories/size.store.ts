@@ -18,6 +18,11 @@ export interface Position {
   readonly after: Digest | null;
 }
 
+export const firstPosition: Position = { kind: "blob", after: null };
+
+/** The size without the split by use, and the number of links that were read for it. */
+export type Total = Record<"bytes" | "manifests" | "blobs", number>;
+
 const linksPage = 50;
 /** Most digests have fewer references, and so need one read. */
 const referencesPage = 8;
@@ -26,25 +31,55 @@ const referencesPage = 8;
 export async function measurePage(
   reader: Reader,
   repository: RepositoryName,
-  { kind, after }: Position,
+  position: Position,
   sizes: Sizes,
 ): Promise<Position | null> {
+  const { links, next } = await readLinks(reader, repository, { ...position, limit: linksPage });
+  await Promise.all(
+    links.map(async ({ digest, bytes }) => {
+      const use = await findUse(reader, repository, digest, position.kind);
+      if (use !== null) sizes[use] += bytes;
+    }),
+  );
+  return next;
+}
+
+/** Like `measurePage`, but with at most one read for each link. */
+export async function addUpPage(
+  reader: Reader,
+  repository: RepositoryName,
+  page: Position & { readonly limit: number },
+  total: Total,
+): Promise<Position | null> {
+  const { kind } = page;
+  const { links, next } = await readLinks(reader, repository, page);
+  total[kind === "blob" ? "blobs" : "manifests"] += links.length;
+  await Promise.all(
+    links.map(async ({ digest, bytes }) => {
+      const own = referenceRows.range({ digest, kind, repository });
+      if (kind === "content" || (await hasRows(reader, own))) total.bytes += bytes;
+    }),
+  );
+  return next;
+}
+
+async function readLinks(
+  reader: Reader,
+  repository: RepositoryName,
+  { kind, after, limit }: Position & { readonly limit: number },
+): Promise<{ links: { digest: Digest; bytes: number }[]; next: Position | null }> {
   const table = kind === "content" ? manifestLinks : blobLinks;
   const range = table.range({ repository }, after && { repository, digest: after });
-  const links = await reader.scan(range, { limit: linksPage });
-  const digests = links.map(({ key }) => table.idOf(key).digest);
+  const rows = await reader.scan(range, { limit });
+  const digests = rows.map(({ key }) => table.idOf(key).digest);
   const stored =
     kind === "blob"
       ? await locateBlobs(reader, digests)
-      : links.map(({ value }) => describeManifest(value));
-  const uses = await Promise.all(
-    digests.map((digest) => findUse(reader, repository, digest, kind)),
-  );
-  for (const [index, use] of uses.entries())
-    if (use !== null) sizes[use] += stored[index]?.bytes ?? 0;
-  const last = digests[linksPage - 1];
-  if (last !== undefined) return { kind, after: last };
-  return kind === "blob" ? { kind: "content", after: null } : null;
+      : rows.map(({ value }) => describeManifest(value));
+  const links = digests.map((digest, index) => ({ digest, bytes: stored[index]?.bytes ?? 0 }));
+  const last = digests[limit - 1];
+  if (last !== undefined) return { links, next: { kind, after: last } };
+  return { links, next: kind === "blob" ? { kind: "content", after: null } : null };
 }
 
 /** Returns null for a blob that no manifest of the repository references. */

@@ -1,0 +1,183 @@
+// Measures the repositories that have changed, a while after the change, so that a push does nothing for
+// it and many pushes share one measurement. Any number of processes may run it: if an older result
+// replaces a newer one, its update time shows that, and the repository is measured again.
+
+import { type Env, isDueAt, ok } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import { listRepositories } from "../../../content/repositories/repositories.ts";
+import { findCursor } from "../../../events/cursors.ts";
+import { keyAfter, underAfter } from "../../../meta/keys.ts";
+import { type Fail, type Loop, longRounds, loop } from "../../../meta/loop.ts";
+import { runTransaction } from "../../../meta/outcome.ts";
+import { withSnapshot } from "../../../meta/snapshot.ts";
+import { isReadOnly } from "../../configuration/configuration.store.ts";
+import {
+  countManifests,
+  measuredSizes,
+  readSizeStates,
+  type SizeState,
+} from "./measured-sizes.store.ts";
+import { addUpPage, firstPosition, type Position, type Total } from "./size.store.ts";
+import { updateTimesConsumer } from "./update-times.store.ts";
+
+const everyMs = 60_000;
+/** A rebuild and the making of eStargz copies leave the update time as it is. Counts reveal them. */
+const recountEveryMs = 60 * 60_000;
+/** The pause after each step, as a multiple of its duration. */
+const restFactor = { usual: 20, hurried: 1 };
+const restMsMax = 10_000;
+const hurryMs = 60_000;
+/** A repository that keeps changing is measured again after this time for each blob and manifest. */
+const waitMsPerLink = 10;
+const repositoriesPage = 200;
+/** These share their requests to the store and their commit. */
+const measuredTogetherMax = 32;
+const linksPerStep = 512;
+
+export interface SizeMeasurer {
+  readonly loop: Loop;
+  /** Reports that a list has lacked a current size. Measuring starts now and rests less for a while. */
+  hurry(): void;
+}
+
+interface Measurement {
+  readonly state: SizeState;
+  readonly total: Total;
+  position: Position | null;
+}
+
+export function createSizeMeasurer(env: Env, store: Store): SizeMeasurer {
+  const { clock } = env;
+  /** While the consumer of update times stays at this event, all sizes are current. */
+  let settledSeq: number | null = null;
+  let recountAtMs = clock.monotonic() + recountEveryMs;
+  let hurriesUntilMs = 0;
+
+  async function paced<T>(signal: AbortSignal, step: () => Promise<T>): Promise<T> {
+    const startMs = clock.monotonic();
+    const result = await step();
+    const nowMs = clock.monotonic();
+    const factor = nowMs < hurriesUntilMs ? restFactor.hurried : restFactor.usual;
+    await clock.sleep(Math.min(restMsMax, (nowMs - startMs) * factor), signal);
+    return result;
+  }
+
+  /** Also lists the sizes in the page's range whose repositories are gone. */
+  function readPage(after: string | null, recounts: boolean) {
+    return withSnapshot(store, async (reader) => {
+      const page = await listRepositories(reader, {
+        project: null,
+        after,
+        limit: repositoriesPage,
+      });
+      const last = page.more ? page.repositories.at(-1)?.name : undefined;
+      const rest = underAfter(measuredSizes.prefix, after);
+      const range = last === undefined ? rest : { ...rest, end: keyAfter(measuredSizes.key(last)) };
+      const limit = 2 * repositoriesPage;
+      const [states, stored, counts] = await Promise.all([
+        readSizeStates(reader, page.repositories),
+        measuredSizes.scanIds(reader, range, { limit }),
+        Promise.all(
+          recounts ? page.repositories.map(({ name }) => countManifests(reader, name)) : [],
+        ),
+      ]);
+      const live = new Set(page.repositories.map(({ name }) => name));
+      const hasOtherCount = ({ measured }: SizeState, index: number) =>
+        recounts && counts[index] !== measured?.manifests;
+      return {
+        changed: states.filter((state, index) => !state.isCurrent || hasOtherCount(state, index)),
+        gone: stored.filter((name) => !live.has(name)),
+        last,
+      };
+    });
+  }
+
+  function isDue({ measured, isCurrent }: SizeState): boolean {
+    // A size that only a count has shown to be wrong would not be found by the next round.
+    if (measured === null || isCurrent) return true;
+    const waitMs = (measured.manifests + measured.blobs) * waitMsPerLink;
+    return isDueAt(measured.measuredMs + waitMs, waitMs, clock.now());
+  }
+
+  /** Returns false if the commit has failed. */
+  async function measure(states: readonly SizeState[], signal: AbortSignal): Promise<boolean> {
+    const measuredMs = Math.floor(clock.now());
+    const all = states.map(
+      (state): Measurement => ({
+        state,
+        total: { bytes: 0, manifests: 0, blobs: 0 },
+        position: firstPosition,
+      }),
+    );
+    for (let left = all; left.length > 0; left = left.filter(({ position }) => position !== null)) {
+      await paced(signal, () => advance(left));
+    }
+    const stored = await runTransaction(store, async (transaction) => {
+      for (const { state, total } of all) {
+        const { name, createdMs } = state.repository;
+        const { updatedMs } = state;
+        measuredSizes.put(transaction, name, { ...total, measuredMs, createdMs, updatedMs });
+      }
+      return ok(null);
+    });
+    return stored.ok;
+  }
+
+  function advance(measurements: readonly Measurement[]): Promise<unknown> {
+    const limit = Math.ceil(linksPerStep / measurements.length);
+    return withSnapshot(store, (reader) =>
+      Promise.all(
+        measurements.map(async (each) => {
+          const { name } = each.state.repository;
+          each.position &&= await addUpPage(reader, name, { ...each.position, limit }, each.total);
+        }),
+      ),
+    );
+  }
+
+  async function run(signal: AbortSignal, fail: Fail): Promise<void> {
+    const [seq, isFrozen] = await Promise.all([
+      withSnapshot(store, (reader) => findCursor(reader, updateTimesConsumer.name)),
+      isReadOnly(store),
+    ]);
+    const recounts = clock.monotonic() >= recountAtMs;
+    if (isFrozen || (seq !== null && seq === settledSeq && !recounts)) return;
+    let isSettled = true;
+    for (let after: string | null | undefined = null; after !== undefined; ) {
+      const from: string | null = after;
+      const { changed, gone, last } = await paced(signal, () => readPage(from, recounts));
+      if (gone.length > 0) {
+        await runTransaction(store, async (transaction) =>
+          ok(gone.map((name) => measuredSizes.delete(transaction, name))),
+        );
+      }
+      const due = changed.filter(isDue);
+      if (due.length < changed.length || gone.length > 0) isSettled = false;
+      while (due.length > 0) {
+        const isStored = await measure(due.splice(0, measuredTogetherMax), signal).catch(fail);
+        signal.throwIfAborted();
+        if (isStored !== true) isSettled = false;
+      }
+      after = last;
+    }
+    settledSeq = isSettled ? seq : null;
+    if (recounts) recountAtMs = clock.monotonic() + recountEveryMs;
+  }
+
+  const measuring = loop({
+    name: "measuring of repositories",
+    effects: "none",
+    everyMs,
+    delayMs: everyMs,
+    ...longRounds,
+    run,
+  });
+  return {
+    loop: measuring,
+    hurry() {
+      settledSeq = null;
+      hurriesUntilMs = clock.monotonic() + hurryMs;
+      measuring.wake();
+    },
+  };
+}
