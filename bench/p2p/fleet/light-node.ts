@@ -13,6 +13,7 @@ import {
   type Link,
   type Message,
   type MessageOf,
+  type PulledImage,
 } from "@sampan/p2p/wire";
 import { type Descriptor, type Image, layersAtOnce, manifestType } from "./registry.ts";
 
@@ -22,6 +23,7 @@ const keepalives = ["waits", "request-waits", "request-queued"];
 const noTicket = new Uint8Array(0);
 const announcedPerSecond = 128;
 const attemptsMax = 20;
+const reportMs = 2_000;
 /** All nodes share one thread, which cannot finish thousands of handshakes before their timeout. */
 const handshakes = new Semaphore(250);
 
@@ -84,8 +86,11 @@ export class LightNode {
     throw new Error(`${this.#hello.name} cannot connect to the supernode`);
   }
 
-  /** Does what a pull by tag needs before the first piece. Returns false if a request fails. */
-  async pull(image: Image): Promise<boolean> {
+  /**
+   * Does what a pull by tag needs before the first piece, and reports the pull as if its layers took
+   * `transferMs`. Returns false if a request fails.
+   */
+  async pull(image: Image, transferMs = 0): Promise<boolean> {
     const { registry, repository, layers } = image;
     const caller = { registry, repository, credential: `Bearer ${this.#hello.name}`, request: 0 };
     const manifest = { ...caller, type: "manifest", accept: manifestType } as const;
@@ -97,8 +102,20 @@ export class LightNode {
       const response = await this.#ask({ ...caller, type: "find", digest });
       return response?.type === "found" ? response.ticket : undefined;
     };
-    await find(image.config);
     const digests = layers.map(({ digest }) => digest);
+    const { receipt } = resolved;
+    const pulled = receipt && {
+      registry,
+      repository,
+      tag: image.tag,
+      digest: image.digest,
+      receipt,
+    };
+    if (pulled) {
+      const blobs = [image.config.digest, ...digests];
+      this.#link?.send({ type: "pull-begun", image: pulled, blobs });
+    }
+    await find(image.config);
     const all = this.#link?.supports("find-image")
       ? await this.#ask({ ...caller, type: "find-image", digests })
       : null;
@@ -116,7 +133,36 @@ export class LightNode {
       }
       entered += 1;
     });
+    if (pulled && entered === layers.length) await this.#report(pulled, layers, transferMs);
     return entered === layers.length;
+  }
+
+  /** Sends a report at an agent's interval, and one at the end. */
+  async #report(image: PulledImage, layers: readonly Layer[], transferMs: number): Promise<void> {
+    const size = layers.reduce((sum, layer) => sum + layer.size, 0);
+    const bytesOf = (fromPeers: number) => ({ fromPeers, fromSupernode: 0, fromSource: 0 });
+    for (let ms = 0, before = 0; ; ) {
+      const isDone = ms >= transferMs;
+      const movedBytes = isDone ? size : Math.floor((size * ms) / transferMs);
+      this.#link?.send({
+        type: "pull-report",
+        image,
+        manifests: [image.digest],
+        size,
+        total: bytesOf(movedBytes),
+        added: bytesOf(movedBytes - before),
+        state: isDone ? "done" : "pulling",
+        cause: "network",
+        percent: Math.floor((100 * movedBytes) / size),
+        movedBytes,
+        durationMs: ms,
+        startedAgoMs: ms,
+      });
+      if (isDone) return;
+      const stepMs = Math.min(reportMs, transferMs - ms);
+      await sleep(stepMs);
+      [ms, before] = [ms + stepMs, movedBytes];
+    }
   }
 
   enter(layer: Layer, ticket: Uint8Array = noTicket): number {

@@ -13,8 +13,11 @@ import type { Image } from "./registry.ts";
 export type Command =
   /** All nodes connect at once and announce their caches. Returns the failed attempts. */
   | { readonly type: "connect"; readonly cachedLayers: number }
-  /** All nodes ask for the image at once, until they have peers. Returns the failed nodes. */
-  | { readonly type: "roll-out"; readonly image: Image }
+  /**
+   * All nodes ask for the image at once, until they have peers. They then report a transfer of up to
+   * `transferMs`, which takes every hundredth node four times as long. Returns the failed nodes.
+   */
+  | { readonly type: "roll-out"; readonly image: Image; readonly transferMs?: number }
   /** All nodes leave the image's swarms, or enter them without a ticket. Returns 0. */
   | { readonly type: "leave" | "enter"; readonly image: Image }
   /** Returns the most links that one agent has opened to these nodes. */
@@ -47,7 +50,12 @@ async function run(command: Command): Promise<number> {
       const first = (number * 97) % (layersInCluster - command.cachedLayers);
       return await node.connect(address, layers.slice(first, first + command.cachedLayers));
     }
-    if (command.type === "roll-out") return (await node.pull(command.image)) ? 0 : 1;
+    if (command.type === "roll-out") {
+      const factor = number % 100 === 0 ? 4 : 0.5 + env.random.fraction() / 2;
+      return (await node.pull(command.image, Math.round(factor * (command.transferMs ?? 0))))
+        ? 0
+        : 1;
+    }
     for (const layer of command.image.layers) node[command.type](layer);
     return 0;
   });

@@ -12,9 +12,11 @@ import type {
 } from "../exchange/exchange.ts";
 import type { FileSource } from "../files/file-source.ts";
 import type { PieceStore } from "../pieces/piece-store.ts";
+import type { RemoveCached } from "../preheat/task.ts";
 import { PreheatWorker } from "../preheat/worker.ts";
 import type { RuntimeStore } from "../runtime-store/runtime-store.ts";
 import { Sharing } from "../runtime-store/sharing.ts";
+import { countingBlobs } from "../source/counted-reads.ts";
 import { withLoginVerdicts } from "../source/login-verdicts.ts";
 import { withProofs } from "../source/outage.ts";
 import { PrivateContent } from "../source/private-content.ts";
@@ -45,12 +47,14 @@ import { createMirror, type HttpHandler } from "./mirror/mirror.ts";
 import { type PulledNameStore, PulledNames } from "./mirror/pulled-names.ts";
 import { createAgentLoader } from "./preheat/loader.ts";
 import { type ContainerRuntime, RuntimePulls } from "./preheat/runtime-pulls.ts";
+import { withPullReports } from "./pulls/preheats.ts";
+import { Pulls } from "./pulls/pulls.ts";
 import { PassedBytes } from "./ranges/passed-bytes.ts";
 import type { KnownNodeStore } from "./standby/neighbours.ts";
 import { Standby } from "./standby/standby.ts";
 import { RemoteStarts } from "./starts/remote-starts.ts";
 import { Starts } from "./starts/starts.ts";
-import { ConditionReporter } from "./supernodes/condition.ts";
+import { type ConditionDeps, ConditionReporter } from "./supernodes/condition.ts";
 import type { SupernodeConnection } from "./supernodes/connection.ts";
 import { createSupernodes } from "./supernodes/supernodes.ts";
 import type { UpstreamListStore } from "./supernodes/upstreams.ts";
@@ -106,6 +110,7 @@ export interface AgentDeps {
   /** Keeps the registries of pulled names for the next start. */
   readonly pulledNames?: PulledNameStore | undefined;
   readonly mountKey?: MountKeyStore | undefined;
+  readonly removeCached?: RemoveCached | undefined;
   /** Without it, a preheat fills only the cache. */
   readonly runtime?: ContainerRuntime | undefined;
 }
@@ -146,7 +151,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
       if (message.type === "who-has" && link.role === "supernode") return sharing?.announce();
       if (standby.take(link, message)) return;
       if (heldReads.take(link, message) || remoteStarts.take(link, message)) return;
-      if (![preheat, supernodes, logins, reports].some((part) => part.take(link, message)))
+      if (![preheat, supernodes, logins, reports, pulls].some((part) => part.take(link, message)))
         link.close(`agents do not accept ${message.type} messages`);
     },
     word: (membership, link, word) => {
@@ -169,10 +174,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   );
   const links = (): Link[] => supernodes.connections.flatMap(({ link }) => link ?? []);
   const reports = new PublicReports(env.clock, records.publicContent, supernodes);
-  const swarmBytes = (): number => downloads.received().peer + downloads.received().supernode;
-  const observed = { store, links, swarmBytes, overdueMs: () => manifests.overdueMs() };
-  const condition = new ConditionReporter(env.clock, observed, options.version);
-  const source = condition.counting(withProofs(routes.source, records));
+  const later = { downloads: () => downloads, overdueMs: () => manifests.overdueMs() };
+  const observed = { ...later, store, links, source: routes.source };
+  const { condition, counted, pulls } = createReporters(env, observed, options.version);
+  const source = condition.counting(withProofs(counted, records));
   const downloads: Downloads = new Downloads(env, {
     exchange,
     store,
@@ -206,7 +211,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
   const pulledNames = new PulledNames(env, deps.pulledNames);
   const mirror = createMirror(
     env,
-    { ...mirrorDeps, source: passed, pulledNames, starts, mountKey: deps.mountKey },
+    { ...mirrorDeps, source: passed, pulledNames, pulls, starts, mountKey: deps.mountKey },
     { ...options, asksForLogins },
   );
   const loader = createAgentLoader(env, {
@@ -216,7 +221,10 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     runtimePulls,
     remoteStarts,
   });
-  const preheat = new PreheatWorker(env, loader);
+  const preheat = new PreheatWorker(env, {
+    ...withPullReports(loader, pulls),
+    remove: deps.removeCached,
+  });
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
   const heldReads = new HeldReads(env, { store, offer, standby }, options.uploadRate ?? null);
   const sharing =
@@ -230,9 +238,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
 
   let grace: Timer | null = null;
   const follow = (): void => {
-    sharing?.announce();
-    condition.announce();
-    reports.announce();
+    for (const part of [sharing, condition, reports, pulls]) part?.announce();
     grace?.cancel();
     if (hasSupernode()) downloads.setHasSupernode(true);
     else grace = env.clock.timer(supernodeGraceMs, () => downloads.setHasSupernode(false));
@@ -255,6 +261,7 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
         standby.run(signal),
       ]);
       grace?.cancel();
+      pulls.stop();
       ending.abort();
     },
     get supernodes() {
@@ -266,6 +273,25 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     received: () => passed.addedTo(downloads.received()),
     condition: () => condition.current(),
   };
+}
+
+interface Observed extends Omit<ConditionDeps, "swarmBytes"> {
+  readonly downloads: () => Downloads;
+  readonly source: Source;
+}
+
+/** Creates what reports this node's condition and its pulls. Reads of `counted` are added to the pulls. */
+function createReporters(
+  { clock }: Env,
+  observed: Observed,
+  version: string | undefined,
+): { condition: ConditionReporter; counted: Source; pulls: Pulls } {
+  const { downloads, source } = observed;
+  const swarmBytes = (): number => downloads().received().peer + downloads().received().supernode;
+  const condition = new ConditionReporter(clock, { ...observed, swarmBytes }, version);
+  const pulls = new Pulls(clock, { ...observed, findDownload: (id) => downloads().find(id) });
+  const counted = countingBlobs(source, (id, bytes) => pulls.readDirectly(id, bytes));
+  return { condition, counted, pulls };
 }
 
 /** Records that the caller does not provide are kept in memory. */

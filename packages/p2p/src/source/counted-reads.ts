@@ -8,13 +8,15 @@ import type { Refusal, Source } from "./source.ts";
 type Read = Result<AsyncIterable<Uint8Array>, Refusal>;
 
 /** Calls `add` for each chunk of a blob that is read. */
-export function countingBlobs<Counted extends Pick<Source, "read">>(
-  source: Counted,
+export function countingBlobs(
+  source: Source,
   add: (digest: Digest, bytes: number) => void,
-): Counted {
+): Source {
   const read: Source["read"] = async (wanted, range, signal) =>
     counted(await source.read(wanted, range, signal), (bytes) => add(wanted.digest, bytes));
-  return { ...source, read };
+  return new Proxy(source, {
+    get: (_, name: keyof Source) => (name === "read" ? read : source[name]),
+  });
 }
 
 export function countingFiles(source: FileSource, add: (bytes: number) => void): FileSource {

@@ -75,6 +75,8 @@ export interface FoundManifest {
   readonly coversBlobs?: boolean;
   /** True if the registry has announced that it serves nothing without a login. */
   readonly isLoginRequired?: boolean;
+  /** Lets an agent report on its pull. Only a supernode's response has one. */
+  readonly receipt?: Uint8Array | undefined;
   /**
    * How the registry counts pulls. If absent, it counts a GET and ignores a HEAD.
    *

@@ -54,7 +54,12 @@ import type { RollOutReader } from "./roll-outs/status.ts";
 import { Roster } from "./roster.ts";
 import { Activity } from "./status/activity.ts";
 import { type AgentPullStore, LostAgents } from "./status/lost-agents.ts";
-import type { LinkedNode, SupernodeActivity, SupernodeStatus, SupernodeTotals } from "./status/status.ts";
+import type {
+  LinkedNode,
+  SupernodeActivity,
+  SupernodeStatus,
+  SupernodeTotals,
+} from "./status/status.ts";
 import { HeldLayers } from "./swarms/held-layers.ts";
 import { Holders } from "./swarms/holders.ts";
 import { Members } from "./swarms/members.ts";
@@ -121,8 +126,8 @@ export interface SupernodeOptions {
   readonly upstreams?: readonly Upstream[];
 }
 
-/** Maximum pieces in flight to all agents together. */
-const sendingMax = 64;
+/** `sendingMax` limits the pieces in flight to all agents together. */
+const meshOptions = { superSeeds: true, sendingMax: 64, neighboursAim: 0 };
 
 export function createSupernode(
   env: Env,
@@ -156,14 +161,10 @@ export function createSupernode(
     {
       ...deps,
       verifier,
-      mesh: createMesh({
-        seed: env.random.int(2 ** 32),
-        superSeeds: true,
-        sendingMax,
-        neighboursAim: 0,
-      }),
+      mesh: createMesh({ ...meshOptions, seed: env.random.int(2 ** 32) }),
       others: (link, message) => {
-        if ([holders, starts, closed, swarms, rollOuts].some((part) => part.take(link, message))) return;
+        if ([holders, starts, closed, swarms, rollOuts].some((part) => part.take(link, message)))
+          return;
         if (message.type === "image-blocked") relayBlock(message);
         else if (message.type === "division") search.divided(link, message);
         else if (message.type === "condition") activity.reported(link, message);
@@ -240,10 +241,7 @@ export function createSupernode(
         links.delete(link);
         agents.remove(link);
         activity.disconnected(link, reason);
-        rollOuts.gone(link);
-        swarms.gone(link);
-        holders.gone(link);
-        search.gone(link);
+        for (const part of [rollOuts, swarms, holders, search]) part.gone(link);
         preheat.gone(link, reason);
       });
       exchange.attach(link);
@@ -270,7 +268,11 @@ export function createSupernode(
     requiresLogin: (registry) => closed.has(registry),
     others: () => roster.addresses,
     activity: () => activity.status(),
-    totals: () => ({ ...activity.totals(), failedRequests: requests.failures, cacheBytes: deps.pieces.usage.bytes }),
+    totals: () => ({
+      ...activity.totals(),
+      failedRequests: requests.failures,
+      cacheBytes: deps.pieces.usage.bytes,
+    }),
     release: (digest) => swarms.release(digest),
     nodes: () => [...links].map(({ node, hello: { address, name } }) => ({ node, name, address })),
   };
@@ -290,7 +292,11 @@ function createRecords({ clock }: Env, deps: SupernodeDeps) {
     rollOuts.readFromOrigin(digest, bytes);
   };
   const files = deps.files && countingFiles(deps.files, (bytes) => activity.readFromOrigin(bytes));
-  const counted = { ...deps, source: countingBlobs(deps.source, countBlob), ...(files && { files }) };
+  const counted = {
+    ...deps,
+    source: countingBlobs(deps.source, countBlob),
+    ...(files && { files }),
+  };
   const onReceived: SwarmsDeps["onReceived"] = (link, added, held) => {
     activity.received(link, added);
     // The local registry's blobs are not cached, so each piece that is sent is read from its store.

@@ -54,6 +54,7 @@ import {
 } from "./messages.ts";
 import { preheatForms } from "./preheat-messages.ts";
 import { referrersForms } from "./referrers-messages.ts";
+import { receipt, rollOutForms } from "./roll-out-messages.ts";
 import { standbyForms } from "./standby-messages.ts";
 import { startForms } from "./start-messages.ts";
 import { streamForms } from "./stream-messages.ts";
@@ -114,6 +115,7 @@ const forms: Forms<ControlMessage> = {
   ...referrersForms,
   ...holderForms,
   ...preheatForms,
+  ...rollOutForms,
   ...standbyForms,
   ...startForms,
   ...streamForms,
@@ -149,6 +151,7 @@ const forms: Forms<ControlMessage> = {
     digest,
     bytes: u48,
     content: bytes(manifestBytesMax),
+    receipt: trailing(receipt),
   }),
   refused: form(24, {
     request,

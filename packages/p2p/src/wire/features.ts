@@ -50,6 +50,8 @@ export const allFeatures = [
   "preheat-manifest",
   /** A preheat that ends with a pull by the node's container runtime. */
   "preheat-pull",
+  /** A job that removes an image from the caches of all nodes. */
+  "preheat-remove",
   /** Supernodes record what the starts of containers read, and a preheat can load only that. */
   "startup",
   /** A supernode reports the pulls that it answers to their registry. */
@@ -90,6 +92,8 @@ export const allFeatures = [
   "login-required",
   /** An agent tells a supernode when it served the pulls that it cannot report. */
   "overdue-pulls",
+  /** An agent reports the state of its pulls, and `manifest-found` ends with a receipt. */
+  "roll-outs",
 ] as const;
 
 export type Feature = (typeof allFeatures)[number];

@@ -22,4 +22,5 @@ export type {
   BlobRequest as Wanted,
 } from "./messages.ts";
 export * from "./messages.ts";
+export type { PulledImage, PullProgress } from "./roll-out-messages.ts";
 export { createDialer } from "./tls-link.ts";

@@ -19,6 +19,7 @@ import type { KeyMessage } from "./key-messages.ts";
 import type { LoginMessage } from "./login-messages.ts";
 import type { PreheatMessage } from "./preheat-messages.ts";
 import type { ReferrersMessage } from "./referrers-messages.ts";
+import type { RollOutMessage } from "./roll-out-messages.ts";
 import type { StandbyMessage } from "./standby-messages.ts";
 import type { StartMessage } from "./start-messages.ts";
 import type { StreamMessage } from "./stream-messages.ts";
@@ -96,6 +97,7 @@ export type Message =
   | HolderMessage
   | StandbyMessage
   | PreheatMessage
+  | RollOutMessage
   | StartMessage
   | StreamMessage
   /** The first message from each side. */
@@ -181,6 +183,8 @@ export type Message =
       readonly bytes: number;
       /** Empty for a HEAD request. */
       readonly content: Uint8Array;
+      /** Lets the agent report on its pull. Requires the feature `roll-outs`. */
+      readonly receipt?: Uint8Array | undefined;
     }
   /** A keepalive, sent every second while the supernode works on a request. */
   | { readonly type: "waits"; readonly request: RequestNumber }

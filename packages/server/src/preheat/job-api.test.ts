@@ -10,6 +10,7 @@ import { freeAddress } from "@sampan/env/testing/ports";
 import type { Preheater, PreheatRequest, PreheatStatus } from "@sampan/p2p/supernode";
 import { Closers } from "../closers.ts";
 import { readEnvironment, resolveConfig } from "../config/config.ts";
+import { createRollOutSource } from "../supernode/roll-out-source.ts";
 import { openJobPorts } from "./job-ports.ts";
 import { readLocalAccess } from "./local-access.ts";
 import type { Members } from "./node-api.ts";
@@ -92,6 +93,7 @@ async function open(
       members: {} as Members,
       preheater,
       report: () => ({}),
+      rollOuts: createRollOutSource(() => null),
       history: { read: (span) => emptyView(span, 0) },
     },
     closers,

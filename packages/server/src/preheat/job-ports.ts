@@ -51,7 +51,15 @@ export async function openJobPorts(
       Promise.all([import("./job-api.ts"), readToken()])
         .then(([{ serveJobApi }, token]) =>
           serveJobApi(
-            { history: deps.history, keys, nodes, preheater, rollOuts: deps.rollOuts, token, report },
+            {
+              history: deps.history,
+              keys,
+              nodes,
+              preheater,
+              rollOuts: deps.rollOuts,
+              token,
+              report,
+            },
             request,
             response,
           ),

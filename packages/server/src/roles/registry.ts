@@ -52,12 +52,12 @@ import { explainUnfinishedRestore } from "../storage/unfinished-restore.ts";
 import type { ColocatedDeps } from "../supernode/colocated.ts";
 import { ownNamesHere } from "../supernode/own-names.ts";
 import { createP2pSource } from "../supernode/p2p-source.ts";
-import { createRollOutSource } from "../supernode/roll-out-source.ts";
 import {
   type ColocatedPreheater,
   createPreheatSwarm,
   registryName,
 } from "../supernode/preheat-swarm.ts";
+import { createRollOutSource } from "../supernode/roll-out-source.ts";
 import type { RunningSupernode } from "../supernode/running-supernode.ts";
 import type { Workers } from "../workers/workers.ts";
 import { createBackground, type Life, untilAborted } from "./life.ts";
@@ -140,7 +140,11 @@ export async function runRegistry(
     if (!remote.ok) return remote;
     let ownNames: ReadonlySet<string> = new Set();
     const outcomes = new RequestOutcomes(env.clock);
-    const history = createRegistryHistory(env, { records: local.value, outcomes, swarm: () => parts.supernode?.history });
+    const history = createRegistryHistory(env, {
+      records: local.value,
+      outcomes,
+      swarm: () => parts.supernode?.history,
+    });
     const infrastructure = {
       history: history.sources,
       isOwnName: (name: string) => ownNames.has(name),

@@ -200,7 +200,11 @@ export async function openSupernode(
   const jobs = { history, config, dataDirectory: directory.path, preheater: supernode.preheat };
   const members = { supernode: running, evicted: () => [...(cluster.evicted ?? [])] };
   const rollOuts = createRollOutSource(() => running);
-  const jobPort = await openJobPorts(env, { ...jobs, keys, members, rollOuts, report: () => reportOf(running) }, closers);
+  const jobPort = await openJobPorts(
+    env,
+    { ...jobs, keys, members, rollOuts, report: () => reportOf(running) },
+    closers,
+  );
   return { ...running, jobPort };
 }
 

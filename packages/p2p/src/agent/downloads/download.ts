@@ -58,6 +58,8 @@ export class Download {
   readonly membership: Membership;
   /** Set for a layer that was opened for a range, even if it is downloaded whole by now. */
   readonly notes: PartialNotes | null;
+  /** The monotonic time at which a supernode last said that it is waiting for the source. */
+  sourceWaitAt = Number.NEGATIVE_INFINITY;
   readonly #env: Env;
   readonly #owner: DownloadOwner;
   readonly #stalls: StallWatch;
@@ -198,6 +200,7 @@ export class Download {
 
   noteSourceWait(): void {
     this.#stalls.noteSourceWait();
+    this.sourceWaitAt = this.#env.clock.monotonic();
   }
 
   noteListStep(): void {

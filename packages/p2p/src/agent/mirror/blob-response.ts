@@ -22,6 +22,7 @@ import type { BlobRequest } from "../../wire/messages.ts";
 import type { Access } from "../access/access.ts";
 import type { Permission } from "../access/permissions.ts";
 import type { Downloads } from "../downloads/downloads.ts";
+import { clientOf, type EndRead, failureOf, type Pulls } from "../pulls/pulls.ts";
 import type { RangePattern, RangePatterns } from "../ranges/chunked-pulls.ts";
 import type { ChunkedPull } from "../ranges/pass-through.ts";
 import type { Starts } from "../starts/starts.ts";
@@ -45,6 +46,7 @@ export interface BlobResponseDeps extends BodyDeps {
   readonly patterns: RangePatterns;
   readonly earlyHeaders: EarlyHeaders;
   readonly starts: Pick<Starts, "watch">;
+  readonly pulls: Pick<Pulls, "manifest" | "read">;
   readonly readAhead: MemoryBudget;
 }
 
@@ -54,6 +56,18 @@ const chunkHeadersMs = 1_500;
 /** Writes the best headers known so far. Null if there are none. */
 interface Head {
   write: (() => void) | null;
+}
+
+interface Body {
+  /** Null until the request is authorized. */
+  writer: BodyWriter | null;
+  bytes: number;
+}
+
+interface Reply {
+  readonly candidates: Candidates;
+  readonly head: Head;
+  readonly body: Body;
 }
 
 interface AllowedBlob {
@@ -89,11 +103,18 @@ export async function sendBlob(
     response.flushHeaders();
   });
   const deadlineMs = deps.earlyHeaders.deadlineMs(request, digest);
+  const body: Body = { writer: null, bytes: Number.POSITIVE_INFINITY };
   const send = (given: MirrorRequest): Promise<void> =>
-    respond(env, deps, given, { candidates, head });
+    respond(env, deps, given, { candidates, head, body });
+  const endRead = watchRead(deps, request, candidates, body);
   try {
     await (deadlineMs === null ? send(incoming) : beginWithin(env, deadlineMs, incoming, send));
+    const { statusCode: status, writableEnded } = response;
+    endRead(status >= 500 || !writableEnded ? "unavailable" : status >= 400 ? "refused" : null);
   } catch (error) {
+    // A client may hang up as soon as it has the last byte.
+    const hasAll = signal.aborted && (body.writer?.sentBytes ?? 0) >= body.bytes;
+    endRead(hasAll ? null : failureOf(error, signal));
     // Only a challenge makes a snapshotter replace its token.
     if (!(error instanceof RefusedRead) || error.refusal.status !== 401 || response.headersSent)
       throw error;
@@ -102,6 +123,20 @@ export async function sendBlob(
     early?.cancel();
     if (isEarly && !response.writableEnded && !signal.aborted) deps.earlyHeaders.failed(digest);
   }
+}
+
+/** Adds the request to the pull that it belongs to. */
+function watchRead(
+  { pulls }: BlobResponseDeps,
+  request: IncomingMessage,
+  candidates: Candidates,
+  body: Body,
+): EndRead {
+  const [{ digest, isHead, isPart = false }] = withNeed(candidates, request);
+  if (isHead) return () => undefined;
+  const client = clientOf(request.headers["user-agent"]);
+  const sentBytes = (): number => body.writer?.sentBytes ?? 0;
+  return pulls.read(candidates, { digest, client, isPart, sentBytes });
 }
 
 /** Throws IoError `stalled` if the response has no headers after `ms`. */
@@ -131,7 +166,7 @@ async function respond(
   env: Env,
   deps: BlobResponseDeps,
   incoming: MirrorRequest,
-  { candidates, head }: { readonly candidates: Candidates; readonly head: Head },
+  { body: sending, candidates, head }: Reply,
 ): Promise<void> {
   const { request, response, signal } = incoming;
   const found = await findFirst(deps.access, withNeed(candidates, request), signal);
@@ -161,6 +196,7 @@ async function respond(
   }
   const isOpenEnded = isOfWholePull(request, rangeHeader);
   const writer = new BodyWriter(response, signal);
+  sending.writer = writer;
   const isOneClosedRange = parsed.type === "partial" && !isOpenEnded;
   const pull = isOneClosedRange ? watchRange(deps, found.value, parsed.range) : undefined;
   // The parts of a multipart body are read ahead, so they cannot go straight to the client.
@@ -186,6 +222,7 @@ async function respond(
     if (parsed.type === "partial") headers["content-range"] = formatContentRange(range, bytes);
     if (request.method === "GET" && range.start < range.end) body = read(range);
   }
+  sending.bytes = Number(headers["content-length"]);
   const writeHead = (): void => {
     if (response.headersSent) return;
     response.writeHead(parsed.type === "whole" ? 200 : 206, headers);

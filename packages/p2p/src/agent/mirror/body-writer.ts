@@ -18,6 +18,7 @@ export class BodyWriter {
   /** From the first to the last byte that `sendStored` has sent. */
   #span: ByteRange | null = null;
   #storedBytes = 0;
+  #chunkBytes = 0;
   /** The blob's counts when the span last grew. */
   #corruptions = new Map<PieceIndex, number>();
 
@@ -32,11 +33,17 @@ export class BodyWriter {
     return this.#storedBytes;
   }
 
+  /** The total that has been passed to the client's connection. */
+  get sentBytes(): number {
+    return this.#chunkBytes + this.#storedBytes;
+  }
+
   /** Delays the headers until the first chunk, so an early failure can still set the status. */
   async write(body: AsyncIterable<Uint8Array>, writeHead: () => void): Promise<void> {
     for await (const chunk of body) {
       writeHead();
       await this.#written;
+      this.#chunkBytes += chunk.length;
       this.#written = writeChunk(this.#response, chunk, this.#signal);
       // Awaited later. This prevents an unhandled rejection if the body fails first.
       this.#written.catch(() => undefined);

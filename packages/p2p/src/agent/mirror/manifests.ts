@@ -76,7 +76,7 @@ async function ask(
   const answer = await deps.supernodes.manifest(wanted, signal);
   if (answer === null) return await deps.source.manifest(wanted, signal);
   if (!answer.ok) return answer;
-  const { bytes, digest, mediaType, isReported } = answer.value;
+  const { bytes, digest, mediaType, isReported, receipt } = answer.value;
   const pull = isReported ? "counted" : "unreported";
   // A supernode before 0.5.0 relays a web page as a tag's manifest.
   const mayBePage = digest !== wanted.reference && !isRegistryMediaType(mediaType);
@@ -84,7 +84,7 @@ async function ask(
     const whole = await ask(deps, { ...wanted, head: false, isPreheat: true }, signal);
     return whole.ok ? ok({ ...whole.value, content: null, pull }) : whole;
   }
-  if (wanted.head) return ok({ bytes, digest, mediaType, content: null, pull });
+  if (wanted.head) return ok({ bytes, digest, mediaType, content: null, pull, receipt });
   // Copy the content, so that the result does not depend on the frame's buffer.
   const content = Uint8Array.from(answer.value.content);
   const named = parseDigest(wanted.reference);
@@ -96,5 +96,5 @@ async function ask(
     );
   }
   if (mayBePage && !hasManifestShape(content)) return webPageOutage(wanted, "a manifest");
-  return ok({ bytes, digest, mediaType, content, pull });
+  return ok({ bytes, digest, mediaType, content, pull, receipt });
 }

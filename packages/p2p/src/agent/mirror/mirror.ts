@@ -20,6 +20,7 @@ import {
 } from "../access/logins.ts";
 import type { Routes } from "../access/token-routes.ts";
 import type { RuntimePulls } from "../preheat/runtime-pulls.ts";
+import { clientOf } from "../pulls/pulls.ts";
 import { RangePatterns } from "../ranges/chunked-pulls.ts";
 import { type BlobResponseDeps, type MirrorRequest, sendBlob } from "./blob-response.ts";
 import { EarlyHeaders } from "./early-headers.ts";
@@ -181,7 +182,7 @@ async function sendNamedOrInferredBlob(
 }
 
 async function sendManifest(
-  { manifests, pulledNames }: MirrorDeps,
+  { manifests, pulledNames, pulls }: MirrorDeps,
   { present, request, response, signal }: MirrorRequest,
   { reference, registry, repository }: Extract<Target, { type: "manifest" }>,
 ): Promise<void> {
@@ -195,6 +196,7 @@ async function sendManifest(
     return;
   }
   pulledNames.note(requestedName(request), wanted, found.value);
+  pulls.manifest(wanted, found.value, clientOf(request.headers["user-agent"]));
   const { bytes, content, digest, mediaType } = found.value;
   response.writeHead(200, {
     "content-type": mediaType,

@@ -9,6 +9,7 @@ import type { Source } from "../../source/source.ts";
 import { dialInTime } from "../../wire/dial-in-time.ts";
 import type { Dialer, Link } from "../../wire/link.ts";
 import type { Message, NodeId } from "../../wire/messages.ts";
+import type { ImageName } from "../../wire/roll-out-messages.ts";
 import type { PreheatNodeStatus, PreheatRequest, PreheatStatus } from "./preheat.ts";
 import { prepareTask } from "./request.ts";
 
@@ -20,6 +21,8 @@ export interface PreheatJobDeps {
   readonly loader: Loader;
   readonly dialer: Dialer;
   readonly agents: () => Iterable<Link>;
+  /** Lets an agent report the preheat as a pull of the tag. */
+  readonly sendTag: (link: Link, name: ImageName) => void;
   /** Returns the addresses of the other supernodes. */
   readonly supernodes: () => readonly string[];
 }
@@ -133,13 +136,16 @@ export class PreheatJob {
     const currentTask = await prepareTask(origin, { job: id, content }, this.ended);
     let task = await currentTask();
     this.ended.throwIfAborted();
-    if (scope.type === "supernode") {
+    if (scope.type === "supernode" || (scope.type === "all" && content.type === "removal")) {
       void this.#runHere(task);
       for (const address of this.#deps.supernodes()) void this.#dial(address, () => task);
-    } else {
+    }
+    if (scope.type !== "supernode") {
+      const tagged = taggedImage(content, task);
       for (const link of this.#deps.agents()) {
         const { name, zone } = link.hello;
         if (scope.type === "zone" && !`${zone}/`.startsWith(`${scope.zone}/`)) continue;
+        if (tagged !== null) this.#deps.sendTag(link, tagged);
         this.#send(link, this.#add({ node: link.node, name, zone }), task);
       }
     }
@@ -200,6 +206,9 @@ export class PreheatJob {
       status.state = "failed";
       status.error =
         "its release is too old to load only a start; upgrade it, or leave out --startup";
+    } else if (task.type === "preheat-remove" && !link.supports(task.type) && !isTemporary) {
+      status.state = "failed";
+      status.error = "its release is too old for this; run the command `cache remove` on that node";
     } else if (
       link.supports("preheat") &&
       (task.type !== "preheat-file" || link.supports("files"))
@@ -240,4 +249,12 @@ export class PreheatJob {
       status.error = errorMessage(error);
     }
   }
+}
+
+/** Returns null unless the job loads an image by its tag. */
+function taggedImage(content: PreheatRequest["content"], task: TaskMessage): ImageName | null {
+  if (content.type !== "image" || !("digest" in task) || content.reference === task.digest)
+    return null;
+  const { reference: tag, registry, repository } = content;
+  return { registry, repository, tag, digest: task.digest };
 }

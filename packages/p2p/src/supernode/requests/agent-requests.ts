@@ -45,8 +45,8 @@ import type { LostAgents } from "../status/lost-agents.ts";
 import type { Swarms } from "../swarms/swarms.ts";
 import { type AllowedBlob, Blobs } from "./blobs.ts";
 import { Manifests } from "./manifests.ts";
-import { PullQueue } from "./pull-queue.ts";
 import { PullBursts } from "./pull-bursts.ts";
+import { PullQueue } from "./pull-queue.ts";
 import { SharedContents } from "./shared-contents.ts";
 
 /** Maximum requests in flight per agent, across all its links. Further ones get a 503. */

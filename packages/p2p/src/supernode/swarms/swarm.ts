@@ -7,6 +7,7 @@ import { type PieceIndex, type PieceRun, SourceBudget } from "../../core/index.t
 import { splitRun } from "../../core/runs.ts";
 import type { Membership, TrackerMessage } from "../../exchange/exchange.ts";
 import { type Trust, ticketLifeMs } from "../../identity/identity.ts";
+import type { HeldBlob } from "../../pieces/piece-store.ts";
 import type { Source } from "../../source/source.ts";
 import { isFileId } from "../../wire/file-id.ts";
 import type { Link } from "../../wire/link.ts";
@@ -60,7 +61,7 @@ export interface SwarmDeps {
   /** Counts the nodes that seed the blob without being in `membership`. */
   readonly idleSeeders: () => number;
   /** Called with the bytes that a member has received since its previous report. */
-  readonly onReceived: (link: Link, added: ReceivedBytes) => void;
+  readonly onReceived: (link: Link, added: ReceivedBytes, held?: HeldBlob) => void;
 }
 
 /** An admitted node enters within this time, unless its client only asked for the size. */
@@ -303,7 +304,8 @@ export class Swarm {
       this.#lists.add(link);
       this.#beginCheck();
     } else if (trackerMessage.type === "progress") {
-      this.#deps.onReceived(link, this.#statistics.note(link, trackerMessage, now, link.node));
+      const added = this.#statistics.note(link, trackerMessage, now, link.node);
+      this.#deps.onReceived(link, added, this.membership.held);
     }
   }
 

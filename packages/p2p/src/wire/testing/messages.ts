@@ -17,8 +17,27 @@ const piece = 399;
 const authorization = { credential: "Bearer é\u{1f6a3}" };
 const image = { registry: "registry.example:5000", repository: "library/sampan" };
 
+const pulled = { ...image, tag: "v2", digest, receipt: bytes };
+const pullBytes = { fromPeers: 3, fromSupernode: 2, fromSource: 1 };
+
 export const sampleMessages: { readonly [Type in MessageType]: MessageOf<Type> } = {
   ...preheatSamples,
+  "preheat-tag": { type: "preheat-tag", image: pulled },
+  "pull-begun": { type: "pull-begun", image: pulled, blobs: [digest] },
+  "pull-report": {
+    type: "pull-report",
+    image: pulled,
+    manifests: [digest],
+    size: 9,
+    total: pullBytes,
+    added: pullBytes,
+    state: "failed",
+    cause: "refused",
+    percent: 66,
+    movedBytes: 6,
+    durationMs: 5,
+    startedAgoMs: 7,
+  },
   condition: { type: "condition", version: "1.2.3", isCacheFull: true, isBypassing: false },
   division: { type: "division", own: "s1:8002", others: ["s2:8002"] },
   "who-has": { type: "who-has", digest },

@@ -9,18 +9,18 @@ import { inlineBytesMax, type MessageOf, type NodeId } from "../../wire/messages
 import type { Swarms } from "../swarms/swarms.ts";
 import type { Blobs } from "./blobs.ts";
 
-export interface RollOutsDeps {
+export interface PullBurstsDeps {
   readonly blobs: Pick<Blobs, "find">;
   readonly swarms: Pick<Swarms, "admit">;
   readonly pieces: Pick<PieceStore, "usage">;
 }
 
-interface RollOut {
+interface Burst {
   readonly nodes: Set<NodeId>;
   opened: Promise<unknown> | null;
 }
 
-/** A roll-out has this many nodes that request the same layers within `windowMs`. */
+/** A burst has this many nodes that request the same layers within `windowMs`. */
 const nodesMin = 16;
 const windowMs = 30_000;
 const imagesMax = 256;
@@ -29,29 +29,29 @@ const waitMsMax = 2_000;
 /** The layers beyond this share of the cache are left until a node needs them. */
 const cacheShareMax = 0.25;
 
-export class RollOuts {
+export class PullBursts {
   readonly #env: Env;
-  readonly #deps: RollOutsDeps;
-  readonly #recent: BoundedCache<string, RollOut>;
+  readonly #deps: PullBurstsDeps;
+  readonly #recent: BoundedCache<string, Burst>;
 
-  constructor(env: Env, deps: RollOutsDeps) {
+  constructor(env: Env, deps: PullBurstsDeps) {
     this.#env = env;
     this.#deps = deps;
     this.#recent = new BoundedCache({ clock: env.clock, max: imagesMax });
   }
 
-  /** Counts the request. In a roll-out, it waits briefly for the swarms. It grants the node nothing. */
+  /** Counts the request. In a burst, it waits briefly for the swarms. It grants the node nothing. */
   async add(node: NodeId, query: MessageOf<"find-image">): Promise<void> {
     const key = [query.registry, query.repository, ...query.digests].join(" ");
-    const rollOut = this.#recent.get(key) ?? { nodes: new Set<NodeId>(), opened: null };
-    if (rollOut.nodes.size === 0) this.#recent.set(key, rollOut, windowMs);
-    if (rollOut.opened === null && rollOut.nodes.add(node).size === nodesMin) {
+    const burst = this.#recent.get(key) ?? { nodes: new Set<NodeId>(), opened: null };
+    if (burst.nodes.size === 0) this.#recent.set(key, burst, windowMs);
+    if (burst.opened === null && burst.nodes.add(node).size === nodesMin) {
       const opening = this.#open(query).catch((error: unknown) => {
         this.#env.log.debug("cannot open the layers of a roll-out", { error: errorMessage(error) });
       });
-      rollOut.opened = waitAtMost(this.#env, waitMsMax, opening);
+      burst.opened = waitAtMost(this.#env, waitMsMax, opening);
     }
-    await rollOut.opened;
+    await burst.opened;
   }
 
   async #open({
