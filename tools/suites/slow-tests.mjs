@@ -125,6 +125,7 @@ export const slowTests = [
   "packages/server/src/storage/database-clones.test.ts",
   "packages/server/src/supernode/colocated.test.ts",
   "packages/sim/src/swarm/play.test.ts",
+  "test/clients/swarm/actions.test.ts",
   "test/clients/swarm/overview.test.ts",
   "test/clients/harbor/content-faults.test.ts",
   "test/clients/harbor/import-access.test.ts",

@@ -6,6 +6,7 @@ import {
   backupS3SettingNames,
 } from "@sampan/server/config/backup";
 import type { Command } from "commander";
+import { backupRunVerb } from "../admin/backup-run.ts";
 import { backupStatusVerb } from "../admin/backup-status.ts";
 import { addServerOptions, loginHelp } from "../admin/client/server-options.ts";
 import { addVerb } from "../admin/client/verb.ts";
@@ -27,6 +28,7 @@ export function addBackup(program: Command, terminal: Terminal): void {
         "of one point in time, in a directory or in S3. See `sampan docs backup`.",
     );
   addCreate(group, terminal);
+  addVerb(group, terminal, backupRunVerb);
   addVerb(group, terminal, backupStatusVerb);
   addList(group, terminal);
   addVerify(group, terminal);

@@ -106,6 +106,7 @@ const supernodeSettings = {
   preheatListen: settings.preheatListen,
   preheatTokenFile: settings.preheatTokenFile,
   preheatManagesKeys: settings.preheatManagesKeys,
+  preheatManagesNodes: settings.preheatManagesNodes,
   tlsCertificate: { ...settings.tlsCertificate, description: "Certificate of the preheat port." },
   tlsKey: settings.tlsKey,
   adminListen: settings.adminListen,

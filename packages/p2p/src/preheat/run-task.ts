@@ -35,6 +35,11 @@ export async function runTask(loader: Loader, task: Task, signal: AbortSignal): 
   const following = follow(ended, signal);
   try {
     const { message, progress } = task;
+    if (message.type === "preheat-remove") {
+      if (!loader.remove) return { state: "failed", error: "its cache does not support removals" };
+      await unlessAborted(loader.remove(message.digests, ended.signal), signal);
+      return succeeded;
+    }
     if (message.type !== "preheat-file") {
       return await unlessAborted(loadImage(loader, task, message, ended.signal), signal);
     }
@@ -58,7 +63,7 @@ async function loadImage(
 ): Promise<Outcome> {
   const { registry, repository } = image;
   const caller = () => {
-    const { credential } = task.message.type === "preheat-file" ? image : task.message;
+    const { credential } = "credential" in task.message ? task.message : image;
     return { registry, repository, credential };
   };
   const readManifest = async (reference: Digest) => {

@@ -72,7 +72,11 @@ export {
   listUploadsOlder,
 } from "../content/uploads/uploads.ts";
 export type { BackupScheduleState } from "../features/backup/schedule.store.ts";
-export { changeBackupSchedule, whyBackupsWait } from "../features/backup/schedule.store.ts";
+export {
+  changeBackupSchedule,
+  requestBackup,
+  whyBackupsWait,
+} from "../features/backup/schedule.store.ts";
 export type { ConfigurationSetting } from "../features/configuration/configuration.store.ts";
 export {
   changeConfiguration,

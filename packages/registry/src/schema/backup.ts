@@ -83,6 +83,8 @@ const backupScheduleSchema = {
     /** The number of backups that are kept. Absent if all are. */
     keep: { type: "integer" },
     running: { type: "boolean" },
+    /** Present from a request for a backup now until that backup has ended. */
+    requested: { type: "boolean" },
     /** The failed attempts since the last success. */
     failures: { type: "integer" },
     /** The next backup or retry. Absent while one is running. */
@@ -91,6 +93,12 @@ const backupScheduleSchema = {
   },
 } as const;
 export type ApiBackupSchedule = XStatic<typeof backupScheduleSchema>;
+
+export const backupRunSchema = {
+  type: "object",
+  required: ["destination"],
+  properties: { destination: { type: "string" } },
+} as const;
 
 export const backupStatusSchema = {
   type: "object",

@@ -130,6 +130,7 @@ export async function openAgent(
       runtime,
       pulledNames,
       unsentPulls: cache.unsentPulls,
+      removeCached: cache.removeCached,
       origin: originLimit.files(origin),
       keepSupernodes: parts.keepSupernodes,
       upstreamLists: parts.upstreamLists,

@@ -8,7 +8,7 @@ import { openEmbeddedStore } from "@sampan/kv/embedded";
 import { createMemoryEngine } from "@sampan/kv/engine/memory";
 import type { Store } from "@sampan/kv/txn";
 import { parseCron } from "@sampan/registry/jobs";
-import { copyRecord } from "@sampan/registry/meta";
+import { copyRecord, requestBackup } from "@sampan/registry/meta";
 import { createBackupSchedule } from "./schedule.ts";
 
 const minuteMs = 60_000;
@@ -61,7 +61,18 @@ async function setUp() {
         else copyRecord.delete(transaction, null);
       }),
     );
-  return { world, start, started, aborted, until, setCopy };
+  /** A registry without the schedule makes the request. */
+  const request = async () => {
+    const order = {
+      destination: null,
+      request: world.env.random.uuid(),
+      nowMs: world.env.clock.now(),
+    };
+    const requested = await world.drive(requestBackup(shared, order));
+    assert.ok(requested.ok);
+    return requested.value;
+  };
+  return { world, start, started, aborted, until, setCopy, request };
 }
 
 test("one of three registries runs each backup, even if it outlasts the lease", async () => {
@@ -212,4 +223,36 @@ test("a success and a lease from the future hide no overdue backup, and failures
   await until(60);
   assert.deepEqual(started, [0, 46, 48, 50, 54]);
   assert.ok((metric("overdue_seconds") ?? 0) > 600);
+});
+
+test("a request starts one backup, and one that arrives during a backup starts another", async () => {
+  const { start, started, until, request } = await setUp();
+  assert.equal(await request(), null);
+  const [a, b] = [start("a", lasting(5)), start("b", lasting(5))];
+  await until(10);
+  assert.equal(await request(), "/backups");
+  await until(12);
+  assert.equal((await a.status()).requested, true);
+  await request();
+  await request();
+  await until(50);
+  assert.deepEqual(started, [0, 10, 15, 46]);
+  assert.equal((await b.status()).requested, undefined);
+  await a.stop();
+  await b.stop();
+  await until(3 * 24 * 60);
+  assert.equal(await request(), null, "no registry has had the schedule for days");
+});
+
+test("a requested backup that fails is retried with the usual delay", async () => {
+  const { world, start, started, until, request } = await setUp();
+  world.expectError(/scheduled backup failed/);
+  const a = start("a", async () => {
+    if (started.length === 2) throw new IoError("io", "the disk is full");
+  });
+  await until(10);
+  await request();
+  await until(20);
+  assert.deepEqual(started, [0, 10, 11]);
+  await a.stop();
 });

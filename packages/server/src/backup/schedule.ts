@@ -36,6 +36,8 @@ export interface ScheduleOptions {
 export interface BackupSchedule {
   run(signal: AbortSignal): Promise<void>;
   status(): Promise<ApiBackupSchedule>;
+  /** Reads the shared state now instead of at the next poll. */
+  wake(): void;
 }
 
 export function createBackupSchedule(
@@ -49,6 +51,7 @@ export function createBackupSchedule(
   const timing = new BackupTiming(clock, cron);
 
   let isWaiting = false;
+  let woken = new AbortController();
 
   /** An idle schedule does not call this, so it costs no request. */
   async function mustWait(): Promise<boolean> {
@@ -116,7 +119,10 @@ export function createBackupSchedule(
   }
 
   /** Runs one backup under the lease, and returns the change that records its result. */
-  async function attempt(holder: string, stopping: AbortSignal) {
+  async function attempt(holder: string, { request }: State, stopping: AbortSignal) {
+    // A request that arrives during this backup needs another, because this one lacks the latest changes.
+    const answered = (state: State): State =>
+      state.request && state.request === request ? { ...state, request: null } : state;
     const beganMs = clock.now();
     const sinceMs = clock.monotonic();
     const ended = new AbortController();
@@ -134,7 +140,7 @@ export function createBackupSchedule(
       const masterKey =
         fields.masterKey === undefined ? null : { startedMs: beganMs, id: fields.masterKey };
       return (state: State) => ({
-        ...state,
+        ...answered(state),
         ...times,
         lack,
         masterKey,
@@ -148,7 +154,7 @@ export function createBackupSchedule(
       log.error("scheduled backup failed; it will be retried", {
         error: errorCode(cause) === null ? cause : errorMessage(cause),
       });
-      return (state: State) => withFailure(state, clock.now(), errorMessage(cause));
+      return (state: State) => withFailure(answered(state), clock.now(), errorMessage(cause));
     } finally {
       ended.abort();
       await renewing;
@@ -158,29 +164,21 @@ export function createBackupSchedule(
   return {
     async status() {
       const state = await update((same) => same);
-      const { failures, succeededMs, errorMs, error, lack } = state;
-      const warned = lack?.startedMs === succeededMs && { warning: lack.warning };
-      const timeOf = (ms: number) => new Date(ms).toISOString();
       const running = timing.isHeld(state);
       const nextMs = Math.max(timing.nextAttemptMs(state), clock.now());
-      return {
-        ...shown,
-        destination,
-        running,
-        failures,
-        ...(!running && Number.isFinite(nextMs) && { next_time: timeOf(nextMs) }),
-        ...(succeededMs !== null && {
-          last_success: { time: timeOf(succeededMs), destination, ...warned },
-        }),
-        ...(errorMs !== undefined && {
-          last_failure: { time: timeOf(errorMs), destination, error: error ?? "" },
-        }),
-      };
+      return { ...shown, ...describeState(state, { destination, running, nextMs }) };
     },
+    wake: () => woken.abort(),
     async run(signal) {
+      const pause = async (ms: number): Promise<boolean> => {
+        const sleep = (until: AbortSignal) => sleepUnlessAborted(clock, Math.max(0, ms), until);
+        await withAnySignal([signal, woken.signal], sleep);
+        woken = new AbortController();
+        return !signal.aborted;
+      };
       // This outlives a failure of the store, so that a finished backup is not made again.
       let record: (() => Promise<State>) | null = null;
-      for (let waitMs = 0; await sleepUnlessAborted(clock, Math.max(0, waitMs), signal); ) {
+      for (let waitMs = 0; await pause(waitMs); ) {
         waitMs = pollMs;
         try {
           await record?.();
@@ -191,7 +189,7 @@ export function createBackupSchedule(
           if (state.lease === null)
             waitMs = Math.min(pollMs, timing.nextAttemptMs(state) - clock.now());
           if (state.lease?.holder !== holder) continue;
-          const result = await attempt(holder, signal);
+          const result = await attempt(holder, state, signal);
           record = () => updateOwn(holder, (held) => ({ ...result(held), lease: null }));
           await record();
           record = null;
@@ -201,6 +199,27 @@ export function createBackupSchedule(
         }
       }
     },
+  };
+}
+
+function describeState(
+  { failures, succeededMs, errorMs, error, lack, request }: State,
+  { destination, running, nextMs }: { destination: string; running: boolean; nextMs: number },
+): Omit<ApiBackupSchedule, keyof ScheduleOptions["shown"]> {
+  const warned = lack?.startedMs === succeededMs && { warning: lack.warning };
+  const timeOf = (ms: number) => new Date(ms).toISOString();
+  return {
+    destination,
+    running,
+    failures,
+    ...(request && { requested: true }),
+    ...(!running && Number.isFinite(nextMs) && { next_time: timeOf(nextMs) }),
+    ...(succeededMs !== null && {
+      last_success: { time: timeOf(succeededMs), destination, ...warned },
+    }),
+    ...(errorMs !== undefined && {
+      last_failure: { time: timeOf(errorMs), destination, error: error ?? "" },
+    }),
   };
 }
 

@@ -47,7 +47,8 @@ export class BackupTiming {
 
   /** A registry that started after the last failure retries at once: its settings may be new. */
   nextAttemptMs(state: State): number {
-    const { failedMs, failures } = state;
+    const { failedMs, failures, request } = state;
+    if (request) return 0;
     if (failedMs === null || failedMs < this.#wallMs(this.#startedMs)) return this.dueMs(state);
     return this.#latestMs(failedMs) + backoffMs(retryBackoff, failures - 1);
   }

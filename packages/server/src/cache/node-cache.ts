@@ -13,7 +13,7 @@ import {
 } from "@sampan/p2p/source";
 import type { Closers } from "../closers.ts";
 import type { OriginConfig } from "../config/origin-settings.ts";
-import { finishRemoval, pendingRemovals, prepareRemovals } from "./removals.ts";
+import { finishRemoval, pendingRemovals, prepareRemovals, requestRemoval } from "./removals.ts";
 import { defaultReserve } from "./reserve.ts";
 import { openUnsentPulls } from "./unsent-pulls.ts";
 
@@ -22,6 +22,8 @@ export interface NodeCache {
   readonly publicContent: PublicContent;
   readonly privateContent: PrivateContent;
   readonly unsentPulls: UnsentPulls;
+  /** Requests removals as `cache remove` does, and waits for them. They stay in effect after an abort. */
+  removeCached(digests: readonly Digest[], signal: AbortSignal): Promise<void>;
   /** Runs until the signal aborts. */
   followRemovals(node: CacheUser, signal: AbortSignal): Promise<void>;
 }
@@ -39,6 +41,7 @@ export interface NodeCacheOptions {
 }
 
 const pollMs = 1_000;
+const removalCheckMs = 250;
 
 /** Registers its resources with `closers`. Throws if the directory is unusable. */
 export async function openNodeCache(
@@ -88,6 +91,13 @@ export async function openNodeCache(
     publicContent,
     privateContent,
     unsentPulls,
+    async removeCached(digests, signal) {
+      const wanted = new Set(digests);
+      for (const digest of wanted) await requestRemoval(directory, digest);
+      while ((await pendingRemovals(directory)).some((digest) => wanted.has(digest))) {
+        await env.clock.sleep(removalCheckMs, signal);
+      }
+    },
     async followRemovals(node, signal) {
       let lastFailure = "";
       while (!signal.aborted) {

@@ -483,6 +483,12 @@ export const settings = {
       "Let holders of the preheat token rotate and revoke the swarm's CA. `sampan keys` needs " +
       "this for a supernode that is not part of the registry's process.",
   }),
+  preheatManagesNodes: setting(toggle, {
+    default: "false",
+    description:
+      "Let holders of the preheat token create join tokens, evict nodes and empty caches. The " +
+      "portal's buttons need this for a supernode that is not part of the registry's process.",
+  }),
   drainTimeout: setting(duration({ min: "0s", max: "1h" }), {
     default: "30s",
     description:

@@ -39,7 +39,10 @@ export function unusedByRegistry(config: Config, withSupernode: boolean): string
         : [],
       "preheatListen is off",
     ),
-    ...unused(config.preheatListen === null ? ["preheatManagesKeys"] : [], "preheatListen is off"),
+    ...unused(
+      config.preheatListen === null ? ["preheatManagesKeys", "preheatManagesNodes"] : [],
+      "preheatListen is off",
+    ),
     ...unused(config.adminListen === null ? ["harborMetrics"] : [], "adminListen is off"),
     ...unused(config.store === null ? [] : ["cacheSize"], "the metadata is in a shared store"),
     ...unused(
@@ -94,7 +97,12 @@ export function unusedByStore(config: KvConfig): string[] {
   const { regionMaxKeys, regionMaxSize, regionSplitKeys, regionSplitSize } = config;
   return [
     ...unused(
-      ["name", "initialCluster", "join", "pdStatusListen"],
+      [
+        "name",
+        "initialCluster",
+        "join",
+        ...(config.pdStatusListen === null ? [] : ["pdStatusListen" as const]),
+      ],
       "it applies only to sampan serve pd",
     ),
     ...unused(

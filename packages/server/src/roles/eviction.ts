@@ -11,6 +11,8 @@ export interface EvictionOptions {
   readonly node: string;
   /** Readmits the node instead. */
   readonly undo: boolean;
+  /** If true, it is no error to readmit a node that is not evicted, given its full ID. */
+  readonly isRepeatable?: boolean;
   /** Returns the IDs of connected nodes. A prefix is matched against these and the evicted ones. */
   readonly linked: () => Promise<readonly string[]>;
 }
@@ -23,7 +25,8 @@ export async function changeEviction(options: EvictionOptions): Promise<Result<s
     const evicted = [...(await readEvicted(directory.value))];
     const isWhole = isNodeId(options.node);
     const known = options.undo || isWhole ? evicted : [...evicted, ...(await options.linked())];
-    const found = isWhole && !options.undo ? ok(options.node) : findNode(options, known);
+    const isTakenAsIs = isWhole && (!options.undo || options.isRepeatable === true);
+    const found = isTakenAsIs ? ok(options.node) : findNode(options, known);
     if (!found.ok) return found;
     const node = found.value;
     if (!isNodeId(node)) return err(`${node} is not a node ID`);

@@ -45,7 +45,7 @@ export function createPreheatSwarm(
  * Returns one of the names under which the supernode knows the local registry (own-names.ts). The
  * supernode refuses a loopback name from agents on other machines, so that is the last choice.
  */
-function registryName({ externalUrl, registryNames }: Config, listen: Address): string {
+export function registryName({ externalUrl, registryNames }: Config, listen: Address): string {
   if (externalUrl !== null) return new URL(externalUrl).host;
   return registryNames[0] ?? addressForOthers(listen).toLowerCase();
 }

@@ -4,7 +4,17 @@
 import { Menu } from "@mantine/core";
 import { artifactParams, artifactRoute } from "@sampan/registry/api";
 import type { ApiArtifact, ApiTag } from "@sampan/registry/schema";
-import { Bookmark, CopyPlus, History, ScanSearch, Tag, Trash2, X } from "lucide-react";
+import {
+  Bookmark,
+  CopyPlus,
+  Eraser,
+  Flame,
+  History,
+  ScanSearch,
+  Tag,
+  Trash2,
+  X,
+} from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { send } from "../../api/client.ts";
@@ -13,6 +23,8 @@ import { useProject, useSession } from "../../api/session.ts";
 import { batchOf } from "../../components/selection.ts";
 import { RowMenu } from "../../components/toolbar.tsx";
 import { tagHistoryLink } from "../../links.ts";
+import { useText as useSwarmText } from "../cluster/action-messages.ts";
+import { type CacheAction, CacheDialog } from "../cluster/cache-dialog.tsx";
 import { isScannable, shortDigest } from "./artifact-facts.ts";
 import { type ArtifactProps, isBeingScanned } from "./artifact-queries.ts";
 import { CopyDialog } from "./copy-dialog.tsx";
@@ -24,6 +36,7 @@ import { AddTagDialog, RemoveTagDialog } from "./tag-dialogs.tsx";
 export type OpenAction = { readonly artifact: ApiArtifact } & (
   | { readonly type: "addTag" | "labels" | "copy" | "delete" }
   | { readonly type: "removeTag"; readonly tag: string }
+  | { readonly type: CacheAction; readonly tag: string | undefined }
 );
 
 export interface AllowedActions {
@@ -33,6 +46,8 @@ export interface AllowedActions {
   readonly copy: boolean;
   readonly scan: boolean;
   readonly delete: boolean;
+  /** Preheating, and the removal from the nodes' caches. */
+  readonly caches: boolean;
 }
 
 export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
@@ -45,6 +60,7 @@ export function useAllowedActions(artifact?: ApiArtifact): AllowedActions {
     copy: user !== null || isAdmin,
     scan: can("scan:create") && (artifact === undefined || isScannable(artifact)),
     delete: can("artifact:delete"),
+    caches: isAdmin,
   };
 }
 
@@ -55,6 +71,7 @@ export interface ArtifactMenuProps extends ArtifactProps {
 
 export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenuProps): ReactNode {
   const t = useText();
+  const swarmText = useSwarmText();
   const allowed = useAllowedActions(artifact);
   const params = artifactParams(repository, artifact.digest);
   const scan = useAction(() => send(`POST ${artifactRoute}/scan`, { params }), {
@@ -104,6 +121,22 @@ export function ArtifactMenu({ repository, artifact, tag, onOpen }: ArtifactMenu
         >
           {t("scan")}
         </Menu.Item>
+      )}
+      {allowed.caches && (
+        <>
+          <Menu.Item
+            leftSection={<Flame size={15} />}
+            onClick={() => onOpen({ type: "preheat", artifact, tag: tag?.name })}
+          >
+            {swarmText("preheat")}
+          </Menu.Item>
+          <Menu.Item
+            leftSection={<Eraser size={15} />}
+            onClick={() => onOpen({ type: "remove", artifact, tag: undefined })}
+          >
+            {swarmText("remove")}
+          </Menu.Item>
+        </>
       )}
       {allowed.delete && <Menu.Divider />}
       {allowed.removeTag && tag && (
@@ -155,6 +188,15 @@ export function ActionDialog(props: ActionDialogProps): ReactNode {
       return <LabelsDialog {...shared} batch={batchOf(action.artifact)} />;
     case "copy":
       return <CopyDialog {...shared} batch={batchOf(action.artifact)} />;
+    case "preheat":
+    case "remove": {
+      // A preheat by tag gives the roll-out that tag.
+      const named =
+        action.tag === undefined ? { digest: action.artifact.digest } : { tag: action.tag };
+      return (
+        <CacheDialog action={action.type} image={{ repository, ...named }} onClose={onClose} />
+      );
+    }
     case "delete":
       return <DeleteDialog {...shared} onDeleted={onDeleted} />;
   }

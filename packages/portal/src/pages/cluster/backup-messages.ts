@@ -18,6 +18,14 @@ export const { useText } = defineMessages(
     noSchedule:
       "No backups are scheduled. Set backup.enabled in the Helm chart, or start the registry like " +
       "this:",
+    backUpNow: "Back up now",
+    requested: "Starting",
+    backUpHint: "This starts the scheduled backup to {{destination}}.",
+    prunes: "Afterwards it deletes all backups there except the newest {{keep}}.",
+    backUpElsewhere:
+      "This registry has no schedule. If another registry of this installation has one, that " +
+      "backup starts, and deletes the backups that it does not keep.",
+    backUpRequested: "The backup was requested",
     manual: "Manual backups",
     manualHint: "The results that this command has reported.",
     lastSuccess: "Last success",
@@ -37,6 +45,14 @@ export const { useText } = defineMessages(
     keeps: "保留最新的 {{keep}} 个",
     unencrypted: "这些备份未加密，且包含仓库的密钥。请设置 --backup-passphrase-file。",
     noSchedule: "未设置定时备份。请在 Helm Chart 中设置 backup.enabled，或使用以下命令启动仓库：",
+    backUpNow: "立即备份",
+    requested: "即将开始",
+    backUpHint: "将立即启动目标为 {{destination}} 的定时备份。",
+    prunes: "完成后会删除该位置除最新 {{keep}} 个之外的所有备份。",
+    backUpElsewhere:
+      "此仓库未设置定时备份。" +
+      "如果同一部署中的其他仓库已设置，将启动该备份，并删除其不再保留的备份。",
+    backUpRequested: "已请求备份",
     manual: "手动备份",
     manualHint: "以下命令上报的结果。",
     lastSuccess: "上次成功",

@@ -1,11 +1,13 @@
 // /admin/backups: the results of scheduled and manual backups, and what is running or next.
 
-import { Alert, Loader, SimpleGrid, Stack } from "@mantine/core";
+import { Alert, Button, Loader, SimpleGrid, Stack } from "@mantine/core";
 import type { ApiBackupSchedule, ApiBackupStatus } from "@sampan/registry/schema";
-import { CircleAlert, LockOpen } from "lucide-react";
-import type { ReactNode } from "react";
+import { CircleAlert, LockOpen, Play } from "lucide-react";
+import { type ReactNode, useState } from "react";
+import { send } from "../../api/client.ts";
 import { useJson } from "../../api/queries.ts";
 import { CopyLine } from "../../components/code.tsx";
+import { ConfirmDialog } from "../../components/dialogs.tsx";
 import { PageHeader, Section, Stat } from "../../components/page.tsx";
 import { Loaded } from "../../components/states.tsx";
 import { Time, useFormats } from "../../components/values.tsx";
@@ -19,7 +21,11 @@ export function BackupsPage(): ReactNode {
   const status = useJson("GET /system/backups", live);
   return (
     <>
-      <PageHeader title={t("title")} description={t("description")} />
+      <PageHeader
+        title={t("title")}
+        description={t("description")}
+        actions={status.data && <BackUpNow schedule={status.data.schedule} />}
+      />
       <Loaded query={status}>
         {({ running_since: [since], schedule, manual }) => (
           <Stack gap="xl" className="wrap-anywhere">
@@ -53,6 +59,37 @@ export function BackupsPage(): ReactNode {
   );
 }
 
+/** Another registry may have the schedule, so the button is also there without one. */
+function BackUpNow({ schedule }: { readonly schedule: ApiBackupSchedule | undefined }): ReactNode {
+  const t = useText();
+  const [isAsking, setAsking] = useState(false);
+  return (
+    <>
+      <Button
+        variant={schedule ? "filled" : "default"}
+        leftSection={<Play size={15} />}
+        disabled={schedule?.requested}
+        onClick={() => setAsking(true)}
+      >
+        {t("backUpNow")}
+      </Button>
+      {isAsking && (
+        <ConfirmDialog
+          title={t("backUpNow")}
+          submitLabel={t("backUpNow")}
+          isDestructive={schedule?.keep !== undefined}
+          submit={() => send("POST /system/backups/runs")}
+          success={t("backUpRequested")}
+          onClose={() => setAsking(false)}
+        >
+          {schedule ? t("backUpHint", { destination: schedule.destination }) : t("backUpElsewhere")}
+          {schedule?.keep !== undefined && ` ${t("prunes", { keep: schedule.keep })}`}
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
 function Scheduled({ schedule }: { readonly schedule: ApiBackupSchedule }): ReactNode {
   const t = useText();
   const common = useCommonText();
@@ -67,8 +104,8 @@ function Scheduled({ schedule }: { readonly schedule: ApiBackupSchedule }): Reac
     >
       <Stack>
         <Outcomes {...schedule}>
-          {schedule.running ? (
-            <Stat label={label} value={common("running")} />
+          {schedule.running || schedule.requested ? (
+            <Stat label={label} value={schedule.running ? common("running") : t("requested")} />
           ) : (
             <Moment label={label} time={schedule.next_time} />
           )}

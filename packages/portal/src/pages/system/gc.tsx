@@ -13,6 +13,7 @@ import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
 import { GcRunDialog, GcScheduleDialog, gcTarget } from "./gc-dialogs.tsx";
 import { useText } from "./messages.ts";
+import { ScrubSection } from "./scrub-section.tsx";
 import { JobHistory, parametersOf, ScheduleSection, useJobHistory } from "./system-job.tsx";
 
 const figures = ["GET /system/gc/status", "GET /statistics", "GET /systeminfo/volumes"] as const;
@@ -91,6 +92,7 @@ export function GcPage(): ReactNode {
             { title: t("freed"), align: "right", cell: freed },
           ]}
         />
+        <ScrubSection />
       </Stack>
       {run && <GcRunDialog {...run} onClose={() => setRun(null)} />}
     </>

@@ -93,21 +93,8 @@ export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): M
     sizeOf: (kind) => 1 + (kind.type === "index" ? kind.children.length : 0),
   });
 
-  async function readManifest(reader: Reader, stat: ManifestStat): Promise<Manifest | null> {
-    const [content = null] = await readContents(reader, [stat.digest]);
-    if (content === null) {
-      throw new IoError("corrupt", `the content of manifest ${stat.digest} is missing`);
-    }
-    const bytes =
-      content.type === "inline"
-        ? content.bytes
-        : await readBlobBody(blobs.body(content.location, { start: 0, end: stat.bytes }));
-    const parsed = parseManifest(bytes, stat.mediaType);
-    return parsed.ok ? parsed.value : null;
-  }
-
   async function classify(reader: Reader, stat: ManifestStat): Promise<ManifestKind> {
-    const manifest = await readManifest(reader, stat);
+    const manifest = await readStoredManifest(reader, blobs, stat);
     if (manifest === null) return { type: "runnable" };
     if (manifest.type === "index") {
       return { type: "index", children: [...new Set(manifest.children.map((c) => c.digest))] };
@@ -127,4 +114,22 @@ export function createManifestKinds({ blobs }: { readonly blobs: BlobStore }): M
       return kind;
     },
   };
+}
+
+/** Returns null if the manifest cannot be parsed. */
+export async function readStoredManifest(
+  reader: Reader,
+  blobs: Pick<BlobStore, "body">,
+  stat: ManifestStat,
+): Promise<Manifest | null> {
+  const [content = null] = await readContents(reader, [stat.digest]);
+  if (content === null) {
+    throw new IoError("corrupt", `the content of manifest ${stat.digest} is missing`);
+  }
+  const bytes =
+    content.type === "inline"
+      ? content.bytes
+      : await readBlobBody(blobs.body(content.location, { start: 0, end: stat.bytes }));
+  const parsed = parseManifest(bytes, stat.mediaType);
+  return parsed.ok ? parsed.value : null;
 }

@@ -34,6 +34,8 @@ import { millisecondsOf, readIds } from "./origin.store.ts";
 export interface BackupHost {
   /** Returns undefined if this process makes no scheduled backups. */
   readSchedule?(): Promise<ApiBackupSchedule | undefined>;
+  /** Makes this process's schedule read its shared state now. */
+  wakeSchedule?(): void;
   /** Opens the destination of the scheduled backups, if there is one. The caller closes it. */
   openLookup?(): Promise<BackupLookup | undefined>;
   /** Returns the files of the data directory that belong in a backup. */

@@ -28,6 +28,8 @@ export interface BackupScheduleState {
   /** The cause and the time of the last failure. They stay after a success. */
   readonly error?: string;
   readonly errorMs?: number;
+  /** The ID of the last request for a backup now, until an attempt that began after it has ended. */
+  readonly request?: string | null;
   /** Set while a backup is running. `holder` is unique to the attempt. */
   readonly lease: { readonly holder: string; readonly untilMs: number } | null;
 }
@@ -35,6 +37,7 @@ export interface BackupScheduleState {
 /** Retries slow down to one an hour, so a lasting failure is announced about once a day. */
 const failuresPerEvent = 24;
 const listedMax = 1_000;
+const abandonedAfterMs = 24 * 3_600_000;
 
 export const backupSchedules = table({
   prefix: ["backup", 48],
@@ -74,6 +77,42 @@ export async function changeBackupSchedule(
     }
     return ok(after);
   });
+}
+
+/**
+ * Makes a backup due now. If `destination` is null, it takes the schedule that was active last, unless
+ * that has been overdue for a day. The value is the destination, or null if there is no schedule.
+ */
+export async function requestBackup(
+  store: Store,
+  { destination, request, nowMs }: BackupRequest,
+): Promise<Result<string | null, CommitFailure>> {
+  return await runTransaction<string | null, never>(store, async (transaction) => {
+    const range = backupSchedules.range();
+    const rows = await backupSchedules.scan(transaction, range, { limit: listedMax });
+    const [row] = rows
+      .filter(({ id, value }) =>
+        destination === null ? isInUse(value, nowMs) : id === destination,
+      )
+      .sort((a, b) => lastActiveMs(b.value) - lastActiveMs(a.value));
+    if (row === undefined) return ok(null);
+    backupSchedules.put(transaction, row.id, { ...row.value, request });
+    return ok(row.id);
+  });
+}
+
+interface BackupRequest {
+  readonly destination: string | null;
+  readonly request: string;
+  readonly nowMs: number;
+}
+
+function lastActiveMs({ createdMs, succeededMs, failedMs, lease }: BackupScheduleState): number {
+  return Math.max(createdMs, succeededMs ?? 0, failedMs ?? 0, lease?.untilMs ?? 0);
+}
+
+function isInUse(state: BackupScheduleState, nowMs: number): boolean {
+  return nowMs < Math.max(lastActiveMs(state), state.nextMs ?? 0) + abandonedAfterMs;
 }
 
 /** Returns null unless the destination may be another registry's. */

@@ -1,12 +1,18 @@
-// The state of backups, for the portal and `sampan backup status`.
+// The state of backups and the request for a scheduled one now, for the portal and `sampan backup`.
 
-import { commitFailed } from "../../management/failure.ts";
+import { commitFailed, failed } from "../../management/failure.ts";
 import { read, reply, route } from "../../management/route.ts";
 import { isoTime } from "../../management/time.ts";
-import { backupResultSchema, backupStatusSchema, backupsPath } from "../../schema/index.ts";
+import {
+  backupResultSchema,
+  backupRunSchema,
+  backupStatusSchema,
+  backupsPath,
+} from "../../schema/index.ts";
 import { listHolds } from "./holds.store.ts";
 import { millisecondsOf } from "./origin.store.ts";
 import type { BackupDeps } from "./reading.ts";
+import { requestBackup, whyBackupsWait } from "./schedule.store.ts";
 import { readManualBackups, recordManualBackup } from "./status.store.ts";
 
 export const backupStatusRoutes = [
@@ -28,6 +34,30 @@ export const backupStatusRoutes = [
           manual: await readManualBackups(reader),
         });
       });
+    },
+  }),
+  route({
+    operation: "sampanRunScheduledBackup",
+    method: "POST",
+    path: `${backupsPath}/runs`,
+    access: { system: "configuration:update" },
+    audit: "backup",
+    evenReadOnly: true,
+    schema: { reply: backupRunSchema },
+    async handle({ env, store }, _request, { host }: BackupDeps) {
+      const reason = await whyBackupsWait(store);
+      if (reason !== null) return failed("precondition", `scheduled backups are ${reason}`);
+      // Another registry of the installation may have the schedule that this one lacks.
+      const destination = (await host?.readSchedule?.())?.destination ?? null;
+      const request = { destination, request: env.random.uuid(), nowMs: env.clock.now() };
+      const requested = await requestBackup(store, request);
+      if (!requested.ok) return commitFailed(requested.error);
+      if (requested.value === null) {
+        const remedy = "set --backup-to, or run `sampan backup create DESTINATION`";
+        return failed("precondition", `cannot start a backup: none is scheduled; ${remedy}`);
+      }
+      host?.wakeSchedule?.();
+      return reply(202, { destination: requested.value });
     },
   }),
   route({

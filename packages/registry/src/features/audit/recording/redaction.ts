@@ -19,7 +19,7 @@ const publicFields = words(`
   include_event_types internal kind labels ldap_group_dn ldap_uid_list level mirror_host name namespace
   owner_name pattern payload_format permissions platforms project project_name projects provider_name
   public realname reason remove repositories repository resource retention_schedule role_name scan_type
-  scope tag tags template time trigger type unit username vendor versions
+  scope tag tags template time trigger type unit username vendor versions zone
 `);
 /** These names are too general to be public everywhere. */
 const publicPaths = words("filters filters.value");

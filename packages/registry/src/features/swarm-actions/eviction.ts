@@ -1,0 +1,53 @@
+// Evicts or readmits a node on every supernode, and finds out which of them have applied that.
+
+import type { Clock } from "@sampan/env";
+import type { ApiEviction } from "../../schema/index.ts";
+import type { Surveyed } from "./supernodes.ts";
+
+type Outcome = ApiEviction["supernodes"][number];
+
+export interface EvictionChange {
+  readonly node: string;
+  readonly isEvicted: boolean;
+}
+
+/** A supernode applies its own change within a second, and then sends it to the others. */
+const confirmMsMax = 5_000;
+const pollMs = 200;
+
+export async function changeEverywhere(
+  clock: Clock,
+  surveyed: readonly Surveyed[],
+  change: EvictionChange,
+): Promise<ApiEviction> {
+  const outcomes = await Promise.all(surveyed.map((each) => changeOn(clock, each, change)));
+  const asked = new Set(surveyed.map(({ state }) => state?.address));
+  const known = new Set(surveyed.flatMap(({ state }) => state?.other_supernodes ?? []));
+  const reason = "this registry cannot ask it: it is down, too old or not in --supernode-urls";
+  const unasked = [...known].filter((address) => !asked.has(address));
+  return {
+    supernodes: [...outcomes, ...unasked.map((name) => ({ name, confirmed: false, reason }))],
+  };
+}
+
+async function changeOn(
+  clock: Clock,
+  { name, port, access, state, reason = "" }: Surveyed,
+  { node, isEvicted }: EvictionChange,
+): Promise<Outcome> {
+  if (state === undefined) return { name, confirmed: false, reason };
+  const path = `/nodes/evictions/${node}`;
+  const endMs = clock.monotonic() + confirmMsMax;
+  // A supernode that does not allow the change still takes it from the others.
+  let called = await port.call(access !== "all" ? "GET" : isEvicted ? "PUT" : "DELETE", path);
+  while (called.ok && called.value["evicted"] !== isEvicted) {
+    if (clock.monotonic() >= endMs) {
+      return { name, confirmed: false, reason: reason || "it has not applied the change yet" };
+    }
+    await clock.sleep(pollMs);
+    called = await port.call("GET", path);
+  }
+  return called.ok
+    ? { name, confirmed: true }
+    : { name, confirmed: false, reason: called.error.message };
+}

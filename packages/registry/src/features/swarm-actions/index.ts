@@ -1,0 +1,31 @@
+// Lets administrators preheat images, empty caches, evict nodes and create join tokens. The supernodes
+// do the work, through the job API that `sampan preheat` also calls.
+
+import type { Env } from "@sampan/env";
+import type { Store } from "@sampan/kv/txn";
+import type { BlobStore } from "../../blobs/blobs.ts";
+import type { Feature } from "../../management/feature.ts";
+import { withDeps } from "../../management/route.ts";
+import { swarmJobRoutes } from "./jobs.api.ts";
+import { swarmNodeRoutes } from "./nodes.api.ts";
+import { createSupernodes, type JobPorts } from "./supernodes.ts";
+
+export type { JobPorts } from "./supernodes.ts";
+
+interface SwarmActionsDeps {
+  readonly store: Store;
+  readonly blobs: BlobStore;
+  readonly jobPorts?: JobPorts | undefined;
+}
+
+/** For a registry that is used as a library, without a server around it. */
+const noPorts: JobPorts = { remote: null, builtIn: () => null, registryName: () => "" };
+
+export function createSwarmActionsFeature(
+  env: Env,
+  { store, blobs, jobPorts = noPorts }: SwarmActionsDeps,
+): Feature {
+  const supernodes = createSupernodes(env, jobPorts);
+  const deps = { store, blobs, supernodes, registryName: jobPorts.registryName };
+  return { routes: [...withDeps(deps, swarmJobRoutes), ...withDeps(deps, swarmNodeRoutes)] };
+}

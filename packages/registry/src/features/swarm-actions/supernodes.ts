@@ -1,0 +1,128 @@
+// Calls the job ports of the built-in supernode and of those that run apart, and finds out what each
+// one allows.
+
+import { createHash } from "node:crypto";
+import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
+import { tryParseJsonObject } from "@sampan/env/parse";
+import type { ApiNodeManagement, ApiSwarmControl } from "../../schema/index.ts";
+import type { RemoteSupernodes } from "../infrastructure/sources.ts";
+
+/** The server supplies it. */
+export interface JobPorts {
+  readonly remote: RemoteSupernodes | null;
+  /** Returns the private port of the supernode in this process, or null if none runs. */
+  builtIn(): { readonly url: string; readonly token: string } | null;
+  /** Returns the host under which the nodes know this registry. */
+  registryName(): string;
+}
+
+export interface CallFailure {
+  /** Null if there was no response. The request may then have taken effect. */
+  readonly status: number | null;
+  readonly message: string;
+}
+
+export interface JobPort {
+  /** It is the same in all registries that have the port's URL. */
+  readonly id: string;
+  readonly name: string;
+  call(
+    method: "GET" | "POST" | "PUT" | "DELETE",
+    path: string,
+    body?: object,
+  ): Promise<Result<Readonly<Record<string, unknown>>, CallFailure>>;
+}
+
+export type Surveyed = ApiSwarmControl["supernodes"][number] & {
+  readonly port: JobPort;
+  /** Absent if the supernode is down or too old. */
+  readonly state?: ApiNodeManagement;
+};
+
+export interface Supernodes {
+  ports(): JobPort[];
+  /** Asks all supernodes at once. Those with the most nodes come first. */
+  survey(): Promise<Surveyed[]>;
+}
+
+/** A hung supernode delays an action by this long. */
+const readMsMax = 4_000;
+const changeMsMax = 10_000;
+
+export function createSupernodes(env: Env, { remote, builtIn }: JobPorts): Supernodes {
+  const callerOf =
+    (url: string, readToken: () => Promise<string>): JobPort["call"] =>
+    async (method, path, body) => {
+      try {
+        const { send } = await import("../infrastructure/remote-supernode.ts");
+        const timeoutMs = method === "GET" ? readMsMax : changeMsMax;
+        const request = { method, body, timeoutMs };
+        const { status, text } = await send(env, new URL(path, url), await readToken(), request);
+        const json = tryParseJsonObject(text);
+        if (status === 200 && json) return ok(json);
+        const message = json?.["message"] ?? `unexpected response (HTTP ${status})`;
+        return err({ status, message: String(message) });
+      } catch (error) {
+        return err({ status: null, message: errorMessage(error) });
+      }
+    };
+
+  const ports = (): JobPort[] => {
+    const own = builtIn();
+    const others = remote?.urls.map((url) => {
+      const id = createHash("sha256").update(url).digest("hex").slice(0, 8);
+      return { id, name: url, call: callerOf(url, remote.readToken) };
+    });
+    const first = own && {
+      id: "own",
+      name: "built-in",
+      call: callerOf(own.url, async () => own.token),
+    };
+    return [...(first ? [first] : []), ...(others ?? [])];
+  };
+
+  return {
+    ports,
+    async survey() {
+      const nodesOf = ({ state }: Surveyed): number => state?.connected_nodes ?? 0;
+      return (await Promise.all(ports().map(surveyOne))).sort((a, b) => nodesOf(b) - nodesOf(a));
+    },
+  };
+}
+
+async function surveyOne(port: JobPort): Promise<Surveyed> {
+  const { name } = port;
+  const read = await port.call("GET", "/nodes");
+  if (!read.ok) {
+    // The job API of earlier releases names its own path in this error.
+    const isOld = read.error.status === 404 && read.error.message.includes("/oapi/v1/jobs");
+    return isOld
+      ? { port, name, access: "preheat", reason: "it needs version 0.6.0" }
+      : { port, name, access: "none", reason: read.error.message };
+  }
+  const { allowed, address, connected_nodes, other_supernodes, evicted } = read.value;
+  if (typeof address !== "string" || !Array.isArray(evicted) || !Array.isArray(other_supernodes)) {
+    return { port, name, access: "none", reason: "this is not a supernode's preheat port" };
+  }
+  const state = {
+    allowed: allowed === true,
+    address,
+    connected_nodes: Number(connected_nodes) || 0,
+    other_supernodes: other_supernodes.map(String),
+    evicted: evicted.map(String),
+  };
+  if (state.allowed) return { port, name, state, access: "all" };
+  return {
+    port,
+    name,
+    state,
+    access: "preheat",
+    reason: "it runs without --preheat-manages-nodes",
+  };
+}
+
+/** Says why none of the supernodes can be used. */
+export function whyUnusable(surveyed: readonly Surveyed[]): string {
+  if (surveyed.length === 0) return "this registry has no supernode (see --supernode-urls)";
+  return surveyed.map(({ name, reason }) => `supernode ${name}: ${reason}`).join("; ");
+}
