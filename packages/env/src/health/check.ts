@@ -12,7 +12,7 @@ export interface Problem {
   readonly message: string;
   /** What to do, as a sentence, with any command in backticks. */
   readonly remedy: string;
-  /** The path of the portal's page that helps. */
+  /** The path of the portal's page that helps. The default is that of the check. */
   readonly page?: string | undefined;
   /** The default is that of the check. */
   readonly severity?: Severity | undefined;
@@ -39,6 +39,8 @@ export interface CheckInfo {
   readonly description: string;
   /** The usual remedy, in a few words. */
   readonly remedy: string;
+  /** The path of the portal's page that helps with its findings. */
+  readonly page?: string;
 }
 
 export interface HealthCheck<Deps = void> extends CheckInfo {

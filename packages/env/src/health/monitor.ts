@@ -140,7 +140,12 @@ class CheckRunner {
         givenMs < earliestTimeMs ? wallMsOf(first, now) : givenMs,
         now.wallMs,
       );
-      findings.push({ ...problem, check, severity: problem.severity ?? severity, sinceMs });
+      const page = problem.page ?? this.check.page;
+      const defaults = {
+        severity: problem.severity ?? severity,
+        ...(page !== undefined && { page }),
+      };
+      findings.push({ ...problem, ...defaults, check, sinceMs });
     }
     this.#firstSeen = firstSeen;
     this.result = { check, isLocal, findings: limitFindings(findings) };

@@ -19,6 +19,7 @@ export interface StoresDeps {
 export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
   {
     name: "database-unreachable",
+    page: "/admin/store",
     title: "The database is unavailable",
     severity: "error",
     description: "The metadata store does not respond within 3 s, or refuses writes.",
@@ -59,6 +60,7 @@ export const storesChecks: readonly HealthCheck<StoresDeps>[] = [
   },
   {
     name: "blob-store-claimed",
+    page: "/admin/gc",
     title: "Another installation claims the blobs",
     severity: "warning",
     description: "No blobs are deleted, because a copy of this installation also claims them.",

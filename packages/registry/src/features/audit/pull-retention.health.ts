@@ -9,6 +9,7 @@ import { readPullRetention } from "./pull-retention.ts";
 
 export const auditPullsUnlimited: HealthCheck<CheckDeps> = {
   name: "audit-pulls-unlimited",
+  page: "/admin/audit-log/purge",
   title: "Pulls are never purged from the audit log",
   severity: "warning",
   description: "The audit log has pulls, and no setting or schedule says how long they stay.",

@@ -9,6 +9,7 @@ const remedy = "Run `sampan config set self_registration false`.";
 
 export const registrationOpen: HealthCheck<Store> = {
   name: "registration-open",
+  page: "/admin/settings",
   title: "Visitors can create accounts",
   severity: "warning",
   description: "Anonymous access is off, but visitors can create their own accounts.",

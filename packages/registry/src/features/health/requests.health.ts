@@ -38,6 +38,7 @@ const missedFailuresMin = 5;
 
 export const requestsFailing: HealthCheck<RequestsDeps> = {
   name: "requests-failing",
+  page: "/admin",
   title: "Requests fail with server errors",
   severity: "error",
   description:

@@ -16,6 +16,7 @@ interface Deps {
 
 export const storeNotReady: HealthCheck<Deps> = {
   name: "store-not-ready",
+  page: "/admin/store",
   title: "The metadata store is not ready",
   severity: "error",
   description:

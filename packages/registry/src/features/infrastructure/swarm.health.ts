@@ -164,6 +164,7 @@ const clockSkew: SwarmCheck = {
 
 const caExpiry: SwarmCheck = {
   name: "swarm-ca-expiry",
+  page: "/admin/keys",
   title: "Expiry of the P2P cluster's CA",
   severity: "error",
   description: "The P2P cluster's CA expires within 180 days (warning) or 14 days (error).",

@@ -55,6 +55,7 @@ export const lazyTagOutdated: HealthCheck<{ readonly clock: Clock; readonly stor
           return {
             object,
             sinceMs,
+            page: `/projects/${repository.replace("/", "/repositories/")}`,
             message: `${object} was pushed for an earlier image, and hides the copy of the current one.`,
             remedy: `Push a new conversion, or run \`sampan tag delete ${object}\`.`,
           };

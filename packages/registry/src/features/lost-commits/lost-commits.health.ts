@@ -30,6 +30,7 @@ const unstableRemedy =
 
 export const unstableStore: HealthCheck<{ isAtLimit(): boolean }> = {
   name: "store-unstable",
+  page: "/admin/store",
   title: "The metadata store keeps going back in time",
   severity: "error",
   description: "The metadata store seems to go back in time again and again.",

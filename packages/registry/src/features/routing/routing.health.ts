@@ -16,6 +16,7 @@ const projectsTogether = 250;
 
 export const mirrorAnswersAnyHost: HealthCheck<Store> = {
   name: "mirror-answers-any-host",
+  page: "/admin/settings",
   title: "Projects answer for any host",
   severity: "warning",
   description: "An upgraded registry has a mirror, and its projects answer for undeclared hosts.",
@@ -50,7 +51,8 @@ export const mirrorSharesName: HealthCheck<Store> = {
   intervalMs,
   run: (store) =>
     withSnapshot(store, async (reader): Promise<Problem[]> => {
-      if ((await mirrors.get(reader, dockerHub)) === null) return [];
+      const mirror = await mirrors.get(reader, dockerHub);
+      if (mirror === null) return [];
       const sendsNames = await sendsPrivateNames(reader);
       const problems: Problem[] = [];
       for await (const { name, public: isPublic } of projectsAtRisk(reader)) {
@@ -64,6 +66,7 @@ export const mirrorSharesName: HealthCheck<Store> = {
         ];
         problems.push({
           object: name,
+          page: `/projects/${mirror}/settings`,
           message: sentences.filter(Boolean).join(" "),
           remedy:
             `Unless you use that namespace of Docker Hub, run \`sampan project override add ${name}\`.` +

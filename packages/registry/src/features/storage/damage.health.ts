@@ -48,6 +48,7 @@ const unfinishedSearch: Problem = {
 
 export const contentDamaged: HealthCheck<Deps> = {
   name: "content-damaged",
+  page: "/admin/gc",
   title: "Content is damaged",
   severity: "error",
   description: "Content that an image uses is missing or damaged, or a record is unreadable.",
@@ -78,6 +79,7 @@ export const contentDamaged: HealthCheck<Deps> = {
 
 export const blobStoreEmpty: HealthCheck<Deps> = {
   name: "blob-store-empty",
+  page: "/admin/backups",
   title: "The blob store is empty",
   severity: "error",
   description: "A reader missed a blob, and the blob store also lacks a sample of the others.",
@@ -102,6 +104,7 @@ export const blobStoreEmpty: HealthCheck<Deps> = {
 
 export const contentUnreadable: HealthCheck<Deps> = {
   name: "content-unreadable",
+  page: "/admin/gc",
   title: "Content cannot be read",
   severity: "error",
   description:

@@ -6,6 +6,7 @@ import { readScrub, type ScrubRecordDeps } from "./scrub.store.ts";
 
 export const scrubOverdue: HealthCheck<ScrubRecordDeps> = {
   name: "scrub-overdue",
+  page: "/admin/gc",
   title: "The scrub is overdue",
   severity: "warning",
   description:
