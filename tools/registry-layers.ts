@@ -15,7 +15,15 @@ export const layers: readonly (readonly string[])[] = [
   ["*.job.ts", serviceCode],
   ["distribution/", "management/"],
   ["*.api.ts"],
-  ["features/*/index.ts", "registry.ts", "renewal.ts", "api-server.ts", "portal.ts", "public/"],
+  [
+    "features/*/index.ts",
+    "registry.ts",
+    "renewal.ts",
+    "api-server.ts",
+    "portal.ts",
+    "console.ts",
+    "public/",
+  ],
 ];
 
 const featureIndex = /^features\/[^/]+\/index\.ts$/;

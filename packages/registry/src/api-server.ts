@@ -1,13 +1,10 @@
 // The Fastify instance that serves the management API (/api/v2.0, /service/token, /c and /chartrepo). It
 // routes, validates, authenticates and authorizes each request, then calls the handler of a feature's route.
 
-import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
-import { Readable } from "node:stream";
-import { type Env, err, errorCode, errorMessage, ok, type Result } from "@sampan/env";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { type Env, err, errorMessage, ok, type Result } from "@sampan/env";
 import { memoryBudget } from "@sampan/env/memory";
-import { statusTextWith } from "@sampan/oci/model";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { fastify } from "fastify";
 import { noRepositories } from "./core/repository-limit.ts";
 import { decodeAgain } from "./features/artifacts/path-params.api.ts";
 import { withRecording } from "./features/audit/recording/recording.api.ts";
@@ -25,11 +22,10 @@ import { denyAnonymous } from "./management/anonymous-access.ts";
 import { authorize } from "./management/authorization.ts";
 import { headersFor, identifyCaller } from "./management/caller.ts";
 import { failed, withCode } from "./management/failure.ts";
-import { compileLazily } from "./management/lazy-validators.ts";
 import { openApiRoute } from "./management/openapi.ts";
 import { normalizePaging } from "./management/paging.ts";
-import { normalizeQuery, parseBoolean } from "./management/query.ts";
-import { ResponseLimitError, ResponseLimits } from "./management/response-limits.ts";
+import { parseBoolean } from "./management/query.ts";
+import { ResponseLimits } from "./management/response-limits.ts";
 import type {
   Admitted,
   AnyReply,
@@ -38,7 +34,14 @@ import type {
   Context,
   Route,
 } from "./management/route.ts";
-import { validationText } from "./management/validation.ts";
+import {
+  createRouter,
+  isSearch,
+  reserved,
+  routeOptionsOf,
+  routerOptions,
+  sendReply,
+} from "./management/router.ts";
 import { apiBase } from "./schema/index.ts";
 
 export interface Management {
@@ -57,13 +60,6 @@ export interface ManagementOptions {
   /** Called with the operation of each request that matches a route. */
   readonly onRoute?: ((request: IncomingMessage, operation: string) => void) | undefined;
 }
-
-/** The maximum size of a request body, in bytes. */
-const bodyBytesMax = 1024 * 1024;
-/** The maximum length of a path parameter. */
-const paramCharsMax = 1024;
-/** Terraform's provider ends some paths with a slash. */
-const routerOptions = { maxParamLength: paramCharsMax, ignoreTrailingSlash: true };
 
 export interface ManagementDeps extends Pick<Context, "store" | "auth" | "jobs"> {
   readonly routes: readonly Route[];
@@ -86,24 +82,7 @@ export function createManagement(
     authenticated: new ResponseLimits(memoryBudget(env)),
     writes: deps.writes,
   };
-  const app = fastify({
-    logger: false,
-    bodyLimit: bodyBytesMax,
-    routerOptions,
-    requestIdHeader: "x-request-id",
-    genReqId: () => env.random.uuid(),
-    exposeHeadRoutes: false,
-    // Without this, Fastify loads Ajv at once, and fast-json-stringify, which no route uses.
-    schemaController: {
-      compilersFactory: { buildValidator: noValidator, buildSerializer: noSerializer },
-    },
-    schemaErrorFormatter: (errors, part) => new Error(validationText(errors, part)),
-    // Called for a path that is rejected before routing.
-    frameworkErrors: (_error, _request, reply) => {
-      send(reply, failed("bad-request", "the request path has invalid percent-encoding"));
-    },
-  });
-  app.setValidatorCompiler(compileLazily);
+  const app = createRouter(env, send);
   // A cross-site page can send forms and text/plain without a CORS preflight.
   app.removeContentTypeParser("text/plain");
   allowEmptyJson(app);
@@ -126,8 +105,6 @@ export function createManagement(
   );
   refuseOtherMethods(app, routes);
   if (deps.outcomes !== undefined) countLogins(app, deps.outcomes);
-  app.setNotFoundHandler((_request, reply) => send(reply, failed("not-found", "no such endpoint")));
-  app.setErrorHandler((error, request, reply) => send(reply, failureOf(env, error, request)));
   for (const route of routes.filter(({ takesForm }) => takesForm !== true)) {
     addRoute(app, context, route, limits);
   }
@@ -170,16 +147,6 @@ function loginStepOf({ method, headers, raw }: FastifyRequest): Step | null {
   return isAnonymous ? "anonymous token requests" : "client logins";
 }
 
-function noValidator(): never {
-  throw new Error("`compileLazily` compiles every request schema");
-}
-
-function noSerializer(): never {
-  throw new Error(
-    "a route must not give Fastify a response schema, because `send` encodes the body",
-  );
-}
-
 /**
  * Clients generated from Harbor's API spec send `application/json` even without a body, as in
  * DELETE.
@@ -217,20 +184,8 @@ interface Limits {
 }
 
 function addRoute(app: FastifyInstance, context: Context, route: Route, limits: Limits): void {
-  const { params, query, body } = route.schema;
   app.route({
-    method: route.method,
-    url: route.path,
-    config: { operation: route.operation },
-    schema: {
-      ...(params === undefined ? {} : { params }),
-      ...(query === undefined ? {} : { querystring: query }),
-      ...(body === undefined ? {} : { body }),
-    },
-    preValidation: (request, _reply, done) => {
-      if (query !== undefined) request.query = normalizeQuery(query, request.query);
-      done();
-    },
+    ...routeOptionsOf(route),
     handler: async (request, reply) => {
       const { writes } = limits;
       const run = () => serve(context, route, reply, limits);
@@ -319,27 +274,6 @@ async function serve(
   return answer;
 }
 
-function isSearch(query: unknown): boolean {
-  return typeof query === "object" && query !== null && ("q" in query || "sort" in query);
-}
-
-/** Encodes the body and reserves its memory until the client has received it. */
-function reserved(answer: AnyReply, { reserve }: ApiRequest): AnyReply {
-  const { body } = answer;
-  if (body === null || body instanceof Readable) return answer;
-  const encoded = encode(body);
-  reserve(encoded.length);
-  return { ...answer, headers: { "Content-Type": typeOf(body), ...answer.headers }, body: encoded };
-}
-
-function encode(body: object | boolean | string): Buffer {
-  if (Buffer.isBuffer(body)) return body;
-  return Buffer.from(typeof body === "string" ? body : JSON.stringify(body));
-}
-
-const typeOf = (body: unknown): string =>
-  `${typeof body === "string" ? "text/plain" : "application/json"}; charset=utf-8`;
-
 function isChange({ method, evenReadOnly }: Route): boolean {
   return method !== "GET" && method !== "HEAD" && evenReadOnly !== true;
 }
@@ -380,52 +314,5 @@ async function admit(
 }
 
 function send(reply: FastifyReply, answer: AnyReply): FastifyReply {
-  reply.code(answer.status).header("X-Request-Id", reply.request.id);
-  reply.header("X-Content-Type-Options", "nosniff");
-  if (answer.reason)
-    reply.raw.statusMessage = statusTextWith(STATUS_CODES[answer.status] ?? "", answer.reason);
-  const headers = headersFor(reply.request, answer);
-  for (const [name, value] of Object.entries(headers)) reply.header(name, value);
-  // Fastify would serialize a null body as "null".
-  if (answer.body === null) return reply.send();
-  if (answer.body instanceof Readable) return reply.send(answer.body);
-  if (!reply.hasHeader("Content-Type")) reply.type(typeOf(answer.body));
-  return reply.send(encode(answer.body));
-}
-
-// Fastify's own errors have a code and a status. Any other is internal, and its message is only
-// logged.
-function failureOf(env: Env, error: unknown, request: FastifyRequest): ApiReply {
-  if (error instanceof ResponseLimitError) return error.reply;
-  const code = errorCode(error);
-  if (code === "FST_ERR_VALIDATION") return failed("bad-request", errorMessage(error));
-  if (code === "FST_ERR_CTP_BODY_TOO_LARGE")
-    return failed("too-large", "the request body is too large");
-  if (code === "FST_ERR_CTP_INVALID_MEDIA_TYPE") {
-    return failed("unsupported-media-type", "the request's Content-Type is not supported");
-  }
-  if (isClientError(error)) return failed("bad-request", errorMessage(error));
-  // The store closes under a request that outlasts the server's shutdown.
-  if (code === "unavailable" || code === "closed") {
-    env.log.warn("the metadata store is unavailable", {
-      request: request.id,
-      error: errorMessage(error),
-    });
-    return failed("unavailable", "the metadata store is unavailable; try again", {
-      "Retry-After": "5",
-    });
-  }
-  env.log.error("request failed", {
-    method: request.method,
-    path: request.url.split("?", 1)[0],
-    request: request.id,
-    error,
-  });
-  return failed("unknown", "internal server error; see the server log for details");
-}
-
-function isClientError(error: unknown): boolean {
-  if (typeof error !== "object" || error === null || !("statusCode" in error)) return false;
-  const { statusCode } = error;
-  return typeof statusCode === "number" && statusCode >= 400 && statusCode < 500;
+  return sendReply(reply, { ...answer, headers: headersFor(reply.request, answer) });
 }

@@ -23,12 +23,25 @@ const encodings = [
   { name: "gzip", suffix: ".gz" },
 ];
 
-/** `directory` holds the built portal. If it is null, every path is unknown. */
-export function createPortal(env: Env, directory: string | null): PortalHandler {
+/**
+ * `directory` holds the built portal. If it is null, every path is unknown. The page gets a `<meta>`
+ * element for each entry of `meta`.
+ */
+export function createPortal(
+  env: Env,
+  directory: string | null,
+  meta: Readonly<Record<string, string>> = {},
+): PortalHandler {
+  const elements = Object.entries(meta)
+    .map(([name, content]) => `<meta name="${name}" content="${escapeHtml(content)}">`)
+    .join("");
+
   async function sendPage(root: string, response: ServerResponse): Promise<void> {
     const nonce = Buffer.from(env.random.bytes(16)).toString("base64");
     const page = await readFile(join(root, "index.html"), "utf8");
-    const body = Buffer.from(page.replace(noncePlaceholder, nonce));
+    const body = Buffer.from(
+      page.replace(noncePlaceholder, nonce).replace("</head>", (end) => elements + end),
+    );
     response.writeHead(200, {
       "Content-Type": "text/html; charset=utf-8",
       "Content-Length": body.byteLength,
@@ -98,6 +111,10 @@ async function sendAsset(
   response.end(body);
 }
 
+function escapeHtml(text: string): string {
+  return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+}
+
 function contentSecurityPolicy(nonce: string): string {
   return [
     "default-src 'none'",
@@ -115,7 +132,7 @@ function sendNotFound(response: ServerResponse): void {
   sendJsonError(response, 404, "NOT_FOUND", "no such endpoint");
 }
 
-function sendJsonError(
+export function sendJsonError(
   response: ServerResponse,
   status: number,
   code: string,

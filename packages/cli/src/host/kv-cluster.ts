@@ -253,8 +253,10 @@ function welcome(
   );
   const option = pdListen === "127.0.0.1:2379" ? "" : ` --pd ${pdListen}`;
   const drivers = parts.filter((part) => part.isPd).map(({ address }) => address);
+  // The member with the default port sorts first, and has that port again after a restart.
+  const [consoleUrl] = parts.flatMap((part) => (part.isPd && part.consoleUrl) || []).sort();
   return `
-The cluster is ready.
+The cluster is ready.${consoleUrl === undefined ? "" : ` Its web console is at ${consoleUrl}`}
 
 ${lines.join("")}
 Its logs and data are in ${directory}.
@@ -292,6 +294,8 @@ async function lastErrorOf(data: string): Promise<string> {
 
 /** One process of the cluster. */
 class ClusterProcess {
+  /** From the log of its first start. */
+  consoleUrl: string | undefined;
   readonly #terminal: Terminal;
   readonly #directory: string;
   readonly #options: ClusterProcessOptions;
@@ -362,6 +366,11 @@ class ClusterProcess {
     child.stdout?.pipe(log, { end: false });
     child.stderr?.pipe(log, { end: false });
     child.once("exit", () => log.end());
+    for (const output of [child.stdout, child.stderr]) {
+      createInterface({ input: output as Readable }).on("line", (line) => {
+        this.consoleUrl ??= /\bconsole\b.*?(http:\/\/[\w.:[\]-]+\/)/.exec(line)?.[1];
+      });
+    }
     const url = `http://${address}/healthz`;
     let waited = 0;
     // The first start may compile the addon. Show its progress, and do not count it as a delay.

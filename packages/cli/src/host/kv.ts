@@ -204,6 +204,7 @@ The key-value store is ready.
 
   placement driver  ${pd}
   store             ${store}
+  web console       ${status}/
   metrics           ${status}/metrics
   data              ${dataDirectory}
 

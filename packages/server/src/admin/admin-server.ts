@@ -1,10 +1,11 @@
-// The admin port: metrics, health checks and a debug page. It is unauthenticated, so
-// it listens on loopback unless the operator declares the network trusted.
+// The admin port: metrics, health checks, a debug page and, without a registry, a console. It is
+// unauthenticated, so it listens on loopback unless the operator declares the network trusted.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { errorMessage } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { pathOf, takeOriginForm } from "@sampan/registry/http/target";
+import { isForConsole, type LoadConsole } from "./console.ts";
 import { type DebugSection, renderDebugPage } from "./debug-page.ts";
 import { answerHealth, type Health } from "./health.ts";
 import { namesLoopback } from "./loopback-name.ts";
@@ -21,6 +22,7 @@ export interface AdminServerDependencies {
   readonly refresh: () => Promise<void>;
   /** Handles a store's `POST /config`. Without it, the port is read-only. */
   readonly configure?: ((request: IncomingMessage) => Promise<Answer>) | undefined;
+  readonly console?: LoadConsole;
 }
 
 export interface AdminServerOptions {
@@ -68,8 +70,26 @@ function answer(
   if (answerHealth(deps.health, request, response)) return;
   const path = pathOf(request);
   if (path === "/metrics") void sendMetrics(env, deps, response);
+  else if (deps.console && isForConsole(path, request))
+    void sendConsole(env, deps.console, exchange);
   else if (path === "/debug" || path === "/") void sendDebugPage(deps, response);
   else void sendPage(deps, path, response);
+}
+
+async function sendConsole(
+  env: NodeEnv,
+  load: LoadConsole,
+  { request, response }: Exchange,
+): Promise<void> {
+  try {
+    const handle = await load();
+    if (handle !== null) return handle(request, response);
+    response.setHeader("retry-after", "1");
+    send(response, { status: 503, text: "this process is still starting; see /debug\n" });
+  } catch (error) {
+    env.log.error("cannot load the console", { error });
+    send(response, { status: 500, text: "cannot load the console; see the log\n" });
+  }
 }
 
 async function sendDebugPage(

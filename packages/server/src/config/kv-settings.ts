@@ -116,13 +116,15 @@ export const kvSettings = {
   statusListen: setting(orAuto(orOff(address)), {
     default: "auto",
     description:
-      "Address for metrics, health checks and the store's configuration. The store's gRPC port " +
-      "serves them too. `auto` is port 20180 if the store listens on loopback and that port is " +
-      "free.",
+      "Address for the web console, metrics, health checks and the store's configuration. The " +
+      "store's gRPC port serves them too. `auto` is port 20180 if the store listens on loopback " +
+      "and that port is free.",
   }),
-  pdStatusListen: setting(orOff(address), {
-    default: "off",
-    description: "Address for the health checks of a PD member.",
+  pdStatusListen: setting(orAuto(orOff(address)), {
+    default: "auto",
+    description:
+      "Address for the web console, metrics and health checks of a PD member. If PD listens on " +
+      "loopback, `auto` is port 20150, or a free port if that is in use. Otherwise it is off.",
   }),
   tlsCertificate: optional(file, {
     absent: "no TLS",

@@ -33,6 +33,7 @@ import {
   type WaitRequest,
 } from "@sampan/kv/store";
 import { createAdminServer } from "../admin/admin-server.ts";
+import type { LoadConsole } from "../admin/console.ts";
 import { createDiskGauges } from "../admin/disk-gauges.ts";
 import type { Health } from "../admin/health.ts";
 import type { Closers } from "../closers.ts";
@@ -72,6 +73,7 @@ export interface OpenStoreDeps {
   readonly directory: string;
   readonly memory: StoreMemoryPlan;
   readonly host: HostPlace;
+  readonly console: LoadConsole;
 }
 
 export interface OpenStore {
@@ -235,7 +237,14 @@ function statusServer(env: NodeEnv, parts: StatusDeps, address: Address): Server
     address === config.storeListen || isAsOpen ? gcRatio.update.bind(gcRatio) : undefined;
   return createAdminServer(
     env,
-    { health: phase, debug: () => [{ title: "Store", rows }], pages, refresh, configure },
+    {
+      health: phase,
+      debug: () => [{ title: "Store", rows }],
+      pages,
+      refresh,
+      configure,
+      console: parts.console,
+    },
     { title: "sampan kv", loopbackOnly: isLoopback(address.host) },
   );
 }

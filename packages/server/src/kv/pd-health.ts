@@ -6,6 +6,7 @@ import {
   clockLeap,
   createHealthMonitor,
   createHealthReporter,
+  type Finding,
   findMute,
   type HealthMonitor,
   runHealthRounds,
@@ -24,11 +25,13 @@ export interface PdHealthDeps {
   /** Returns null unless this process is the leader. */
   readonly leader: () => Promise<Pick<LocalPlacementDriver, "page"> | null>;
   readonly identity: KvIdentity | null;
+  /** Receives the findings of each round that are not muted, or null unless this process is the leader. */
+  readonly record?: (findings: readonly Finding[] | null) => void;
 }
 
 export function runPdHealth(
   env: Env,
-  { identity, leader }: PdHealthDeps,
+  { identity, leader, record }: PdHealthDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, log } = env;
@@ -60,6 +63,7 @@ export function runPdHealth(
     if (response?.status !== 200) {
       // The next leader reports the findings. They would be outdated if this member led again.
       monitor = null;
+      record?.(null);
       return publish(local.findings());
     }
     latest = JSON.parse(response.body) as ClusterState;
@@ -70,7 +74,9 @@ export function runPdHealth(
     await monitor.refresh("due");
     const { mutes, nowMs } = latest;
     const findings = [...local.findings(), ...monitor.findings()];
-    publish(findings.filter((finding) => findMute(finding, mutes, nowMs) === null));
+    const unmuted = findings.filter((finding) => findMute(finding, mutes, nowMs) === null);
+    publish(unmuted);
+    record?.(unmuted);
   }
 
   return runHealthRounds(env, runRound, signal);

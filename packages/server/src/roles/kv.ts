@@ -368,7 +368,10 @@ interface Pd {
 async function openPd(
   env: NodeEnv,
   parts: PdDeps &
-    Pick<Node, "config" | "path" | "signal"> & { readonly diskSpace: DiskSpaceMonitor; readonly pages: KvConsole },
+    Pick<Node, "config" | "path" | "signal"> & {
+      readonly diskSpace: DiskSpaceMonitor;
+      readonly pages: KvConsole;
+    },
   closers: Closers,
 ): Promise<Pd> {
   const { config, identity, signal } = parts;

@@ -6,6 +6,7 @@
 import { err, errorMessage, ok, type Result } from "@sampan/env";
 import type { NodeEnv } from "@sampan/env/node";
 import { createAdminServer } from "../admin/admin-server.ts";
+import { consoleOnDemand } from "../admin/console.ts";
 import { statusForVisitors } from "../admin/hidden-names.ts";
 import { Closers } from "../closers.ts";
 import { type Config, isLoopback, localUrl } from "../config/config.ts";
@@ -104,12 +105,17 @@ async function openAdminPort(
         "/findings": monitor.report,
       },
       refresh: async () => undefined,
+      console: consoleOnDemand(env, async () => {
+        const { describeConsole } = await import("../supernode/console-sources.ts");
+        return describeConsole(env, supernode, monitor);
+      }),
     },
     { title: "sampan supernode", loopbackOnly: isLoopback(adminListen.host) },
   );
   const opened = await listen(env, server, { address: adminListen, flag: "--admin-listen" });
   if (!opened.ok) return opened;
   closers.add("admin port", () => opened.value.drain(adminDrainMs));
-  env.log.info("the admin port is open", { admin: localUrl(opened.value.address) });
+  const admin = localUrl(opened.value.address);
+  env.log.info("the admin port is open", { admin, console: `${admin}/` });
   return ok(null);
 }

@@ -21,8 +21,8 @@ export type { RollOutSource } from "./roll-out-source.ts";
 export type { Infrastructure, KvReport, KvSource, P2pSource } from "./sources.ts";
 export type { StoreFailure, StoreResult, StoreSource } from "./store-source.ts";
 
-/** For a registry that is used as a library, without a server around it. */
-const absent: Infrastructure = {
+/** For a registry that is used as a library, without a server around it, and for a console's other parts. */
+export const absent: Infrastructure = {
   p2p: { status: () => ({}), nodes: () => [], downloads: () => [] },
   kv: { read: async () => ({ status: {}, stores: [] }) },
 };
@@ -47,7 +47,12 @@ export function createInfrastructureFeature(env: Env, sources: Infrastructure = 
   };
   const swarm = { clock: env.clock, version: sources.version ?? "", view };
   return {
-    routes: [...withDeps(deps, infrastructureRoutes), ...withDeps(deps, historyRoutes), ...withDeps(rollOuts, rollOutRoutes), ...withDeps(deps, storeRoutes)],
+    routes: [
+      ...withDeps(deps, infrastructureRoutes),
+      ...withDeps(deps, historyRoutes),
+      ...withDeps(rollOuts, rollOutRoutes),
+      ...withDeps(deps, storeRoutes),
+    ],
     healthChecks: bindChecks(swarm, swarmChecks),
   };
 }
