@@ -1,6 +1,7 @@
 // The tree of all pages. Each folder in pages/ lists its own routes, which load on first use.
 
 import { Navigate, type RouteObject } from "react-router";
+import { consolePart, homeLink, remotePd } from "./api/console.ts";
 import { accountRoutes, signInRoutes } from "./pages/account/routes.ts";
 import { artifactRoutes } from "./pages/artifact/routes.ts";
 import { browseRoutes, repositoriesTab } from "./pages/browse/routes.ts";
@@ -8,12 +9,14 @@ import { clusterRoutes } from "./pages/cluster/routes.ts";
 import { explorerRoutes } from "./pages/explorer/routes.ts";
 import { harborRoutes } from "./pages/harbor/routes.ts";
 import { healthRoutes } from "./pages/health/routes.ts";
+import { overviewRoutes } from "./pages/overview/routes.ts";
 import { peopleRoutes, peopleTabs } from "./pages/people/routes.ts";
 import { policyRoutes } from "./pages/policies/routes.ts";
 import { preheatRoutes, preheatTabs } from "./pages/preheat/routes.ts";
 import { projectTabs } from "./pages/project/routes.ts";
 import { replicationRoutes } from "./pages/replication/routes.ts";
 import { retentionTabs } from "./pages/retention/routes.ts";
+import { rollOutRoutes } from "./pages/roll-outs/routes.ts";
 import { securityRoutes, securityTabs } from "./pages/security/routes.ts";
 import { storeRoutes } from "./pages/store/routes.ts";
 import { systemRoutes, systemTabs } from "./pages/system/routes.ts";
@@ -21,6 +24,7 @@ import { tagHistoryRoutes, trashRoutes, trashTabs } from "./pages/undo/routes.ts
 import { webhookRoutes, webhookTabs } from "./pages/webhooks/routes.ts";
 import { RequireAdmin, RequireUser, RequireUserUnlessOpen, SessionRoot } from "./shell/guards.tsx";
 import { Layout } from "./shell/layout.tsx";
+import { PagesElsewhere } from "./shell/pages-elsewhere.tsx";
 import { ProjectRoot, ProjectTabs } from "./shell/project-layout.tsx";
 import { CrashPage, NotFoundPage } from "./shell/status-pages.tsx";
 
@@ -51,13 +55,14 @@ const adminRoute: RouteObject = {
   path: "admin",
   Component: RequireAdmin,
   children: [
-    { index: true, element: <Navigate to="users" replace /> },
+    ...overviewRoutes,
     ...healthRoutes,
     ...peopleRoutes,
     ...replicationRoutes,
     ...securityRoutes,
     ...systemRoutes,
     ...clusterRoutes,
+    ...rollOutRoutes,
     ...storeRoutes,
     ...preheatRoutes,
     ...policyRoutes,
@@ -76,17 +81,39 @@ const pages: RouteObject[] = [
   { path: "*", Component: NotFoundPage },
 ];
 
+/** A console has the pages of its part, at the same paths. */
+function consolePages(): RouteObject[] {
+  const ofPart =
+    consolePart === "store"
+      ? storeRoutes
+      : [...clusterRoutes.filter(({ path }) => path === "p2p"), ...rollOutRoutes];
+  const toHome = { index: true, element: <Navigate to={homeLink} replace /> };
+  const own = remotePd
+    ? [{ path: "store/*", Component: PagesElsewhere }]
+    : [...ofPart, ...healthRoutes];
+  return [
+    toHome,
+    { path: "admin", children: [toHome, ...own] },
+    { path: "*", Component: NotFoundPage },
+  ];
+}
+
 export const routes: RouteObject[] = [
   {
     Component: SessionRoot,
     ErrorBoundary: CrashPage,
     HydrateFallback: () => null,
     children: [
-      ...signInRoutes,
+      ...(consolePart === null ? signInRoutes : []),
       {
         Component: RequireUserUnlessOpen,
         children: [
-          { Component: Layout, children: [{ ErrorBoundary: CrashPage, children: pages }] },
+          {
+            Component: Layout,
+            children: [
+              { ErrorBoundary: CrashPage, children: consolePart === null ? pages : consolePages() },
+            ],
+          },
         ],
       },
     ],

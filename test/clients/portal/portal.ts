@@ -2,6 +2,7 @@
 // also fails on a console error and on a request to another host.
 
 import type { Bench, Check, Client } from "../client.ts";
+import { actionsFlow } from "./actions-flow.ts";
 import { browseFlows } from "./browse-flows.ts";
 import { browserNeeds, launchBrowser } from "./browser.ts";
 import { startDemo } from "./demo/demo.ts";
@@ -15,8 +16,10 @@ import { policiesFlow } from "./policies-flow.ts";
 import { reportFlow } from "./report-flow.ts";
 import { retentionFlow } from "./retention-flow.ts";
 import { roleFlow } from "./role-flow.ts";
+import { rollOutFlow } from "./roll-out-flow.ts";
 import { routingFlow } from "./routing-flow.ts";
 import { selectorFlow } from "./selector-flow.ts";
+import { shellFlow } from "./shell-flow.ts";
 import { tours } from "./tour.ts";
 import { undoFlows } from "./undo-flows.ts";
 import { advisoryWithMarkup, untrustedText } from "./untrusted-text.ts";
@@ -38,6 +41,7 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
   // The tours come first, while the data is unchanged.
   const checks = [
     ...tours(isShortRun),
+    shellFlow,
     ...flows,
     retentionFlow,
     routingFlow,
@@ -54,6 +58,10 @@ async function prepare({ folder, atEnd, isShortRun = false }: Bench): Promise<re
     modelFlow,
     ...operationFlows,
     healthFlow,
+    actionsFlow,
   ];
-  return checks.map((check) => inNewTab({ ...demo, browser }, check));
+  return [
+    ...checks.map((check) => inNewTab({ ...demo, browser }, check)),
+    rollOutFlow(browser, folder),
+  ];
 }

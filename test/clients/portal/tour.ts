@@ -80,6 +80,7 @@ async function projectStops(site: DemoSite): Promise<Stop[]> {
     [`${image}?tab=vulnerabilities`, "SAMPLE-1001", both],
     [`${image}?tab=sbom`, "coreutils"],
     [`${image}?tab=signatures`, "Verdict"],
+    [`${image}?tab=nodes`, "No node has pulled"],
     [`${index}?tab=platforms`, "linux/arm64"],
     [`${chart}?tab=readme`, "The number of pods"],
     [`${chart}?tab=values`, "shop.example.com"],
@@ -94,6 +95,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
   const [execution] = await api.read<ApiReplicationExecution[]>("/replication/executions");
   const policy = `/admin/replication/${execution?.policy_id}`;
   return [
+    ["/admin", "Stored blobs", both],
     ["/admin/health", "Check now", both],
     ["/admin/security", "SAMPLE-1001", both],
     ["/admin/security/vulnerabilities", "sample-router"],
@@ -125,6 +127,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
     ["/admin/jobs/schedules", "Schedules"],
     ["/admin/gc", "Succeeded"],
     ["/admin/p2p", "From peers"],
+    ["/admin/roll-outs", "library/weights:1.0", both],
     ["/admin/backups", "Next backup"],
     ["/explorer", "Requires"],
     ["/admin/preheat", "Built in"],

@@ -22,6 +22,7 @@ import {
 import type { ReactNode } from "react";
 import { commonText } from "../i18n/shared-messages.ts";
 import { ApiError, isRejected, noSessionRenewal, type Parts, requestAny } from "./client.ts";
+import { consolePart } from "./console.ts";
 
 export const sessionKey = ["session"];
 const pollMs = 1_500;
@@ -187,6 +188,6 @@ export function notify(
 
 export function describeError(error: Error): string {
   return error instanceof ApiError && error.status === 0
-    ? commonText("unreachable")
+    ? commonText(consolePart === null ? "unreachable" : "consoleUnreachable")
     : error.message;
 }

@@ -4,6 +4,7 @@ import { selects } from "@sampan/registry/doublestar";
 import type { ApiPermission, ApiProject, ApiSystemInfo, ApiUser } from "@sampan/registry/schema";
 import { type Context, createContext, use } from "react";
 import { ApiError, send } from "./client.ts";
+import { consolePart } from "./console.ts";
 
 export interface Session {
   /** Null for a visitor, and if the registry runs without authentication. */
@@ -44,6 +45,10 @@ function required<Value>(value: Value | null, hook: string): Value {
 }
 
 export async function loadSession(): Promise<Session> {
+  // A console has only an administrator's pages, and its server decides what they reveal.
+  if (consolePart !== null) {
+    return { user: null, isAdmin: true, info: {}, registryHost: "", isPlainHttp: true };
+  }
   const info = await send("GET /systeminfo");
   const isOpen = info.sampan_auth === "none";
   // Only authenticated callers get the version, so a visitor causes no 401 in the console.

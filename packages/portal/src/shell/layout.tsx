@@ -1,9 +1,10 @@
 // The frame around every page: header, sidebar and notices.
 
-import { Alert, Anchor, AppShell, Burger, Container, Group, Text } from "@mantine/core";
+import { Alert, Anchor, AppShell, Badge, Burger, Container, Group, Text } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import type { ReactNode } from "react";
 import { Link, Outlet } from "react-router";
+import { consolePart, homeLink } from "../api/console.ts";
 import { useSession } from "../api/session.ts";
 import { SearchBox } from "../pages/browse/search-box.tsx";
 import { HealthBanner, useBannerReport } from "../pages/health/health-banner.tsx";
@@ -39,7 +40,7 @@ export function Layout(): ReactNode {
             )}
             <Anchor
               component={Link}
-              to="/projects"
+              to={homeLink}
               underline="never"
               aria-label="Sampan"
               c="inherit"
@@ -52,10 +53,16 @@ export function Layout(): ReactNode {
               </Group>
             </Anchor>
           </Group>
-          <SearchBox />
+          {consolePart === null && <SearchBox />}
           <Group gap={2} wrap="nowrap">
             <Preferences />
-            <AccountMenu />
+            {consolePart === null ? (
+              <AccountMenu />
+            ) : (
+              <Badge color="gray" ml={4} title={t("consoleHint")}>
+                {t("console")}
+              </Badge>
+            )}
           </Group>
         </Group>
       </AppShell.Header>
@@ -66,7 +73,7 @@ export function Layout(): ReactNode {
       )}
       <AppShell.Main id="content" tabIndex={-1} style={{ outline: "none" }}>
         <Container size={1280} px={{ base: "sm", sm: "xl" }} py="lg">
-          <Banner />
+          {consolePart === null && <Banner />}
           {info.read_only && (
             <Alert color="yellow" mb="md">
               {t("readOnly")}

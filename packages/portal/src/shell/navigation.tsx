@@ -1,12 +1,17 @@
-// The links in the sidebar, which only system administrators have.
+// The links in the sidebar, which only system administrators and consoles have. One group is open at a
+// time, so that all groups fit on a laptop's screen.
 
-import { NavLink, Text } from "@mantine/core";
+import { NavLink } from "@mantine/core";
 import {
   ArchiveRestore,
   ArrowLeftRight,
   Bot,
+  Boxes,
   Braces,
+  ChevronDown,
+  ChevronRight,
   ClipboardCheck,
+  Contact,
   Database,
   DatabaseBackup,
   Flame,
@@ -14,13 +19,17 @@ import {
   Gauge,
   HeartPulse,
   KeyRound,
+  LayoutDashboard,
   ListChecks,
   LockKeyhole,
+  type LucideIcon,
   Network,
+  Rocket,
   Scale,
   ScrollText,
   Server,
   Settings,
+  Share2,
   ShieldCheck,
   Tags,
   Trash2,
@@ -28,71 +37,156 @@ import {
   Users,
   UsersRound,
   Webhook,
+  Wrench,
 } from "lucide-react";
-import { Fragment, type ReactNode } from "react";
-import { NavLink as RouterLink } from "react-router";
+import { type ReactNode, useId, useState } from "react";
+import { Link, useLocation } from "react-router";
+import { type ConsolePart, consolePart, remotePd } from "../api/console.ts";
 import { useText } from "./messages.ts";
 
-const groups = [
-  { title: null, links: [["projects", "/projects", FolderOpen]] },
+type Label = Parameters<ReturnType<typeof useText>>[0];
+type Item = readonly [label: Label, to: string, icon: LucideIcon];
+
+interface Group {
+  readonly title: Label;
+  readonly icon: LucideIcon;
+  readonly items: readonly Item[];
+}
+
+const health: Item = ["health", "/admin/health", HeartPulse];
+const store: Item = ["store", "/admin/store", Database];
+const topItems: readonly Item[] = [
+  ["overview", "/admin", LayoutDashboard],
+  ["projects", "/projects", FolderOpen],
+  health,
+];
+
+const partItems: Readonly<Record<ConsolePart, readonly Item[]>> = {
+  supernode: [
+    ["p2p", "/admin/p2p", Share2],
+    ["rollOuts", "/admin/roll-outs", Rocket],
+  ],
+  store: [store],
+};
+
+const groups: readonly Group[] = [
   {
-    title: "administration",
-    links: [
-      ["health", "/admin/health", HeartPulse],
+    title: "registryGroup",
+    icon: Boxes,
+    items: [
       ["security", "/admin/security", ShieldCheck],
       ["policies", "/admin/policies", Scale],
+      ["quotas", "/admin/quotas", Gauge],
+      ["labels", "/admin/labels", Tags],
+      ["registries", "/admin/registries", Server],
+      ["replication", "/admin/replication", ArrowLeftRight],
+      ["webhooks", "/admin/webhooks", Webhook],
+      ["trash", "/admin/trash", ArchiveRestore],
+    ],
+  },
+  {
+    title: "swarmGroup",
+    icon: Network,
+    items: [...partItems.supernode, ["preheat", "/admin/preheat", Flame]],
+  },
+  { title: "store", icon: Database, items: [store] },
+  {
+    title: "accessGroup",
+    icon: Contact,
+    items: [
       ["users", "/admin/users", Users],
       ["groups", "/admin/groups", UsersRound],
       ["roles", "/admin/roles", UserCog],
       ["robots", "/admin/robots", Bot],
       ["access", "/admin/access", ClipboardCheck],
-      ["registries", "/admin/registries", Server],
-      ["replication", "/admin/replication", ArrowLeftRight],
-      ["quotas", "/admin/quotas", Gauge],
-      ["labels", "/admin/labels", Tags],
-      ["webhooks", "/admin/webhooks", Webhook],
-      ["trash", "/admin/trash", ArchiveRestore],
-      ["auditLog", "/admin/audit-log", ScrollText],
       ["authentication", "/admin/authentication", KeyRound],
-      ["keys", "/admin/keys", LockKeyhole],
-      ["settings", "/admin/settings", Settings],
     ],
   },
   {
-    title: "infrastructure",
-    links: [
+    title: "systemGroup",
+    icon: Wrench,
+    items: [
       ["jobs", "/admin/jobs", ListChecks],
       ["gc", "/admin/gc", Trash2],
-      ["p2p", "/admin/p2p", Network],
-      ["preheat", "/admin/preheat", Flame],
-      ["store", "/admin/store", Database],
       ["backups", "/admin/backups", DatabaseBackup],
+      ["keys", "/admin/keys", LockKeyhole],
+      ["auditLog", "/admin/audit-log", ScrollText],
+      ["settings", "/admin/settings", Settings],
       ["explorer", "/explorer", Braces],
     ],
   },
-] as const;
+];
+
+const allItems = [...topItems, ...groups.flatMap(({ items }) => items)];
+
+/** Returns the path of the item that the page is at or below. The overview has no pages below it. */
+function currentPath(pathname: string): string | undefined {
+  const page = pathname.replace(/\/$/, "");
+  return allItems
+    .map(([, to]) => to)
+    .find((to) => page === to || (to !== "/admin" && page.startsWith(`${to}/`)));
+}
 
 export function Navigation({ onNavigate }: { onNavigate: () => void }): ReactNode {
   const t = useText();
-  return groups.map(({ title, links }) => (
-    <Fragment key={title}>
-      {title && (
-        <Text size="xs" fw={600} c="dimmed" px="sm" mt="md" mb={4}>
-          {t(title)}
-        </Text>
-      )}
-      {links.map(([label, to, Icon]) => (
-        <NavLink
-          key={to}
-          component={RouterLink}
-          to={to}
-          label={t(label)}
-          leftSection={<Icon size={17} />}
-          onClick={onNavigate}
-          bdrs="md"
-          py={6}
-        />
-      ))}
-    </Fragment>
-  ));
+  const id = useId();
+  const current = currentPath(useLocation().pathname);
+  const own =
+    current === "/projects"
+      ? groups[0]
+      : groups.find(({ items }) => items.some(([, to]) => to === current));
+  // The user's choice of a group lasts until the current item changes.
+  const [state, setState] = useState({ current, open: own });
+  if (state.current !== current) setState({ current, open: own });
+
+  const link = ([label, to, Icon]: Item, weight?: number): ReactNode => (
+    <NavLink
+      key={to}
+      component={Link}
+      to={to}
+      aria-current={to === current ? "page" : undefined}
+      label={t(label)}
+      leftSection={<Icon size={17} />}
+      onClick={onNavigate}
+      fw={weight}
+      bdrs="md"
+      py={5}
+    />
+  );
+  if (consolePart !== null) {
+    return [...partItems[consolePart], ...(remotePd ? [] : [health])].map((item) => link(item));
+  }
+  return (
+    <>
+      <div className="menu-top">{topItems.map((item) => link(item))}</div>
+      {groups.map((group) => {
+        const { title, icon: Icon, items } = group;
+        const [first, ...others] = items;
+        if (first !== undefined && others.length === 0) return link(first, 600);
+        const isOpen = group === state.open;
+        const Chevron = isOpen ? ChevronDown : ChevronRight;
+        return (
+          <div key={title}>
+            <NavLink
+              component="button"
+              type="button"
+              aria-expanded={isOpen}
+              aria-controls={id + title}
+              label={t(title)}
+              leftSection={<Icon size={17} />}
+              rightSection={<Chevron size={15} />}
+              disableRightSectionRotation
+              onClick={() => setState({ current, open: isOpen ? undefined : group })}
+              fw={600}
+              bdrs="md"
+              py={5}
+            />
+            <div id={id + title} className="menu-group" hidden={!isOpen}>
+              {items.map((item) => link(item))}
+            </div>
+          </div>
+        );
+      })}
+    </>
+  );
 }

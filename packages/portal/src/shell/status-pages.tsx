@@ -4,6 +4,7 @@ import { Button } from "@mantine/core";
 import { CircleAlert, Compass, Lock } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link, useRouteError } from "react-router";
+import { consolePart, homeLink } from "../api/console.ts";
 import { EmptyState } from "../components/states.tsx";
 import { useText } from "./messages.ts";
 
@@ -14,8 +15,8 @@ export function NotFoundPage({ title, hint }: { title?: string; hint?: string })
   const t = useText();
   return (
     <EmptyState icon={Compass} title={title ?? t("notFound")} hint={hint ?? t("notFoundHint")}>
-      <Button component={Link} to="/projects" variant="default">
-        {t("toProjects")}
+      <Button component={Link} to={homeLink} variant="default">
+        {t(consolePart === null ? "toProjects" : "toStart")}
       </Button>
     </EmptyState>
   );

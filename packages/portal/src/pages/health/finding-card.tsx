@@ -5,6 +5,7 @@ import type { ApiHealthFinding } from "@sampan/registry/schema";
 import { ArrowRight, BellOff } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
+import { consolePart } from "../../api/console.ts";
 import { useFormats } from "../../components/values.tsx";
 import { returnPath } from "../account/return-path.ts";
 import { useText } from "./messages.ts";
@@ -59,7 +60,7 @@ export function FindingCard({ finding, title, onMute }: FindingCardProps): React
                 {t("openPage")}
               </Button>
             )}
-            {mute === undefined && (
+            {mute === undefined && consolePart === null && (
               <Button
                 variant="default"
                 size="xs"

@@ -5,6 +5,7 @@ import { Anchor, AppShell, Group, Text } from "@mantine/core";
 import type { ApiHealthReport } from "@sampan/registry/schema";
 import type { ReactNode } from "react";
 import { Link, useMatch } from "react-router";
+import { homeLink } from "../../api/console.ts";
 import { useCheckTitle } from "./check-titles.ts";
 import { useText } from "./messages.ts";
 import { healthLink, unmutedFindings, useHealthReport } from "./report.ts";
@@ -13,7 +14,7 @@ import { StatusIcon, statusColors } from "./status.tsx";
 /** Returns null if the current page has no banner. */
 export function useBannerReport(): ApiHealthReport | null {
   const { data: report } = useHealthReport();
-  const isHome = useMatch("/projects") !== null;
+  const isHome = useMatch(homeLink) !== null;
   const isHealthPage = useMatch(healthLink) !== null;
   if (report === undefined || report.status === "ok" || isHealthPage) return null;
   return report.status === "error" || isHome ? report : null;

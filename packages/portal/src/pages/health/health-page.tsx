@@ -5,6 +5,7 @@ import type { ApiHealthFinding, ApiHealthReport } from "@sampan/registry/schema"
 import { BellOff, CircleCheck, RefreshCw } from "lucide-react";
 import { type ReactNode, useState } from "react";
 import { send } from "../../api/client.ts";
+import { consolePart } from "../../api/console.ts";
 import { useAction } from "../../api/queries.ts";
 import { PageHeader, Section } from "../../components/page.tsx";
 import { EmptyState, Loaded } from "../../components/states.tsx";
@@ -15,6 +16,8 @@ import { MuteDialog } from "./mute-dialog.tsx";
 import { MutesTable } from "./mutes-table.tsx";
 import { Remedy } from "./remedy.tsx";
 import { unmutedFindings, useHealthReport } from "./report.ts";
+
+const hints = { registry: "doctorHint", supernode: "supernodeHint", store: "storeHint" } as const;
 
 export function HealthPage(): ReactNode {
   const t = useText();
@@ -37,7 +40,7 @@ export function HealthPage(): ReactNode {
       <Stack gap="xl">
         <Loaded query={report}>{(data) => <Report report={data} />}</Loaded>
         <Text size="sm" c="dimmed">
-          <Remedy text={t("doctorHint")} />
+          <Remedy text={t(hints[consolePart ?? "registry"])} />
         </Text>
       </Stack>
     </>

@@ -10,6 +10,9 @@ export const { useText } = defineMessages(
       "What needs attention, and how to fix it. A finding clears by itself once its cause is gone.",
     doctorHint:
       "`sampan doctor` also tests the proxy in front of the registry, and works while the database is down.",
+    supernodeHint: "`sampan agent doctor` checks one node, when it is run there.",
+    storeHint:
+      "This page has no login, so it hides the details. `sampan doctor --pd HOST:PORT` shows them.",
     checkNow: "Check now",
     checked: "The checks have run",
     ok: "Healthy",
@@ -49,6 +52,8 @@ export const { useText } = defineMessages(
     title: "健康状态",
     description: "需要处理的问题及其解决方法。原因消除后，问题会自动消失。详情由服务器以英文提供。",
     doctorHint: "`sampan doctor` 还会检查仓库服务前的代理，数据库故障时也能使用。",
+    supernodeHint: "在节点上运行 `sampan agent doctor` 可检查该节点。",
+    storeHint: "此页面无需登录，因此不显示详情。可运行 `sampan doctor --pd HOST:PORT` 查看。",
     checkNow: "立即检查",
     checked: "检查已完成",
     ok: "健康",

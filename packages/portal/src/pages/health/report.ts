@@ -3,6 +3,7 @@
 import type { ApiHealthFinding, ApiHealthReport } from "@sampan/registry/schema";
 import { type UseQueryResult, useQuery } from "@tanstack/react-query";
 import { isRejected, noSessionRenewal, send } from "../../api/client.ts";
+import { remotePd } from "../../api/console.ts";
 import { keyOf } from "../../api/queries.ts";
 import { useSession } from "../../api/session.ts";
 
@@ -17,7 +18,7 @@ export function useHealthReport(): UseQueryResult<ApiHealthReport> {
   return useQuery({
     // With this key, a user who loses the role also loses the cached report.
     queryKey: [keyOf("GET /system/health"), isAdmin],
-    enabled: isAdmin,
+    enabled: isAdmin && remotePd === undefined,
     refetchInterval: ({ state }) => !isRejected(state.error) && pollMs,
     queryFn: ({ signal }) => send("GET /system/health", { headers: noSessionRenewal, signal }),
   });
