@@ -12,7 +12,8 @@ interface Sent {
   /** Weak, because a closed link holds its buffers. */
   readonly link: WeakRef<Link>;
   readonly at: number;
-  readonly state: string;
+  /** The state, with its cause once the pull has ended. */
+  readonly outcome: string;
   /** Changes with anything that is worth a report. */
   readonly summary: string;
   readonly bytes: PullBytes;
@@ -45,6 +46,7 @@ export class PullReporter {
     if (progress === null) return true;
     const { image, manifests, size } = pull;
     const { cause, movedBytes, state } = progress;
+    const outcome = state === "pulling" ? state : `${state} ${cause}`;
     const total = { ...pull.bytes };
     const summary = [state, cause, movedBytes, ...Object.values(total)].join();
     const sent = this.#sent.get(pull) ?? new Map<string, Sent>();
@@ -59,14 +61,14 @@ export class PullReporter {
       // An earlier owner goes on getting reports, or it would show the node as pulling for ever.
       if (earlier === undefined ? name !== owner : last?.summary === summary) continue;
       if (
-        last?.state === state &&
+        last?.outcome === outcome &&
         now - last.at < intervalMs[state === "pulling" ? state : "ended"]
       ) {
         isCurrent = false;
         continue;
       }
       const added = subtract(total, earlier?.bytes ?? noBytes);
-      sent.set(name, { link: new WeakRef(link), at: now, state, summary, bytes: total });
+      sent.set(name, { link: new WeakRef(link), at: now, outcome, summary, bytes: total });
       link.send({ type: "pull-report", image, manifests, size, total, added, ...progress });
     }
     return isCurrent;

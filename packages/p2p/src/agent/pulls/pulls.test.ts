@@ -182,7 +182,7 @@ scenario("a preheat is a roll-out of its tag, which a later pull continues", asy
   const image = { registry: "registry.example", repository, reference: "v1", credential: "" };
   const content = { type: "image", ...image, platforms: [] } as const;
   s.supernode.supernode.preheat.start({ content, scope: { type: "all" } });
-  await s.clock.sleep(200_000);
+  await s.clock.sleep(5_000);
   await pull(s.a, "v1", v1);
   await s.clock.sleep(100);
   deepEqual(seen(s.supernode), ["v1: a done, b done preheated"]);

@@ -43,9 +43,10 @@ export function rank(rows: readonly NodeRow[], nowMs: number): RankedRow[] {
   }: (typeof timed)[number]): Reason | null => {
     if (cause !== "network" && cause !== "client") return cause === "none" ? null : cause;
     if (durationMs < slowMsMin) return null;
-    // A slow client is a fact of the node itself, while a slow link needs a comparison.
-    if (cause === "client") return "slow-client";
-    return bytesPerSecond < slowShare * usual ? "slow-link" : null;
+    const isSlow = bytesPerSecond < slowShare * usual;
+    if (cause === "network") return isSlow ? "slow-link" : null;
+    // A slow link can be told only by comparison, but a slow client also on its own.
+    return isSlow || rows.length === 1 ? "slow-client" : null;
   };
   const order = ({ state }: NodeRow): number => pullStates.indexOf(state);
   return timed
