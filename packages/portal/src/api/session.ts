@@ -47,7 +47,8 @@ function required<Value>(value: Value | null, hook: string): Value {
 export async function loadSession(): Promise<Session> {
   // A console has only an administrator's pages, and its server decides what they reveal.
   if (consolePart !== null) {
-    return { user: null, isAdmin: true, info: {}, registryHost: "", isPlainHttp: true };
+    const info = { auth_mode: "", self_registration: false };
+    return { user: null, isAdmin: true, info, registryHost: "", isPlainHttp: true };
   }
   const info = await send("GET /systeminfo");
   const isOpen = info.sampan_auth === "none";

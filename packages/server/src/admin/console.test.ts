@@ -278,9 +278,12 @@ test("a port that is more open than PD's own shows no address, label or member's
   const tls = { tlsCertificate: join(folder, "tls.crt"), tlsKey: join(folder, "tls.key") };
   await writeFile(tls.tlsCertificate, certificate);
   await writeFile(tls.tlsKey, key, { mode: 0o600 });
+  // The process does not trust its own certificate.
+  const tlsCa = join(folder, "ca.crt");
+  await writeFile(tlsCa, makeKeyPair({ name: "client.test" }).certificate);
   const flags = {
     ...tls,
-    tlsCa: tls.tlsCertificate,
+    tlsCa,
     statusListen: "127.0.0.1:0",
     labels: "zone=secret",
   };

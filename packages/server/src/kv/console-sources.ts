@@ -25,12 +25,13 @@ import type { KvReport, StoreFailure } from "@sampan/registry";
 import type { ConsoleDeps } from "@sampan/registry/console";
 import type { ApiHealthFinding, ApiHealthReport } from "@sampan/registry/schema";
 import { type ClusterSources, createClusterSources } from "./cluster-sources.ts";
+import type { OwnPd } from "./console.ts";
 import type { KvIdentity } from "./identity.ts";
+import { createLocalTransport } from "./local-transport.ts";
 import { tlsOf } from "./remote-pd.ts";
 
 export interface ClusterConsoleDeps {
-  /** The PD in this process. It finds the leader. */
-  readonly endpoint: string;
+  readonly pd: OwnPd;
   readonly identity: KvIdentity | null;
   readonly hidesAddresses: boolean;
   /** Returns null unless this process is PD's leader. */
@@ -50,8 +51,11 @@ export function describeCluster(
 ): ConsoleDeps {
   signal.throwIfAborted();
   const { clock } = env;
-  const { identity } = deps;
-  const reader = createStateReader(env, createGrpcTransport(tlsOf(identity)), [deps.endpoint]);
+  const { identity, pd } = deps;
+  const reader =
+    typeof pd === "string"
+      ? createStateReader(env, createGrpcTransport(tlsOf(identity)), [pd])
+      : createStateReader(env, createLocalTransport(pd), ["localhost:0"]);
   signal.addEventListener("abort", () => reader.close());
 
   // The leader's checks run all the time. Any other member runs them only while a page is open.
@@ -106,7 +110,7 @@ export function reportForVisitors(found: readonly Finding[]): ApiHealthReport {
     findings: [...findings.values()],
     mutes: [],
     checks: checks.map(({ name }) => name),
-    titles: Object.fromEntries(checks.map(({ name, title }) => [name, title])),
+    titles: Object.fromEntries(checks.map(({ name, title = name }) => [name, title])),
   };
 }
 

@@ -3,6 +3,7 @@
 
 import type { Env } from "@sampan/env";
 import type { Finding } from "@sampan/env/health";
+import type { Route } from "@sampan/kv/rpc";
 import type { ConsoleDeps } from "@sampan/registry/console";
 import { consoleOnDemand, type LoadConsole } from "../admin/console.ts";
 import type { Closers } from "../closers.ts";
@@ -10,10 +11,13 @@ import { type Address, formatAddress, isLoopback } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
 import type { KvIdentity } from "./identity.ts";
 
+/** The address of a member, which finds the leader, or the methods of a PD that has no other members. */
+export type OwnPd = string | readonly Route[];
+
 export interface KvConsole {
   readonly load: LoadConsole;
-  /** Takes the address of this process's PD. The cluster's pages wait for it. */
-  serve(pd: string): void;
+  /** The cluster's pages wait for this call. */
+  serve(pd: OwnPd): void;
   /** Takes the findings of each round of checks, or null if this process is not PD's leader. */
   readonly record: (findings: readonly Finding[] | null) => void;
 }
@@ -34,12 +38,12 @@ export function createKvConsole(
   const hidesAddresses = !isPdAsOpen(config, remote ?? [config.pdListen], ports);
   const closing = new AbortController();
   closers.add("console", async () => closing.abort());
-  let pd: string | null = null;
+  let pd: OwnPd | null = null;
   let findings: readonly Finding[] | null = null;
 
-  async function describe(endpoint: string): Promise<ConsoleDeps> {
+  async function describe(own: OwnPd): Promise<ConsoleDeps> {
     const { describeCluster } = await import("./console-sources.ts");
-    const deps = { endpoint, identity, hidesAddresses, leaderFindings: () => findings };
+    const deps = { pd: own, identity, hidesAddresses, leaderFindings: () => findings };
     return describeCluster(env, deps, closing.signal);
   }
 
@@ -51,8 +55,8 @@ export function createKvConsole(
         remotePd: hidesAddresses ? [] : remote.map(formatAddress),
       });
     }),
-    serve(address) {
-      pd = address;
+    serve(own) {
+      pd = own;
     },
     record(latest) {
       findings = latest;

@@ -37,6 +37,8 @@ export interface PdDeps {
 
 export interface OpenPlacement {
   readonly pd: LocalPlacementDriver;
+  /** Its gRPC methods. */
+  readonly answers: readonly Route[];
   /** Starts serving and returns the advertised `host:port`. */
   listen(): Promise<string>;
 }
@@ -71,6 +73,7 @@ export async function openPlacement(
   ];
   return {
     pd,
+    answers,
     async listen() {
       const port = { config, identity, answers, ask: pd.page };
       const { address, url } = await listenForPlacement(env, port, closers);

@@ -280,7 +280,6 @@ async function openNode(env: NodeEnv, node: Node, closers: Closers): Promise<Ope
   const background = createBackground(env, life);
   closers.add("background tasks", () => background.stop());
   const pd = await openedPd.join({ store, address, statusAddress }, background);
-  pages.serve(pd);
   const resolveLocks = lockCleanerOf(env, { pd, identity, apiVersion: config.apiVersion });
   background.start("store maintenance", (until) =>
     store.run(until, resolveLocks).catch((error: unknown) => {
@@ -400,7 +399,9 @@ async function openPd(
             runPeriodically(env.clock, { intervalMs: diskReportMs, run }, until),
           );
         }
-        return await listen();
+        const listening = await listen();
+        parts.pages.serve(openedPd.answers);
+        return listening;
       },
     };
   }

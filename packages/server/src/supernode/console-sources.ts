@@ -24,7 +24,7 @@ export function describeConsole(
   monitor: Pick<SwarmMonitor, "report">,
 ): ConsoleDeps {
   const checks = [...swarmChecks, clockLeap, checkFailed];
-  const titles = Object.fromEntries(checks.map(({ name, title }) => [name, title]));
+  const titles = Object.fromEntries(checks.map(({ name, title = name }) => [name, title]));
   return {
     part: "supernode",
     sources: {
