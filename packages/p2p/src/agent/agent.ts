@@ -221,10 +221,8 @@ export function createAgent(env: Env, deps: AgentDeps, options: AgentOptions): A
     runtimePulls,
     remoteStarts,
   });
-  const preheat = new PreheatWorker(env, {
-    ...withPullReports(loader, pulls),
-    remove: deps.removeCached,
-  });
+  const reporting = withPullReports(loader, pulls);
+  const preheat = new PreheatWorker(env, { ...reporting, remove: deps.removeCached });
   const offer = (digest: Digest): Promise<void> => downloads.offer(digest);
   const heldReads = new HeldReads(env, { store, offer, standby }, options.uploadRate ?? null);
   const sharing =

@@ -122,7 +122,7 @@ async function until(
   }
 }
 
-test("the job port shows what an origin sent, and nothing for layers in the supernode's cache", async (context) => {
+test("the job port shows what an origin sent, and nothing for cached layers", async (context) => {
   const [origin, swarm] = [await startOrigin(context), await startSwarm(context)];
   const [a, b] = [await swarm.agent("a"), await swarm.agent("b")];
   await pull(a, origin.registry, "team/cold");

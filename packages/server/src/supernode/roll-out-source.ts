@@ -1,4 +1,4 @@
-// Reports a supernode's roll-outs to the management API, to its job port and to the visitors of its admin port.
+// Reports a supernode's roll-outs to the management API, its job port and the visitors of its admin port.
 
 import { createHmac } from "node:crypto";
 import type { Env } from "@sampan/env";

@@ -1,4 +1,4 @@
-// Assigns each byte that this supernode reads from an origin to at most one roll-out: the latest to have begun
+// Assigns each byte that the supernode reads from an origin to at most one roll-out: the latest to have begun
 // with that blob. Bytes that precede the first node's pull, as in a preheat, wait for it.
 
 import type { Clock } from "@sampan/env";

@@ -1,4 +1,4 @@
-// A supernode gives a receipt with each manifest that it serves, and accepts a report about an image only with
+// A supernode gives a receipt with each manifest that it serves, and accepts a report on an image only with
 // the receipt for its exact name. So a node cannot report on an image that its clients may not pull. All
 // supernodes of a cluster compute the same receipts, also after a restart.
 
@@ -30,7 +30,7 @@ export class Receipts {
     return receipt;
   }
 
-  /** A name such as `a/../b` is invalid even if a registry has accepted it, since it looks like one in `a`. */
+  /** A name such as `a/../b` is invalid even if a registry accepts it, since it looks like one in `a`. */
   isValid(image: PulledImage): boolean {
     return (
       parseRepositoryName(image.repository).ok && isSameReceipt(this.issue(image), image.receipt)

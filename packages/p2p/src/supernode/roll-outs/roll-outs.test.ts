@@ -69,7 +69,7 @@ test("a report needs the receipt for its exact name", () => {
   equal(rollOuts.list()[0]?.counts.done, 1);
 });
 
-test("the slowest node comes first with its reason, and an old agent is not shown as lacking the image", () => {
+test("the slowest node comes first with its reason, and an old agent is not reporting", () => {
   const { connect, latest, report } = setUp();
   for (const node of ["a", "b", "a"]) report(node);
   report("disk", { cause: "client", durationMs: 9_000 });

@@ -1,4 +1,4 @@
-// Records which nodes have pulled which image, from the reports of their agents (ADR 0071). It has no timer and
+// Records which nodes have pulled which image, from the agents' reports (ADR 0071). It has no timer and
 // stores nothing: agents report their recent pulls again after a supernode restarts.
 
 import { createHash } from "node:crypto";
