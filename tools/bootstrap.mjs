@@ -38,7 +38,7 @@ const commands = {
       ? node([`test/dist/clients/${args[0]}/main.js`, ...args.slice(1)])
       : node(["test/dist/clients/main.js", ...args]),
   demo: (args) => node(["test/dist/clients/portal/demo/main.js", ...args]),
-  screenshots: () => node(["test/dist/clients/portal/screenshots.js"]),
+  screenshots: (args) => node(["test/dist/clients/portal/screenshots.js", ...args]),
   conformance: (args) => node(["test/dist/conformance/main.js", ...args]),
   soak: (args) => node(["tools/suites/main.mjs", "soak", ...args]),
   s3: (args) => node(["test/dist/s3/main.js", ...args]),

@@ -122,6 +122,7 @@ export async function startAgent(options: AgentOptions): Promise<AgentNode> {
 
 export interface Supernode {
   readonly daemon: Daemon;
+  readonly adminListen: string;
   readonly invitation: Invitation;
   restart(): Promise<void>;
 }
@@ -143,6 +144,7 @@ export async function startSupernode(
   const start = () => startNode(["serve", "supernode"], nodeOptions);
   let daemon = await start();
   return {
+    adminListen,
     invitation: await invite(join(folder, "data"), listen, variables).catch(
       async (error: unknown) => {
         await end(daemon);

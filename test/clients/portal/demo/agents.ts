@@ -6,9 +6,13 @@ import { type AgentNode, type Invitation, startAgent } from "../../swarm/cluster
 import { administrator } from "./site.ts";
 
 export interface AgentSpec {
+  /** The host name that the agent sees. By default all agents have this machine's. */
+  readonly name?: string;
   readonly zone: string;
   /** The agent's `downloadLimit` for each second, such as `256KiB`. The least is `64KiB`. */
   readonly downloadLimit?: string;
+  /** The agent reads it at each start. It sets the limit only if `downloadLimit` is empty. */
+  readonly configFile?: string;
 }
 
 export interface AgentsOptions {
@@ -26,12 +30,15 @@ export interface AgentsOptions {
 export async function startAgents(options: AgentsOptions): Promise<AgentNode[]> {
   const { folder, invitation, registry } = options;
   const started: AgentNode[] = [];
-  for (const [index, { zone, downloadLimit = "off" }] of options.agents.entries()) {
+  for (const [index, { name, zone, downloadLimit = "off", configFile = "" }] of options.agents.entries()) {
     const agent = await startAgent({
       folder: join(folder, `agent-${index}`),
       invitation,
       environment: {
+        ...(name !== undefined && { NODE_OPTIONS: withHostName(name) }),
+        SAMPAN_CONFIG: configFile,
         SAMPAN_ZONE: zone,
+        SAMPAN_CACHE: "256MiB",
         SAMPAN_DOWNLOAD_LIMIT: downloadLimit,
         SAMPAN_DEFAULT_REGISTRY: registry,
         SAMPAN_PLAIN_HTTP: registry,
@@ -41,6 +48,16 @@ export async function startAgents(options: AgentsOptions): Promise<AgentNode[]> 
     started.push(agent);
   }
   return started;
+}
+
+/** An agent is named after its host, and only root can give a process a host name of its own. */
+function withHostName(name: string): string {
+  const script = `import os from "node:os";
+    import { syncBuiltinESMExports } from "node:module";
+    os.hostname = () => ${JSON.stringify(name)};
+    syncBuiltinESMExports();`;
+  const inherited = process.env["NODE_OPTIONS"] ?? "";
+  return `${inherited} --import=data:text/javascript,${encodeURIComponent(script)}`;
 }
 
 /** Pulls as the demo's administrator. For an index, it pulls every platform. */

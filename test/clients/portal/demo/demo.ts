@@ -31,6 +31,8 @@ export interface DemoOptions {
   readonly folder: string;
   /** `HOST:PORT`. The default is a free loopback port. */
   readonly listen?: string | undefined;
+  /** The `store` setting of the first registry. The default is the embedded store. */
+  readonly store?: string;
   /** More advisories for the npm ecosystem. */
   readonly advisories?: readonly TestRecord[];
   /** Registers a cleanup, which must run even if the start fails. */
@@ -61,6 +63,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
       SAMPAN_ADVISORY_FEED: feed,
       SAMPAN_BACKUP_TO: join(folder, "backups"),
       SAMPAN_BACKUP_KEEP: "7",
+      ...(options.store !== undefined && { SAMPAN_STORE: options.store }),
       ...loopbackWebhooks,
       ...swarm.environment,
     },

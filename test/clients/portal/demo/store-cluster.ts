@@ -93,8 +93,20 @@ async function isReplicated(pd: string): Promise<boolean> {
   return voters.length > 0 && voters.every(({ length }) => length === sites.length);
 }
 
+/** Starts a continuous backup to a directory, and resolves when its first full backup exists. */
+export async function startBackup(
+  { pd }: StoreCluster,
+  directory: string,
+  atEnd: AtEnd,
+): Promise<void> {
+  const args = [sampanProgram(), "kv", "backup", directory, "--continuous", "--pd", pd];
+  const daemon = startDaemon(process.execPath, args, { logFile: `${directory}.log` });
+  atEnd(daemon.stop);
+  await daemon.waitFor("the first backup", () => daemon.output().includes("created backup"));
+}
+
 export interface Traffic {
-  /** Stops the workload. Throws if one of its requests has failed. */
+  /** Stops the workload. Throws if a request has failed before. */
   stop(): Promise<void>;
 }
 
@@ -120,13 +132,17 @@ export async function startTraffic({ pd }: StoreCluster, pauseMs = 100): Promise
       await writeAndRead(client, keysOf(ranges[round % ranges.length] ?? hotRange, round, 1));
       await sleep(pauseMs);
     }
-  })().finally(() => client.close());
+  })().catch((error: unknown) => {
+    if (!isStopped) throw error;
+  });
   // `stop` reports the failure.
   running.catch(() => {});
   return {
-    stop() {
+    async stop() {
       isStopped = true;
-      return running;
+      // This ends a request that would otherwise be retried while the cluster stops.
+      await client.close();
+      await running;
     },
   };
 }

@@ -20,7 +20,11 @@ export interface DemoSwarm {
   pullImages(): Promise<void>;
 }
 
-const zones = ["east", "east", "west"];
+const specs = [
+  { name: "east-1", zone: "east" },
+  { name: "east-2", zone: "east" },
+  { name: "west-1", zone: "west" },
+];
 /** Peers matter most for large layers, and the other images have only small ones. */
 const weightsBytes = 16 * 1024 * 1024;
 const images = [
@@ -40,6 +44,7 @@ export async function startDemoSwarm(
     SAMPAN_PREHEAT_TOKEN: randomUUID(),
     SAMPAN_SOURCES: host,
     SAMPAN_PLAIN_HTTP: host,
+    SAMPAN_SUPERNODE_CACHE: "256MiB",
   };
   const supernode = await startSupernode(join(folder, "supernode"), {
     ...shared,
@@ -66,7 +71,6 @@ export async function startDemoSwarm(
         model,
         "1.0",
       );
-      const specs = zones.map((zone) => ({ zone }));
       agents.push(
         ...(await startAgents({ folder, invitation, registry: host, agents: specs, atEnd })),
       );

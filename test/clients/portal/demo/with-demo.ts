@@ -3,19 +3,18 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Demo, startDemo } from "./demo.ts";
+import type { DemoOptions } from "./demo.ts";
 
 /** Stops the servers and deletes their data when `use` ends. */
-export async function withDemo(
-  listen: string | undefined,
-  use: (demo: Demo) => Promise<void>,
+export async function withDemoFolder(
+  use: (place: Pick<DemoOptions, "folder" | "atEnd">) => Promise<void>,
 ): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), "sampan-demo-"));
   const stops: (() => Promise<void>)[] = [];
   try {
-    await use(await startDemo({ folder, listen, atEnd: (stop) => stops.push(stop) }));
+    await use({ folder, atEnd: (stop) => stops.push(stop) });
   } finally {
-    await Promise.all(stops.map((stop) => stop()));
+    await Promise.allSettled(stops.map((stop) => stop()));
     await rm(folder, { recursive: true, force: true });
   }
 }
