@@ -4,6 +4,7 @@
 
 import { type Env, isDueAt, ok } from "@sampan/env";
 import type { Store } from "@sampan/kv/txn";
+import type { RepositoryName } from "@sampan/oci/model";
 import { listRepositories } from "../../../content/repositories/repositories.ts";
 import { findCursor } from "../../../events/cursors.ts";
 import { keyAfter, underAfter } from "../../../meta/keys.ts";
@@ -40,6 +41,14 @@ export interface SizeMeasurer {
   hurry(): void;
 }
 
+interface Page {
+  readonly changed: readonly SizeState[];
+  /** The names in the page's range that have a size and no repository. */
+  readonly gone: readonly RepositoryName[];
+  /** Null on the last page. */
+  readonly last: RepositoryName | null;
+}
+
 interface Measurement {
   readonly state: SizeState;
   readonly total: Total;
@@ -62,17 +71,16 @@ export function createSizeMeasurer(env: Env, store: Store): SizeMeasurer {
     return result;
   }
 
-  /** Also lists the sizes in the page's range whose repositories are gone. */
-  function readPage(after: string | null, recounts: boolean) {
+  function readPage(after: string | null, recounts: boolean): Promise<Page> {
     return withSnapshot(store, async (reader) => {
       const page = await listRepositories(reader, {
         project: null,
         after,
         limit: repositoriesPage,
       });
-      const last = page.more ? page.repositories.at(-1)?.name : undefined;
+      const last = (page.more && page.repositories.at(-1)?.name) || null;
       const rest = underAfter(measuredSizes.prefix, after);
-      const range = last === undefined ? rest : { ...rest, end: keyAfter(measuredSizes.key(last)) };
+      const range = last === null ? rest : { ...rest, end: keyAfter(measuredSizes.key(last)) };
       const limit = 2 * repositoriesPage;
       const [states, stored, counts] = await Promise.all([
         readSizeStates(reader, page.repositories),
@@ -143,9 +151,9 @@ export function createSizeMeasurer(env: Env, store: Store): SizeMeasurer {
     const recounts = clock.monotonic() >= recountAtMs;
     if (isFrozen || (seq !== null && seq === settledSeq && !recounts)) return;
     let isSettled = true;
-    for (let after: string | null | undefined = null; after !== undefined; ) {
-      const from: string | null = after;
-      const { changed, gone, last } = await paced(signal, () => readPage(from, recounts));
+    let after: string | null = null;
+    do {
+      const { changed, gone, last }: Page = await paced(signal, () => readPage(after, recounts));
       if (gone.length > 0) {
         await runTransaction(store, async (transaction) =>
           ok(gone.map((name) => measuredSizes.delete(transaction, name))),
@@ -159,7 +167,7 @@ export function createSizeMeasurer(env: Env, store: Store): SizeMeasurer {
         if (isStored !== true) isSettled = false;
       }
       after = last;
-    }
+    } while (after !== null);
     settledSeq = isSettled ? seq : null;
     if (recounts) recountAtMs = clock.monotonic() + recountEveryMs;
   }
