@@ -39,8 +39,8 @@ export const actionsFlow: TabCheck = {
 
     await button(await openDialog(page, "Add a node"), "Create a join token").click();
     await dialog.getByText("shown only once").waitFor();
-    const token =
-      (await dialog.getByText(/^sampan agent join /).innerText()).split(" ").at(-1) ?? "";
+    const command = await dialog.getByText(/^sampan agent join /).textContent();
+    const token = command?.split(" ").at(-1) ?? "";
     ok(token.length > 20);
     await submit(dialog, "Close");
 
