@@ -19,7 +19,7 @@ import {
   swarmPreheatSchema,
 } from "../../schema/index.ts";
 import { digestsMax, listImageDigests } from "./image-digests.ts";
-import { summarizeJob } from "./job-summary.core.ts";
+import { summarizeJob } from "./job-summary.ts";
 import { type JobPort, type Supernodes, whyUnusable } from "./supernodes.ts";
 
 export interface SwarmJobDeps {
