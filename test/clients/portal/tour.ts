@@ -96,6 +96,7 @@ async function administrationStops({ api }: DemoSite): Promise<Stop[]> {
   const policy = `/admin/replication/${execution?.policy_id}`;
   return [
     ["/admin", "Stored blobs", both],
+    ["/admin/history", "Mean latency", both],
     ["/admin/health", "Check now", both],
     ["/admin/security", "SAMPLE-1001", both],
     ["/admin/security/vulnerabilities", "sample-router"],

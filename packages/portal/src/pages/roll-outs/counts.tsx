@@ -93,5 +93,5 @@ export function CountsLegend({ rollOut }: RollOutProps): ReactNode {
 }
 
 function colorOf(state: RollOutNodeState): string {
-  return `var(--mantine-color-${stateColors[state]}-${state === "done" || state === "failed" ? 7 : 5})`;
+  return `var(--mantine-color-${stateColors[state]}-${state === "done" || state === "failed" ? 8 : 3})`;
 }

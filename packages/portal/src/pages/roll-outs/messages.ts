@@ -77,7 +77,7 @@ export const { useText } = defineMessages(
   {
     title: "分发进度",
     description: "各镜像在通过代理拉取的节点上的分发情况。",
-    filter: "按镜像、标签或摘要筛选",
+    filter: "按镜像、Tag 或摘要筛选",
     image: "镜像",
     hiddenImage: "已隐藏的镜像",
     none: "没有分发记录",

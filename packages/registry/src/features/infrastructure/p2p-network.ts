@@ -17,7 +17,11 @@ export function createP2pReader(
     });
   return async (timeoutMs) => {
     const { supernode } = p2p.status();
-    const own = supernode && { supernode, nodes: [...p2p.nodes()], downloads: [...p2p.downloads()] };
+    const own = supernode && {
+      supernode,
+      nodes: [...p2p.nodes()],
+      downloads: [...p2p.downloads()],
+    };
     const gathered = (await gather?.({ hasOwn: own !== undefined, timeoutMs })) ?? [];
     const readings = gathered.map(
       ({ url, result }): Reading =>
