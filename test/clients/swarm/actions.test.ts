@@ -45,14 +45,14 @@ test("an administrator operates the swarm as far as its supernodes allow", async
   const options = { adminListen: await freeAddress(), environment, logFile: join(folder, "log") };
   running.push(await startNode(["serve", "registry"], options));
   const call = async (line: string, body?: object, secret = login.password) => {
-    const [method, path] = line.split(" ");
+    const [method = "", path] = line.split(" ");
     const response = await fetch(`http://${host}/api/v2.0${path}`, {
       method,
       headers: {
         authorization: basic(secret),
         ...(body && { "content-type": "application/json" }),
       },
-      body: body && JSON.stringify(body),
+      body: body ? JSON.stringify(body) : null,
     });
     const text = await response.text();
     return { status: response.status, text, json: JSON.parse(text || "null") };
@@ -79,7 +79,7 @@ test("an administrator operates the swarm as far as its supernodes allow", async
 
   // The preheat token gives no power over nodes, even if it manages the keys.
   for (const line of [`PUT evictions/${someNode}`, "POST join-tokens", "POST cache-removals"]) {
-    const [method, path] = line.split(" ");
+    const [method = "", path] = line.split(" ");
     const headers = { authorization: `Bearer ${preheatToken}` };
     equal((await fetch(`http://${a}/nodes/${path}`, { method, headers, body: "{}" })).status, 403);
   }

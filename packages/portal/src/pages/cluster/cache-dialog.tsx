@@ -31,7 +31,10 @@ export function CacheDialog({ action, image: given, onClose }: CacheDialogProps)
   const [job, setJob] = useState<ApiSwarmJob | null>(null);
   const image = given ?? parseImageName(typed, registryHost);
   const name = image && formatImageName(image);
-  const title = name && (given || job) ? t(`${action}Named`, { image: name }) : t(`${action}Title`);
+  // A whole digest does not fit in the title.
+  const short = name?.replace(/(@\w+:\w{12})\w+$/, "$1");
+  const title =
+    short && (given || job) ? t(`${action}Named`, { image: short }) : t(`${action}Title`);
 
   if (job !== null) {
     return (

@@ -9,6 +9,7 @@ import { useAction, useJson } from "../../api/queries.ts";
 import { ErrorAlert } from "../../components/states.tsx";
 import { useFormats } from "../../components/values.tsx";
 import { useCommonText } from "../../i18n/shared-messages.ts";
+import { Remedy } from "../health/remedy.tsx";
 import { useText } from "./action-messages.ts";
 import { percent } from "./figures.ts";
 import { Reasons } from "./swarm-control.tsx";
@@ -90,7 +91,7 @@ function Ended({ job: { state, nodes, error } }: { readonly job: ApiSwarmJob }):
       icon={<CircleAlert size={18} />}
       title={title}
     >
-      {error}
+      <Remedy text={error ?? ""} />
     </Alert>
   );
 }
