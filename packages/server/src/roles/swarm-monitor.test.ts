@@ -3,6 +3,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { type Env, ok } from "@sampan/env";
+import { emptyView, type Span } from "@sampan/env/history";
 import { MiB, play, type VirtualSupernode } from "@sampan/p2p/agent/testing";
 import type { KeyStatus } from "@sampan/p2p/identity";
 import { createMemoryPieces } from "@sampan/p2p/pieces";
@@ -35,6 +36,7 @@ function watch(
     caExpiresMs: () => env.clock.now() + 365 * 86_400_000,
     isEvicted: (node: string) => evicted.has(node),
     createToken: () => "",
+    history: { read: (span: Span) => emptyView(span, 0) },
   };
   const monitor = createSwarmMonitor(env, () => viewOfSupernode(running), running.version);
   return async (ms: number): Promise<string[]> => {

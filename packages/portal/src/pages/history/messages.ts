@@ -6,6 +6,9 @@ export const { useText } = defineMessages(
   "history",
   {
     title: "History",
+    overview: "Overview",
+    registryTitle: "Registry activity",
+    registryDescription: "Pulls and pushes, on all registries that share this store.",
     span: "Period",
     hour: "Hour",
     day: "Day",
@@ -26,7 +29,7 @@ export const { useText } = defineMessages(
     space: "Space",
     blobs: "Blobs",
     from_peers: "From peers",
-    from_supernode: "From the supernode",
+    from_supernode: "From supernodes",
     from_origin: "From the origin",
     nodes: "Nodes",
     connected: "Connected",
@@ -40,6 +43,9 @@ export const { useText } = defineMessages(
   },
   {
     title: "历史",
+    overview: "概览",
+    registryTitle: "镜像仓库服务活动",
+    registryDescription: "共用此存储的所有镜像仓库服务上的拉取和推送。",
     span: "时段",
     hour: "小时",
     day: "天",
