@@ -47,8 +47,12 @@ export function layerViolation(from: string, to: string): string | null {
     const file = layerOf(importer) === 0 ? from : to;
     return `${file} is in no layer: move it to a feature or to a shared folder`;
   }
-  if (imported === "features/*/index.ts" && importer !== "registry.ts") {
-    return "only registry.ts may import a feature's index.ts";
+  if (
+    imported === "features/*/index.ts" &&
+    importer !== "registry.ts" &&
+    importer !== "console.ts"
+  ) {
+    return "only registry.ts and console.ts may import a feature's index.ts";
   }
   if (imported === "public/") return "public/ is for other packages: import the file itself";
   const apis = ["distribution/", "management/"];

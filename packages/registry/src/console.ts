@@ -2,7 +2,7 @@
 // It has no login, so the sources that it is given must hide what a visitor may not see (ADR 0020).
 
 import type { ServerResponse } from "node:http";
-import type { Env } from "@sampan/env";
+import type { Env, Timer } from "@sampan/env";
 import { RateLimiter } from "@sampan/env/async";
 import { memoryBudget } from "@sampan/env/memory";
 import { noRepositories } from "./core/repository-limit.ts";
@@ -71,7 +71,7 @@ const busyMsPerSecondMax = 250;
 /** A request that took longer was held up by that other work. */
 const chargedMsMax = 100;
 /** A client that does not read its response loses its place after this time. */
-const stallMsMax = 30_000;
+const responseMsMax = 60_000;
 
 const healthRoute = route({
   operation: "sampanGetHealthReport",
@@ -106,11 +106,15 @@ export async function createConsole(
     ...routes.filter(({ method, path }) => method === "GET" && served.includes(path)),
     ...(health ? withDeps(cacheReports(env.clock, { read: health }), [healthRoute]) : []),
   ]);
-  const inFlight = new Set<ServerResponse>();
+  const inFlight = new Map<ServerResponse, Timer>();
+  const release = (response: ServerResponse): void => {
+    inFlight.get(response)?.cancel();
+    inFlight.delete(response);
+  };
 
   return (request, response) => {
     // A pipelined response that is still queued emits no event when its connection closes.
-    for (const each of inFlight) if (each.req.socket.destroyed) inFlight.delete(each);
+    for (const each of inFlight.keys()) if (each.req.socket.destroyed) release(each);
     if (inFlight.size >= consoleRequestsMax) {
       response.setHeader("Retry-After", "1");
       return sendJsonError(
@@ -120,8 +124,11 @@ export async function createConsole(
         "too many requests are in flight; retry later",
       );
     }
-    inFlight.add(response);
-    response.once("close", () => inFlight.delete(response)).setTimeout(stallMsMax);
+    inFlight.set(
+      response,
+      env.clock.timer(responseMsMax, () => request.socket.destroy()),
+    );
+    response.once("close", () => release(response));
     return pathOf(request).startsWith(apiBase) ? api(request, response) : portal(request, response);
   };
 }

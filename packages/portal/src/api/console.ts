@@ -12,7 +12,7 @@ const named = metaOf("console");
 export const consolePart: ConsolePart | null =
   named === "supernode" || named === "store" ? named : null;
 
-/** Set in the console of a store whose PD runs in another process. It is empty if the addresses are hidden. */
+/** Set in the console of a store whose PD runs in another process. It is empty if addresses are hidden. */
 export const remotePd: readonly string[] | undefined = metaOf("console-pd")
   ?.split(",")
   .filter(Boolean);

@@ -17,7 +17,10 @@ export const { useText } = defineMessages(
     toStart: "Go to the start page",
     elsewhere: "This store's cluster has its pages on PD",
     elsewhereHint:
-      "The process that runs the placement driver (PD) prints their address when it starts. By default, it is on that machine: `http://127.0.0.1:20150/` for `sampan serve pd`, or `http://127.0.0.1:20180/` for `sampan kv up`. If PD listens beyond loopback, set `--pd-status-listen`.",
+      "The process that runs the placement driver (PD) prints their address when it starts. " +
+      "By default, it is on that machine: `http://127.0.0.1:20150/` for `sampan serve pd`, or " +
+      "`http://127.0.0.1:20180/` for `sampan kv up`. " +
+      "If PD listens beyond loopback, set `--pd-status-listen`.",
     pdAddresses: "PD runs at {{addresses}}.",
     storeStatus: "Status of this store",
     metrics: "Metrics",
@@ -89,7 +92,9 @@ export const { useText } = defineMessages(
     toStart: "前往首页",
     elsewhere: "此存储节点所在集群的页面由 PD 提供",
     elsewhereHint:
-      "运行 PD 的进程会在启动时输出页面地址。默认地址在该机器上：`sampan serve pd` 为 `http://127.0.0.1:20150/`，`sampan kv up` 为 `http://127.0.0.1:20180/`。如果 PD 监听的不是回环地址，请设置 `--pd-status-listen`。",
+      "运行 PD 的进程会在启动时输出页面地址。默认地址在该机器上：" +
+      "`sampan serve pd` 为 `http://127.0.0.1:20150/`，`sampan kv up` 为 `http://127.0.0.1:20180/`。" +
+      "如果 PD 监听的不是回环地址，请设置 `--pd-status-listen`。",
     pdAddresses: "PD 的地址：{{addresses}}。",
     storeStatus: "此节点的状态",
     metrics: "指标",

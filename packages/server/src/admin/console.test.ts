@@ -150,7 +150,7 @@ test("a supernode serves the portal to browsers, and its released paths as befor
   equal(response.resume().statusCode, 403);
 });
 
-test("a supernode's console hides closed registries, tags, zones and departed nodes, also from filters", async (context) => {
+test("a supernode's console hides names from its replies, filters and sort orders", async (context) => {
   const receivedBytes = { fromPeers: 0, fromSupernode: 0, fromSource: 0 };
   const figures = { receivedBytes, startedMs: 0, updatedMs: 0, lastSeenMs: 0, readBytes: 0 };
   const node = { ...figures, zone: "secret-zone", condition: null };

@@ -1,6 +1,6 @@
-// What the console of a cluster shows. Its port has no login, so it never shows a key, the name of a backup or
-// of a client, or an error text that PD has written. It also hides addresses, labels and the names of members
-// if PD's own port is better protected.
+// What the console of a cluster shows. Its port has no login, so it never shows a key, the name of a backup
+// or of a client, or an error text that PD has written. It also hides addresses, labels and the names of
+// members if PD's own port is better protected.
 
 import { type Env, err, ok, type Result } from "@sampan/env";
 import {
@@ -21,14 +21,17 @@ import {
   createStateReader,
   readPeerCertificate,
 } from "@sampan/kv/health";
+import type { Route } from "@sampan/kv/rpc";
 import type { KvReport, StoreFailure } from "@sampan/registry";
 import type { ConsoleDeps } from "@sampan/registry/console";
 import type { ApiHealthFinding, ApiHealthReport } from "@sampan/registry/schema";
 import { type ClusterSources, createClusterSources } from "./cluster-sources.ts";
-import type { OwnPd } from "./console.ts";
 import type { KvIdentity } from "./identity.ts";
 import { createLocalTransport } from "./local-transport.ts";
 import { tlsOf } from "./remote-pd.ts";
+
+/** The address of a member, which finds the leader, or the methods of a PD that has no other members. */
+export type OwnPd = string | readonly Route[];
 
 export interface ClusterConsoleDeps {
   readonly pd: OwnPd;

@@ -3,16 +3,13 @@
 
 import type { Env } from "@sampan/env";
 import type { Finding } from "@sampan/env/health";
-import type { Route } from "@sampan/kv/rpc";
 import type { ConsoleDeps } from "@sampan/registry/console";
 import { consoleOnDemand, type LoadConsole } from "../admin/console.ts";
 import type { Closers } from "../closers.ts";
 import { type Address, formatAddress, isLoopback } from "../config/config.ts";
 import type { KvConfig } from "../config/kv-config.ts";
+import type { OwnPd } from "./console-sources.ts";
 import type { KvIdentity } from "./identity.ts";
-
-/** The address of a member, which finds the leader, or the methods of a PD that has no other members. */
-export type OwnPd = string | readonly Route[];
 
 export interface KvConsole {
   readonly load: LoadConsole;

@@ -7,5 +7,8 @@ export const overviewRoutes: RouteObject[] = [
     index: true,
     lazy: async () => ({ Component: (await import("./overview-page.tsx")).OverviewPage }),
   },
-  { path: "history", lazy: async () => ({ Component: (await import("../history/history-page.tsx")).HistoryPage }) },
+  {
+    path: "history",
+    lazy: async () => ({ Component: (await import("../history/history-page.tsx")).HistoryPage }),
+  },
 ];
