@@ -8,6 +8,8 @@ import { createServer, request } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { freeAddress } from "@sampan/env/testing/ports";
 import { buildImage } from "@sampan/oci/testing";
 import type { ApiRollOut, ApiRollOutView } from "@sampan/registry/schema";
@@ -25,6 +27,7 @@ const name = "finds the throttled node of a roll-out, and follows it until every
 const repository = "library/app";
 /** At the slow node's limit this takes over four minutes, which is longer than any wait for the page. */
 const layerBytes = 16 * 1024 * 1024;
+const slowBytesPerSecond = 64 * 1024;
 const slowName = "<b>slow</b>";
 /** At so low a limit, the agent gives up on its peers after some time. A busy machine may show only that. */
 const slowReason = /Its link is slow or limited|It reads from the origin/;
@@ -67,11 +70,13 @@ async function follow(
   await tableRow(page, slowName).filter({ hasText: "Not pulled" }).waitFor();
   const figure = page.getByText("From the origin", { exact: true }).locator("..").locator("data");
   const originBytes = async () => Number(await figure.getAttribute("value"));
-  const sentBytes = origin.blobBytes();
+  const sentBytes = origin.blobBytes;
   ok(sentBytes > layerBytes);
   const agreeing = figure.and(page.locator(`[value="${sentBytes}"]`));
   await agreeing.waitFor().catch(async () => equal(await originBytes(), sentBytes));
 
+  // The agent's limit does not apply to the origin, to which it may fall back.
+  origin.isSlow = true;
   const slowPull = pullThrough(slow, repository, "v2").catch(() => "interrupted");
   const slowest = page.getByRole("list", { name: "Slowest nodes" }).getByRole("listitem").first();
   await slowest.filter({ hasText: slowName }).getByText(slowReason).waitFor();
@@ -84,6 +89,7 @@ async function follow(
   slow.daemon.process.kill("SIGKILL");
   equal(await slowPull, "interrupted");
   await slowest.getByText("It lost its connection during the pull").waitFor();
+  origin.isSlow = false;
   await writeFile(settings, "downloadLimit: off\n");
   await slow.restart();
   await pullThrough(slow, repository, "v2");
@@ -92,10 +98,7 @@ async function follow(
 
   // The killed agent never reported its last direct reads.
   const finalBytes = await originBytes();
-  ok(
-    sentBytes <= finalBytes && finalBytes <= origin.blobBytes(),
-    `the page has ${finalBytes} bytes`,
-  );
+  ok(sentBytes <= finalBytes && finalBytes <= origin.blobBytes, `the page has ${finalBytes} bytes`);
   const lone = ["swarm", "roll-outs", "--json", "--admin", supernode.adminListen];
   const [listed]: ApiRollOut[] = JSON.parse(await sampan(lone));
   const view = await site.api.read<ApiRollOutView>(`/p2p/roll-outs/${listed?.id}`);
@@ -118,7 +121,7 @@ async function audit({ page, settle }: Tab): Promise<void> {
 async function startSwarm({ folder, atEnd }: Workspace) {
   await mkdir(folder);
   const endpoint = await freeEndpoint();
-  const origin = await startCountingProxy(endpoint.host, atEnd);
+  const origin = await startOrigin(endpoint.host, atEnd);
   const preheatListen = await freeAddress();
   const token = { SAMPAN_PREHEAT_TOKEN: randomUUID() };
   const supernode = await startSupernode(join(folder, "supernode"), {
@@ -134,7 +137,7 @@ async function startSwarm({ folder, atEnd }: Workspace) {
   });
   atEnd(site.stop);
   const settings = join(folder, "slow-agent.yaml");
-  await writeFile(settings, "downloadLimit: 64KiB\noriginLimit: 64KiB\n");
+  await writeFile(settings, `downloadLimit: ${slowBytesPerSecond / 1024}KiB\n`);
   const agents = await startAgents({
     folder,
     invitation: supernode.invitation,
@@ -149,31 +152,28 @@ async function startSwarm({ folder, atEnd }: Workspace) {
   return { site, origin, supernode, agents, settings };
 }
 
-/** Forwards requests to the registry, and counts the bytes of the blobs that it sends. */
-async function startCountingProxy(registry: string, atEnd: Workspace["atEnd"]) {
-  let blobBytes = 0;
+/** Forwards requests to the registry, counts the bytes of the blobs that it sends, and can slow them. */
+async function startOrigin(registry: string, atEnd: Workspace["atEnd"]) {
+  const origin = { blobBytes: 0, isSlow: false };
+  async function* meter(chunks: AsyncIterable<Buffer>) {
+    for await (const chunk of chunks) {
+      origin.blobBytes += chunk.length;
+      yield chunk;
+      if (origin.isSlow) await sleep((1000 * chunk.length) / slowBytesPerSecond);
+    }
+  }
   const server = createServer((incoming, outgoing) => {
     const { method, url = "", headers } = incoming;
-    const forwarded = request(
-      `http://${registry}${url}`,
-      { method, headers, agent: false },
-      (response) => {
-        const { statusCode = 502 } = response;
-        if (url.includes("/blobs/") && statusCode < 300) {
-          response.on("data", (chunk: Buffer) => {
-            blobBytes += chunk.length;
-          });
-        }
-        response.pipe(outgoing.writeHead(statusCode, response.headers));
-      },
-    );
-    outgoing.on("close", () => forwarded.destroy());
-    incoming.pipe(forwarded.on("error", () => outgoing.destroy()));
+    const forwarded = request(`http://${registry}${url}`, { method, headers, agent: false });
+    forwarded.on("error", () => outgoing.destroy());
+    forwarded.on("response", (response) => {
+      const { statusCode = 502 } = response;
+      const body = url.includes("/blobs/") && statusCode < 300 ? meter(response) : response;
+      pipeline(body, outgoing.writeHead(statusCode, response.headers), () => forwarded.destroy());
+    });
+    incoming.pipe(forwarded);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   atEnd(async () => server.close().closeAllConnections());
-  return {
-    host: `127.0.0.1:${(server.address() as AddressInfo).port}`,
-    blobBytes: () => blobBytes,
-  };
+  return Object.assign(origin, { host: `127.0.0.1:${(server.address() as AddressInfo).port}` });
 }

@@ -89,4 +89,5 @@ Press Ctrl-C to stop everything and delete the data.`);
     }
   })();
   await Promise.race([repeating, once(signal, "abort")]);
+  console.log("Stopping…");
 }

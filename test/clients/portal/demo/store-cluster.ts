@@ -46,7 +46,7 @@ export async function startStoreCluster(folder: string, atEnd: AtEnd): Promise<S
   await mkdir(folder);
   const serve = (role: string, name: string, settings: Readonly<Record<string, string>>) => {
     const daemon = startDaemon(process.execPath, [sampanProgram(), "serve", role], {
-      environment: { SAMPAN_DATA: join(folder, name), SAMPAN_API_VERSION: "v2", ...settings },
+      environment: { SAMPAN_DATA: join(folder, name), ...settings },
       logFile: join(folder, `${name}.log`),
     });
     atEnd(() => end(daemon));
@@ -66,6 +66,7 @@ export async function startStoreCluster(folder: string, atEnd: AtEnd): Promise<S
       const listen = await freeAddress();
       const daemon = serve("kv", site, {
         SAMPAN_PD: pd,
+        SAMPAN_API_VERSION: "v2",
         SAMPAN_STORE_LISTEN: listen,
         SAMPAN_STATUS_LISTEN: "off",
         SAMPAN_LABELS: `zone=${site}`,

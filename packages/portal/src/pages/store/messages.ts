@@ -2,7 +2,7 @@
 
 import { defineMessages } from "../../i18n/messages.ts";
 
-export const { useText } = defineMessages(
+export const { useText, text } = defineMessages(
   "store",
   {
     storeTitle: "Key-value store",
@@ -72,6 +72,8 @@ export const { useText } = defineMessages(
     needsClusterHint: "This registry keeps its metadata in the embedded store or in PostgreSQL.",
     needsNewerPd: "This needs Sampan's PD, release 0.6.0 or later.",
     notResponding: "The store is not responding",
+    timedOut: "The request timed out. The page keeps trying.",
+    noConnection: "Cannot connect to the server of this page. The page keeps trying.",
     sites: "Sites",
     site: "Site",
     noSite: "No zone label",
@@ -191,6 +193,8 @@ export const { useText } = defineMessages(
     needsClusterHint: "此仓库的元数据保存在内嵌存储或 PostgreSQL 中。",
     needsNewerPd: "此功能需要 Sampan 0.6.0 或更高版本的 PD。",
     notResponding: "存储没有响应",
+    timedOut: "请求超时。页面会继续重试。",
+    noConnection: "无法连接到此页面的服务器。页面会继续重试。",
     sites: "站点",
     site: "站点",
     noSite: "无 zone 标签",

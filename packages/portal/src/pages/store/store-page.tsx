@@ -18,7 +18,6 @@ import { Viewed } from "./view.tsx";
 
 export function StorePage(): ReactNode {
   const { status, isCluster } = useStoreState();
-  // The list of stores comes from the same read of PD as the status.
   const cluster = status.data?.cluster;
   return (
     <Stack gap="lg">
@@ -32,7 +31,7 @@ export function StorePage(): ReactNode {
         )}
       </Viewed>
       {isCluster && <Sites />}
-      {cluster && <Stores />}
+      {isCluster && <Stores />}
       {isCluster && <Moves />}
       <HistoryCharts part="store" />
       {cluster && <Members members={cluster.members} />}

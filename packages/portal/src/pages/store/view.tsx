@@ -6,15 +6,18 @@ import { useQuery } from "@tanstack/react-query";
 import { CircleAlert, Info } from "lucide-react";
 import type { ReactNode } from "react";
 import { ApiError, noSessionRenewal, requestAny } from "../../api/client.ts";
-import { describeError, keyOf } from "../../api/queries.ts";
+import { keyOf } from "../../api/queries.ts";
 import { LoadingState } from "../../components/states.tsx";
-import { useText } from "./messages.ts";
+import { text, useText } from "./messages.ts";
 
 /** It has neither field while the first read is in flight. */
 export interface View<Data> {
   readonly data?: Data;
   readonly error?: Error;
 }
+
+/** The server has its own deadline for PD, but a console hangs with its PD, and a login with the store. */
+const responseMsMax = 12_000;
 
 type StoreEndpoint = Extract<ReadEndpoint, "GET /system/kv" | `GET /system/kv/${string}`>;
 
@@ -29,11 +32,13 @@ export function useView<E extends StoreEndpoint>(
   const { data, error } = useQuery<View<ReplyOf<E>>>({
     queryKey: [keyOf<StoreEndpoint>(endpoint), "view", query],
     refetchInterval: pollMs,
-    async queryFn({ signal }) {
+    async queryFn() {
+      const signal = AbortSignal.timeout(responseMsMax);
       try {
         const response = await requestAny(endpoint, { query, headers: noSessionRenewal, signal });
         return { data: await response.json() };
       } catch (failure) {
+        if (signal.aborted) return { error: new Error(text("timedOut")) };
         // The query client must see a 401, which may mean that the session has expired.
         if (failure instanceof ApiError && failure.status !== 401) return { error: failure };
         throw failure;
@@ -66,7 +71,7 @@ export function Viewed<Data>({ view: { data, error }, children }: ViewedProps<Da
       title={t("notResponding")}
       className="wrap-anywhere"
     >
-      {describeError(error)}
+      {error instanceof ApiError && error.status === 0 ? t("noConnection") : error.message}
     </Alert>
   );
 }

@@ -1,11 +1,12 @@
 // Decides which roll-outs a caller may see, and which of their nodes.
 
+import type { Store } from "@sampan/kv/txn";
 import type { Identity } from "../../auth/auth.ts";
 import { onlyRepositoryOf } from "../../auth/identity.ts";
 import { isAdmin, subjectsIn } from "../../auth/permissions/permissions.ts";
 import { parseProjectName } from "../../core/project-name.ts";
 import { mayUseRepository, repositoriesFor } from "../../core/rbac.ts";
-import { type Context, read } from "../../management/route.ts";
+import { withSnapshot } from "../../meta/snapshot.ts";
 import type { ApiRollOut, ApiRollOutView } from "../../schema/index.ts";
 import { findProjects } from "../projects/projects.store.ts";
 import type { Infrastructure } from "./sources.ts";
@@ -18,7 +19,7 @@ export interface Viewer {
 
 /** The viewer is valid for the given roll-outs. */
 export type FindViewer = (
-  context: Context,
+  context: { readonly store: Store },
   identity: Identity,
   rollOuts: readonly ApiRollOut[],
 ) => Promise<Viewer>;
@@ -44,7 +45,7 @@ function findViewerByPermissions(isOwnName: (registry: string) => boolean): Find
   return async (context, identity, rollOuts) => {
     if (isAdmin(identity)) return unrestricted;
     const names = [...new Set(rollOuts.flatMap((rollOut) => projectNameOf(rollOut) ?? []))];
-    const [found, subjectOf] = await read(context, (reader) =>
+    const [found, subjectOf] = await withSnapshot(context.store, (reader) =>
       Promise.all([findProjects(reader, names), subjectsIn(reader, identity)]),
     );
     // A virtual project's images belong to its members, which the caller may be unable to read.
