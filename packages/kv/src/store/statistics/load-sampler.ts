@@ -118,7 +118,7 @@ export class LoadSampler {
     const fail = (): void => {
       this.failures += weight;
     };
-    const count = (value: { readonly regionError?: unknown }): void => {
+    const count = (value: { readonly regionError?: object | null }): void => {
       if (value.regionError != null) fail();
       this.#count(sampleOf(command, value), weight);
     };
